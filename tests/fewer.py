@@ -15,7 +15,7 @@ from typing import Final
 IS_FEWER: Final = os.environ.get("USHER_TEST_FEWER") == "1"
 
 ALLOWED_SKIPS: Final = {
-    "chart/test_e2e_held_pods.py::test_upgrade_keeps_each_limit_and_rollback_shortens_none": (
+    "chart/test_e2e_held_pods.py::test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none": (
         "It runs an earlier release, whose source a shallow clone or an archive lacks."
     ),
     "chart/test_e2e_held_pods.py::test_upgrade_during_a_drain_ends_no_keep_available_hold_early": (

@@ -173,7 +173,7 @@ async def test_report_sync_on_the_event_loop_fails_instead_of_deadlocking():
     assert "await turn.report()" in eviction.messages[-1]
 
 
-async def test_undo_waits_for_the_thread_which_stops_at_its_next_report():
+async def test_on_cancel_hook_runs_after_the_handler_thread_stops_at_its_next_report():
     release = threading.Event()
 
     def work(turn):
@@ -261,7 +261,9 @@ async def test_on_cancel_alone_does_not_undo_a_completed_turn():
 
 
 @pytest.mark.parametrize(("has_later_turn", "expected"), [(False, ["on_pod_stays"]), (True, [])])
-async def test_restart_undoes_only_the_latest_turn(has_later_turn, expected):
+async def test_restarted_responder_runs_undo_hooks_only_for_the_pods_latest_turn(
+    has_later_turn, expected
+):
     (responder, calls), evictions = with_hooks(returns), FakeEvictions()
     first = evictions.add(responder)
     await evictions.take_turn(responder, first)
@@ -289,7 +291,7 @@ async def test_failing_undo_hook_is_retried():
     assert calls == ["db-0", "db-0"]
 
 
-async def test_turn_counts_as_completed_when_the_watch_beats_the_response():
+async def test_turn_is_counted_as_completed_if_the_watch_event_precedes_the_write_response():
     class SlowResponses(FakeEvictions):
         async def report(self, eviction, report):
             await super().report(eviction, report)

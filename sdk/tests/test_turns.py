@@ -44,7 +44,7 @@ async def test_returning_handler_completes_the_turn_with_its_last_message() -> N
     assert "completionTime" in eviction.reports[-1]
 
 
-async def test_giving_up_hands_over_at_once_and_says_why() -> None:
+async def test_handler_that_gives_up_completes_its_turn_at_once_with_the_reason() -> None:
     @responder(NAME)
     async def work(turn: Turn) -> None:
         raise GiveUp("no standby is in sync")
@@ -87,7 +87,7 @@ async def test_many_pods_are_worked_on_at_once() -> None:
 
 
 @pytest.mark.parametrize("state", ["Canceled", "Interrupted"])
-async def test_ended_turn_cancels_the_handler_and_only_a_canceled_one_is_undone(
+async def test_handler_is_stopped_when_its_turn_ends_and_on_cancel_runs_only_for_a_cancellation(
     state: str,
 ) -> None:
     told: list[str] = []
@@ -118,7 +118,9 @@ async def test_ended_turn_cancels_the_handler_and_only_a_canceled_one_is_undone(
     assert not any("completionTime" in report for report in eviction.reports)
 
 
-async def test_a_cancelation_during_a_restart_is_undone_and_an_old_one_is_not() -> None:
+async def test_on_cancel_runs_after_a_restart_for_a_recent_cancellation_but_not_an_old_one() -> (
+    None
+):
     undone: list[str] = []
 
     @responder(NAME)

@@ -78,7 +78,7 @@ def world():
 
 
 @in_virtual_time
-async def test_denied_call_pauses_the_scale_down_until_the_limit(world):
+async def test_denied_autoscaler_eviction_pauses_the_scale_down_until_the_hold_time_limit(world):
     uid = world.add_pod("job", [JOB])
     world.patch_node("job", {"spec": {"taints": [OTHER_TAINT]}})
     async with usher(world) as gate:
@@ -142,7 +142,7 @@ async def attempt_for_all(world, gate):
 
 
 @in_virtual_time
-async def test_each_pod_of_a_paused_node_goes_at_its_own_limit(world):
+async def test_each_pod_of_a_paused_scale_down_is_evicted_at_its_own_hold_time_limit(world):
     world.add_pod("job", [JOB])
     uid = add_neighbor(world, "long", [{"atMost": "150m"}])
     async with usher(world) as gate:
@@ -156,7 +156,7 @@ async def test_each_pod_of_a_paused_node_goes_at_its_own_limit(world):
 
 
 @in_virtual_time
-async def test_node_is_paused_only_after_its_runner_has_left(world):
+async def test_scale_down_is_paused_only_after_the_pod_held_by_a_busy_label_has_left(world):
     world.add_pod("job", [JOB])
     add_neighbor(world, "runner", [RUNNER])
     async with usher(world) as gate:
@@ -166,7 +166,7 @@ async def test_node_is_paused_only_after_its_runner_has_left(world):
 
 
 @in_virtual_time
-async def test_node_is_not_paused_while_a_responder_works_for_the_autoscaler(world):
+async def test_scale_down_is_not_paused_while_a_responder_handles_the_autoscalers_eviction(world):
     world.add_pod("job", [JOB])
     add_neighbor(world, "db", [])
     with world.change() as store:
@@ -198,7 +198,9 @@ async def test_taint_patch_keeps_a_taint_that_was_added_after_the_read(world):
 
 @pytest.mark.parametrize("is_enabled", [True, False])
 @in_virtual_time
-async def test_busy_label_hold_pauses_no_scale_down_and_its_event_gives_a_remedy(world, is_enabled):
+async def test_hold_by_a_busy_label_does_not_pause_the_scale_down_and_its_event_gives_advice(
+    world, is_enabled
+):
     world.add_pod("runner", [RUNNER])
     async with usher(world, annotate_held_nodes=is_enabled) as gate:
         assert await attempt(world, gate, "runner") == 429

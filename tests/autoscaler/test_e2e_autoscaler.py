@@ -103,7 +103,7 @@ class TestEnabled:
         (event,) = eventually(lambda: pool.events("EvictionWaitExpired"), "the expiry is reported")
         assert f"The clock was started at {start} by admin." in event["message"]
 
-    def test_canceled_scale_down_without_an_eviction_call_starts_no_clock(self, cluster):
+    def test_canceled_scale_down_without_an_eviction_call_starts_no_hold_timer(self, cluster):
         """The control's attempt shows that the controller has seen the earlier taint."""
         pool = held_pool(cluster, "needed", "control")
         pool.taint("needed", CANDIDATE)
@@ -157,7 +157,7 @@ class TestEnabled:
         kept = {name for name, hold in pool.holds().items() if hold["limitTime"] == limits[name]}
         assert kept == {"called-then-tainted", "abandoned-then-tainted"}
 
-    def test_annotation_of_an_administrator_stays(self, cluster):
+    def test_scale_down_disabled_annotation_set_by_an_administrator_is_not_removed(self, cluster):
         taken = ["adopted", "applied", "changed", "restored"]
         pool = held_pool(cluster, "before", *taken)
         pool.annotate("before", {DISABLED: "true"})

@@ -90,7 +90,7 @@ def is_denied_by_policy(pool, node, change):
     return not answer.ok and "Usher may change nothing" in answer.message
 
 
-def test_service_account_can_set_and_remove_its_own_marks(pool):
+def test_service_account_can_set_and_remove_ushers_own_node_annotations_and_taint(pool):
     for node, change in ALLOWED:
         answer = send(pool, "PATCH", node, change)
         assert answer.ok, answer.message

@@ -201,7 +201,7 @@ def test_agent_writes_nothing_right_after_a_clock_jump() -> None:
     assert world.version == before
 
 
-def test_bundles_are_repaired_where_the_pair_cannot_be_written(
+def test_ca_bundles_are_repaired_even_if_the_key_pair_cannot_be_written(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def fail(*_: Any) -> None:

@@ -156,7 +156,7 @@ SINGLE_EVENTS = {
 """The alerts for which one event is enough, with their counters."""
 
 
-def test_every_alert_has_a_fault():
+def test_every_alert_is_covered_by_a_simulated_fault():
     (group,) = rules(NODE_HEALTH)["groups"]
     assert {each["alert"] for each in group["rules"]} == {*dict(FAULTS), *SINGLE_EVENTS}
 
@@ -194,7 +194,7 @@ def test_event_before_the_first_scrape_of_a_new_pod_raises_its_alert():
     assert metrics.fired() == SINGLE_EVENTS.keys()
 
 
-def test_event_raises_its_alert_if_a_restarted_process_has_its_old_count_again():
+def test_alert_fires_if_a_counter_reaches_its_previous_value_again_after_a_restart():
     metrics = Metrics()
     start_processes(metrics)
     count_single_events(metrics, 1)
@@ -298,7 +298,9 @@ def test_certificate_that_waits_for_a_new_ca_raises_no_alert():
 
 
 @pytest.mark.parametrize(("days_left", "expected"), [(10, set()), (7, {"UsherCertificateExpires"})])
-def test_certificate_of_cert_manager_is_overdue_only_after_renew_before(days_left, expected):
+def test_cert_manager_certificate_raises_an_alert_only_after_its_renew_before_time(
+    days_left, expected
+):
     metrics = Metrics()
     metrics.renew("leaf", 90 * DAY, (90 - days_left) * DAY)
     certificates = {"source": "cert-manager", "certManager": {"renewBefore": "240h"}}
@@ -325,7 +327,9 @@ def test_certificate_of_cert_manager_is_overdue_only_after_renew_before(days_lef
         ),
     ],
 )
-def test_threshold_follows_the_controller_values(alert, controller, metric, labels, limit):
+def test_alert_thresholds_follow_the_controllers_chart_values(
+    alert, controller, metric, labels, limit
+):
     metrics = Metrics()
     for value, expected in ((limit, set()), (limit + 1, {alert})):
         metrics.set(metric, LEADER, value, **labels)

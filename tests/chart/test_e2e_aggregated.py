@@ -91,7 +91,7 @@ class Server:
         eventually(lambda: denial in self._process.log.read_text(), denial)
 
 
-def test_aggregated_server_is_ready_with_this_chart_but_not_with_05c503a4(release):
+def test_aggregated_api_server_is_ready_with_this_chart_but_not_with_an_earlier_release(release):
     cluster = release.cluster
     values = {"mode": "native" if cluster.plane.mode is Mode.NATIVE else "crd"}
     with Server(cluster, "running").running() as server:

@@ -54,7 +54,7 @@ def _bind(pods, user, role, *rules):
     )
 
 
-def test_only_current_holds_are_enforced(release):
+def test_admission_policy_blocks_only_evictions_of_pods_with_an_active_hold(release):
     pods, system = Pods(release.cluster, "shop"), Pods(release.cluster, "kube-system")
     pods.create("plain")
     for phase in ("Released", "Abandoned", "Gone"):
@@ -95,7 +95,7 @@ def test_drainer_overrides_the_hold_with_the_command_in_the_message(release):
     pods.wait_for("db-0", 201)
 
 
-def test_drainer_and_namespace_admin_cannot_set_a_clock(release):
+def test_drainer_and_namespace_admin_cannot_change_the_status_of_a_hold(release):
     pods, plane = Pods(release.cluster, "clocks"), release.cluster.plane
     hold = pods.create_held("db-0")
     path = f"{pods.holds}/{hold['metadata']['name']}"
@@ -123,7 +123,7 @@ def test_drainer_and_namespace_admin_cannot_set_a_clock(release):
     assert patch("admin", old)[0] == 200
 
 
-def test_emergency_step_audit_and_warn_release_all_pods(release):
+def test_deleting_the_policy_binding_or_switching_to_audit_or_warn_releases_held_pods(release):
     pods = Pods(release.cluster, "modes")
     pods.create_held("db-0")
     pods.wait_for("db-0", 403)

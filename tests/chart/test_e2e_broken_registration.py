@@ -139,7 +139,9 @@ def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMES
         ),
     ],
 )
-def test_cause_is_named_and_applying_again_repairs_it(drain, breakage, cause, problem, text):
+def test_broken_webhook_registration_is_diagnosed_and_a_helm_upgrade_repairs_it(
+    drain, breakage, cause, problem, text
+):
     cluster = drain.cluster
     cluster.plane.kubectl(*breakage, check=True)
     if cause is Cause.NO_ANSWER:  # the API server would keep using its open connections

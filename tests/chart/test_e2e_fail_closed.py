@@ -50,7 +50,9 @@ def _remaining(cluster: Cluster) -> set[str]:
     return {pod["metadata"]["name"] for pod in cluster.call("GET", "/api/v1/pods")["items"]}
 
 
-def test_pods_with_responders_stay_and_others_drain(cluster: Cluster) -> None:
+def test_fail_closed_gate_blocks_only_pods_with_responders_while_usher_is_down(
+    cluster: Cluster,
+) -> None:
     release, kubectl = Release(cluster), cluster.plane.kubectl
     cluster.call("POST", "/api/v1/nodes", {"metadata": {"name": "node-1"}})
     labels = {} if cluster.plane.mode is Mode.NATIVE else {"usher.dev/fail-closed": "true"}

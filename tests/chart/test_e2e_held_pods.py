@@ -320,7 +320,7 @@ class _BusyRunner(Pods):
 
 
 @_from_last_release_and(FOURTH, FIFTH, SIXTH, SEVENTH)
-def test_upgrade_keeps_each_limit_and_rollback_shortens_none(
+def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
 ):
     _install_released(release, chart, released_source, values)

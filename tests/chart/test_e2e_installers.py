@@ -39,7 +39,7 @@ def _sequence(*installers, marks=pytest.mark.exhaustive):
         _sequence(client_side, helm_4, server_side, client_side, server_side, helm_4, kustomize),
     ],
 )
-def test_takeover_keeps_holds_and_starts_responders(cluster, installers):
+def test_switching_the_install_tool_keeps_holds_and_responders_still_start(cluster, installers):
     first, *others = installers
     first(cluster, {})
     drain = Drain(cluster)
@@ -49,7 +49,7 @@ def test_takeover_keeps_holds_and_starts_responders(cluster, installers):
 
 
 @pytest.mark.exhaustive
-def test_takeover_can_set_and_remove_the_users_secret(cluster):
+def test_switching_the_install_tool_can_set_and_remove_a_custom_gate_secret(cluster):
     server_side(cluster, {})
     drain = Drain(cluster)
     held = drain.start_responder()
@@ -60,7 +60,7 @@ def test_takeover_can_set_and_remove_the_users_secret(cluster):
 
 
 @pytest.mark.exhaustive
-def test_takeover_keeps_holds_without_the_certificate_agent(cluster):
+def test_switching_the_install_tool_keeps_holds_without_the_certificate_agent(cluster):
     """Helm has generated a secret, and the rendered manifests have none."""
     helm_4(cluster, {})
     cluster.await_rollout()
@@ -89,7 +89,7 @@ def test_takeover_keeps_holds_without_the_certificate_agent(cluster):
         _sequence(client_side, helm_3),
     ],
 )
-def test_upgrade_repairs_the_two_secrets_of_0_6(cluster, installers):
+def test_upgrade_repairs_the_mismatched_gate_secrets_left_by_version_0_6(cluster, installers):
     drain = Drain(cluster)
     for installer in installers:
         installer(cluster, {}, SEVENTH)

@@ -98,7 +98,9 @@ async def named_by_metric(cluster):
 @pytest.mark.parametrize(
     "release", ["helm", pytest.param("helm-3", marks=pytest.mark.exhaustive)], indirect=True
 )
-def test_cleanup_after_a_failed_upgrade_removes_each_patch_with_its_policy(release):
+def test_cleanup_of_a_failed_upgrade_removes_patch_permissions_with_their_admission_policies(
+    release,
+):
     release.install(NO_PATCHES)
     upgrade = ("upgrade", RELEASE, str(CHART), "--reuse-values", *flags(ALL_PATCHES))
     failed = release.helm(*upgrade, "--cleanup-on-fail", "--wait", "--timeout=1s", check=False)
@@ -110,7 +112,7 @@ def test_cleanup_after_a_failed_upgrade_removes_each_patch_with_its_policy(relea
     eventually(lambda: granted_patches(release.cluster) == PATCHED.keys(), "Usher has all patches")
 
 
-def test_policy_that_is_not_in_effect_is_named_until_an_upgrade_restores_it(release, tmp_path):
+def test_ineffective_admission_policy_is_reported_until_an_upgrade_restores_it(release, tmp_path):
     cluster, kubectl = release.cluster, release.cluster.plane.kubectl
     release.install(ALL_PATCHES)
     other = [{"name": "by-usher", "expression": f'request.userInfo.username == "{USER}-old"'}]
@@ -137,14 +139,16 @@ def test_policy_that_is_not_in_effect_is_named_until_an_upgrade_restores_it(rele
 
 
 @pytest.mark.exhaustive
-def test_check_names_a_policy_that_0_7_has_lost(release, tmp_path):
+def test_check_reports_a_deleted_admission_policy_of_a_version_0_7_installation(release, tmp_path):
     """As after a failed rollback. That chart grants the patch in Usher's main role."""
     release.helm("install", RELEASE, str(EIGHTH), *flags(ALL_PATCHES))
     release.cluster.plane.kubectl("delete", "validatingadmissionpolicy/usher-nodes", check=True)
     assert named_by_check(release.cluster, tmp_path).keys() == {"usher-nodes"}
 
 
-def test_team_manages_its_own_policies_only_once_it_is_bound(release, tmp_path):
+def test_team_can_manage_its_responder_policies_only_after_it_gets_a_role_binding(
+    release, tmp_path
+):
     cluster, kubectl = release.cluster, release.cluster.plane.kubectl
     release.helm("install", RELEASE, str(EIGHTH), *flags({}))
     release.upgrade({})

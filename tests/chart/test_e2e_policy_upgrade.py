@@ -77,7 +77,7 @@ def test_rollback_on_1_37_needs_an_api_server_restart(release):
 
 
 @pytest.mark.parametrize("release", ["helm-3"], indirect=True)
-def test_rollback_on_1_37_needs_no_restart_beside_a_copy_of_the_old_policy(release):
+def test_rollback_on_1_37_needs_no_api_server_restart_if_the_old_policy_was_copied(release):
     plane, pods = release.cluster.plane, install_and_hold(release)
     for kind, name in ((POLICY, "usher-gate"), (BINDING, "usher-gate-cache")):
         copy = json.loads(plane.kubectl("get", kind, name, "-o=json", check=True).stdout)

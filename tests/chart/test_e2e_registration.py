@@ -448,7 +448,7 @@ def write_as_operator(users: Users, webhook: Webhook) -> Iterator[Any]:
         yield write
 
 
-def test_service_account_s_write_is_admitted_with_the_stored_annotation(
+def test_service_accounts_pod_update_is_admitted_with_the_responder_annotation_restored(
     users: Users, webhook: Webhook, write_as_operator: Any
 ) -> None:
     text = _READABLE[RESPONDERS_ANNOTATION]
@@ -479,7 +479,7 @@ def test_service_account_s_write_is_admitted_with_the_stored_annotation(
 
 
 @native_only
-def test_service_account_s_write_is_admitted_with_the_stored_field(
+def test_service_accounts_pod_update_is_admitted_with_the_responder_field_restored(
     users: Users, webhook: Webhook, write_as_operator: Any
 ) -> None:
     """A client that is older than the field removes it with each update."""

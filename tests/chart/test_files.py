@@ -84,7 +84,7 @@ def _over(defaults: Any, found: Any) -> Any:
     return {name: each for name, each in (defaults | whole).items() if each is not None}
 
 
-def test_the_matrix_sets_every_value() -> None:
+def test_test_matrix_sets_every_chart_value() -> None:
     tried = {path for case in MATRIX.values() for path, _ in leaves(case)}
     assert tried == {each.path for each in VALUES if each.default is not None}
 

@@ -86,7 +86,9 @@ def test_filling_in_defaults_keeps_nulls_and_zeros() -> None:
         ({"releaseReplicas": True}, False),
     ],
 )
-def test_patch_on_deployments_comes_only_with_its_policy(surge: Values, *, releases: bool) -> None:
+def test_permission_to_patch_deployments_is_rendered_only_with_its_admission_policy(
+    surge: Values, *, releases: bool
+) -> None:
     found = render({"surge": surge})
     rules = [rule for role in found.all("ClusterRole") for rule in role["rules"]]
     assert any("deployments" in r["resources"] and "patch" in r["verbs"] for r in rules) == releases

@@ -119,7 +119,7 @@ def test_no_certificate_and_no_secret_is_rendered(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_the_only_hook_is_the_test(case: str) -> None:
+def test_only_helm_hook_is_the_helm_test_pod(case: str) -> None:
     hooks = [
         (each["kind"], each["metadata"]["annotations"]["helm.sh/hook"])
         for each in rendered(case).objects
@@ -453,7 +453,7 @@ def test_gate_is_registered_for_evictions_without_dry_run_side_effects() -> None
         ({"certificates": {"source": "cert-manager"}}, "/gate/open"),
     ],
 )
-def test_the_agent_writes_the_gate_path_only_if_the_chart_leaves_it_out(values, path):
+def test_certificate_agent_writes_the_gates_url_path_only_if_the_chart_leaves_it_out(values, path):
     found = render(values)
     gate = found.one("MutatingWebhookConfiguration", "usher-gate")
     assert gate["webhooks"][0]["clientConfig"]["service"].get("path") == path
@@ -817,7 +817,9 @@ def test_roles_for_users_are_neither_bound_nor_aggregated() -> None:
 
 
 @pytest.mark.parametrize("case", MATRIX)
-def test_each_limited_patch_has_a_role_with_the_name_of_its_policy(case: str) -> None:
+def test_each_restricted_patch_permission_has_a_role_named_after_its_admission_policy(
+    case: str,
+) -> None:
     """Helm then creates and deletes the permission together with its limit."""
     found = rendered(case)
     bound = {each["roleRef"]["name"] for each in found.all("ClusterRoleBinding")}
@@ -1067,7 +1069,9 @@ def test_webhook_error_alert_counts_only_5xx() -> None:
         ({"gate": "off", "controller": {"enabled": False}}, set()),
     ],
 )
-def test_hold_write_alert_covers_each_running_writer(values: Values, sources: set[str]) -> None:
+def test_alert_for_failed_hold_writes_covers_each_enabled_component_that_writes_holds(
+    values: Values, sources: set[str]
+) -> None:
     expression = _expression("UsherHoldWritesFail", values) or ""
     assert set(re.findall(r"usher_\w+", expression)) == sources
 
@@ -1086,7 +1090,7 @@ def test_alerts_follow_the_timeouts() -> None:
 
 
 @pytest.mark.parametrize(("timeout", "threshold"), [(2, "1"), (30, "3.75")])
-def test_slow_gate_alert_fires_before_the_gate_gives_up_its_lookups(timeout, threshold) -> None:
+def test_slow_gate_alert_threshold_is_below_the_gates_lookup_timeout(timeout, threshold) -> None:
     values = {"registration": {"gate": {"timeoutSeconds": timeout}}}
     found = render({"metrics": {"prometheusRule": {"enabled": True}}, **values})
     (group,) = found.one("PrometheusRule")["spec"]["groups"]

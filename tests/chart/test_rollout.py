@@ -61,7 +61,7 @@ def test_nothing_fails_closed_before_the_last_step() -> None:
     assert _policies(_STEPS[-1]) == {"Fail", "Ignore"}
 
 
-def test_the_table_names_the_guards_that_a_file_turns_to_deny() -> None:
+def test_rollout_guide_names_the_guards_that_each_values_file_switches_to_deny() -> None:
     rows = re.findall(r"^\| (\d) \| ([^|]+) \|", _PAGE, re.MULTILINE)
     named = {(guard, number) for number, cell in rows for guard in re.findall(r"`([\w-]+)`", cell)}
     deny = _STRICTNESS.index(Enforcement.DENY.value)

@@ -73,7 +73,9 @@ def test_leases_of_other_programs_are_ignored(name, annotation, expected):
         ("validate.example.com", {}, None),
     ],
 )
-def test_webhook_with_a_url_implies_a_lease(webhook, annotations, expected):
+def test_lease_name_is_derived_from_a_webhook_configuration_that_uses_a_url(
+    webhook, annotations, expected
+):
     configuration = {
         "metadata": {"name": "prod", "annotations": annotations},
         "webhooks": [{"name": webhook, "clientConfig": {"url": "https://localhost"}}],
@@ -107,7 +109,7 @@ class ApiServer:
         yield Page([], "1")
 
 
-async def test_polling_takes_one_request_until_the_leader_changes():
+async def test_lease_refresh_makes_one_api_request_until_the_leader_changes():
     server = ApiServer({OLD: lease(1)})
     found = await search_leases(server, DEFAULTS)
     cheap_list = {"fields": "metadata.namespace!=kube-node-lease", "is_cache_enough": True}

@@ -113,7 +113,7 @@ def test_timeline_is_simulated_on_a_live_cluster(usher: Usher, bed: Bed, tmp_pat
     assert [(each["node"], each["pods"]) for each in content["evictions"]] == [("c-00", 1)]
 
 
-def test_tokens_of_the_running_controller_are_read_from_its_lease(
+def test_nodes_command_reads_the_controllers_rate_limit_tokens_from_its_lease(
     usher: Usher, bed: Bed, tmp_path: Path
 ) -> None:
     """The rate is so low that no token accumulates, so the failed node's pods only wait."""

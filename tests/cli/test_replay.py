@@ -64,7 +64,7 @@ def _answers(run: Run) -> list[Any]:
     return [json.loads(line) for line in run.stdout.splitlines()]
 
 
-def test_answers_are_reviews_in_order(usher: Usher) -> None:
+def test_replay_prints_one_admission_review_for_each_input_line_in_order(usher: Usher) -> None:
     run = usher(
         "replay", "-", stdin=_lines(_request("a"), _request("b", intent="x"), _request("c"))
     )
@@ -103,7 +103,7 @@ def _condition_with(time: str) -> dict[str, Any]:
     return _review("Eviction", "UPDATE", changed, uid="x", old=stored, subresource="status")
 
 
-def test_each_line_has_its_own_time_or_that_of_the_flag(usher: Usher) -> None:
+def test_replay_uses_the_timestamp_of_each_line_or_else_the_now_flag(usher: Usher) -> None:
     review = _condition_with(NOW)
     late = "2026-07-01T13:00:00Z"
 
@@ -355,7 +355,9 @@ def test_a_bad_request_line_does_not_shift_the_comparison(usher: Usher) -> None:
     assert summary == "2 answered, 0 of them denied; 0 not as recorded; 1 line could not be read"
 
 
-def test_vectors_are_answered_as_by_kubernetes(usher: Usher) -> None:
+def test_replay_gives_the_same_verdicts_as_kubernetes_for_recorded_test_vectors(
+    usher: Usher,
+) -> None:
     requests, recorded = [], []
     for vector in islice(admission_vectors(), 0, None, 10):  # tests/vectors asks about all of them
         review = _review(

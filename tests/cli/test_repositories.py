@@ -113,7 +113,7 @@ def test_incomplete_base_passes_if_its_overlay_completes_it(usher, kustomize, pa
     assert validate(usher, "--fail-on-warnings", *paths)[0] == 0
 
 
-def test_incomplete_base_fails_alone_or_if_one_overlay_leaves_it(usher, kustomize):
+def test_incomplete_base_fails_alone_or_if_any_overlay_does_not_complete_it(usher, kustomize):
     write_base(INCOMPLETE_POLICY)
     write_overlay(POLICY_PATCH)
     expected = (1, ["base/db.yaml:6 error required-fields"])
@@ -262,7 +262,7 @@ def test_plugins_are_not_run(usher, kustomize):
     assert "it needs the plugin ksops" in validate(usher, ".")[2]["notices"][0]
 
 
-def test_files_that_are_left_out_are_named(usher, no_kustomize):
+def test_validate_lists_the_files_that_it_skips(usher, no_kustomize):
     left_out = {
         "app/broken.yaml": "apiVersion: v1\nkind: [",
         "app/config.json": "{}",

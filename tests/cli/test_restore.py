@@ -220,7 +220,7 @@ def exported(usher: Usher) -> str:
 _K: Final = ("--kubeconfig", "k")
 
 
-def test_every_line_is_reported(usher: Usher, exported: str) -> None:
+def test_restore_prints_a_result_for_every_input_line(usher: Usher, exported: str) -> None:
     with api(201, 422) as made:
         run = usher("restore", exported, *_K)
     assert run.exit_code == 1

@@ -23,7 +23,7 @@ AGENT = ("certs", "agent", "--name=localhost")
 
 @pytest.mark.parametrize("environment", [IN_POD, OUTSIDE], ids=["in a pod", "outside"])
 @pytest.mark.slow
-def test_servers_drop_pydantic_only_in_a_pod(tmp_path, environment):
+def test_servers_run_without_pydantic_loaded_only_inside_a_pod(tmp_path, environment):
     servers = {"certificate issued": (*AGENT, "--dir=."), "serving": (*SERVE, "--port=0")}
     for event, arguments in servers.items():
         command = [USHER, *arguments, *HEALTH, "--log-format=json"]

@@ -144,7 +144,7 @@ def test_dump_shows_a_pod_held_by_the_gate(usher, stored, caller):
 
 
 @pytest.mark.parametrize("expected", [{}, {"expectedCompletionTime": LIMIT}], ids=["new", "old"])
-def test_wait_responder_has_a_limit_and_no_estimate(expected):
+def test_status_shows_the_wait_responders_message_without_an_estimated_end(expected):
     times = {"startTime": before(hours=1), "heartbeatTime": before(minutes=1), **expected}
     held = eviction("db-0", {WAIT_RESPONDER: "Active"}, message=REASON, **times)
     status = shown([held], [request("db-0")])
@@ -164,7 +164,7 @@ def test_responder_without_a_heartbeat_is_named_as_not_running():
     assert not overview_json(early)["pods"][0]["responder"]["absent"]
 
 
-def test_refused_unready_pod_names_always_allow():
+def test_status_advises_always_allow_if_a_pdb_refuses_an_unready_pod():
     words = (
         "Cannot evict pod as it would violate the pod's disruption budget. The disruption budget "
         "db needs 0 healthy pods and has 0 currently"
@@ -208,7 +208,7 @@ def test_pods_left_on_a_cordoned_node_are_listed_until_they_are_gone():
     assert change_json(gone)["remaining"]["state"] == "gone"
 
 
-def test_primary_is_not_blocked_by_its_pdb():
+def test_status_shows_a_primary_as_blocked_by_its_pdb_only_if_it_has_no_standby():
     db = "shop/StatefulSet/db"
     pods = [check_scene.pod(db, 0, FAILOVER), check_scene.pod(db, 1, labels={})]
     for siblings, state in ((pods, "remaining"), (pods[:1], "blocked")):
@@ -272,7 +272,7 @@ def test_dump_without_holds_says_that_held_pods_are_unknown(usher):
     assert "EvictionHolds" not in usher("status", "-f", "-", stdin=dump(record())).stderr
 
 
-def test_empty_status_rules_out_evictions_only_if_holds_can_be_listed():
+def test_status_says_no_evictions_in_progress_only_if_it_can_list_holds():
     unlisted = with_unlisted(shown([], []), holds=True)._replace(unknown=["a quota is full"])
     control = shown([], [])._replace(unknown=["controller state: there is no Lease"])
     for output in (table, lambda status: next(overview_lines(status))):
@@ -282,7 +282,7 @@ def test_empty_status_rules_out_evictions_only_if_holds_can_be_listed():
     assert overview_json(unlisted)["unknown"] == ["a quota is full"]
 
 
-def test_unlisted_evictions_are_still_mentioned_after_holds_are_found_to_be_listed():
+def test_status_warns_that_evictions_cannot_be_listed_even_if_holds_can_be():
     unlisted = with_unlisted(with_unlisted(shown([], []), evictions=True), holds=False)
     assert "some may be in progress that cannot be listed" in table(unlisted)
 
@@ -297,13 +297,13 @@ def stored_record(ago, source=Source.CALL):
     return to_builtins(hold, enc_hook=lambda time: time.isoformat())
 
 
-def test_drain_whose_caller_has_been_silent_for_hours_is_not_shown():
+def test_status_omits_a_hold_whose_eviction_has_not_been_retried_for_hours():
     (pod,) = overview_json(shown([], [], stored_record(timedelta(hours=1))))["pods"]
     assert pod["wait"]["limit"] == before(hours=-3)
     assert shown([], [], stored_record(timedelta(hours=3))).evictions == []
 
 
-def test_old_dump_names_the_flag_that_shows_its_holds(usher):
+def test_status_of_an_old_dump_omits_its_holds_and_suggests_the_now_flag(usher):
     text = dump(stored_record(timedelta(hours=3)))
     late = usher("status", "-f", "-", "--now", before(), stdin=text)
     assert "held by a policy" not in late.stdout
@@ -314,7 +314,7 @@ def test_old_dump_names_the_flag_that_shows_its_holds(usher):
     assert "--now" not in in_time.stderr
 
 
-def test_request_whose_clock_was_reset_is_shown_without_a_limit():
+def test_status_shows_no_time_limit_for_a_request_whose_hold_timer_was_reset():
     stored = stored_record(timedelta(hours=3), Source.REQUEST)
     times = {"startTime": before(hours=3), "heartbeatTime": before(hours=3)}
     held = eviction("db-0", {WAIT_RESPONDER: "Active"}, message=REASON, **times)
@@ -325,7 +325,7 @@ def test_request_whose_clock_was_reset_is_shown_without_a_limit():
     assert "limit" not in table(status)
 
 
-def test_wait_whose_conditions_were_met_for_a_minute_is_not_shown():
+def test_status_omits_a_hold_whose_conditions_have_been_met_for_over_a_minute():
     stored = stored_record(timedelta(minutes=5))
     stored["status"]["clocks"]["policies"][0]["metTime"] = before(minutes=4)
     assert shown([], [], stored).evictions == []

@@ -48,7 +48,7 @@ def test_syntax_error_in_a_json_configuration_is_not_blamed_on_a_surrogate_pair(
 
 
 @pytest.mark.parametrize("first", ["spec", "status"])
-def test_plan_recognizes_an_object_by_any_first_key(usher, first):
+def test_plan_recognizes_a_json_object_whichever_key_comes_first(usher, first):
     document = request("a")
     run = usher("plan", "-", stdin=json.dumps({first: document[first]} | document))
     assert (run.exit_code, json.loads(run.stdout)["key"]) == (0, "db/a")

@@ -508,7 +508,7 @@ def test_omitted_namespace_matches_the_stored_object(usher: Usher) -> None:
     ]
 
 
-def test_a_single_pair_is_compared_whatever_its_names(usher: Usher) -> None:
+def test_single_old_and_new_objects_are_compared_even_if_their_names_differ(usher: Usher) -> None:
     run = _change(usher, REQUEST, REQUEST.replace("drain-db-0", "other"))
     assert _found(run) == [("error", 4, "metadata.name", "object-metadata")]
 
@@ -581,7 +581,7 @@ def test_status_update_of_a_pod_is_skipped(usher: Usher) -> None:
     assert _summary(run)["skipped"] == 1
 
 
-def test_responders_of_a_pod_are_fixed_but_not_those_of_a_template(usher: Usher) -> None:
+def test_responders_are_immutable_in_a_pod_but_not_in_a_pod_template(usher: Usher) -> None:
     changed = POD.replace("10000", "20000")
     assert _found(_change(usher, POD, changed)) == [
         ("error", 6, "spec.evictionResponders", "fixed-pod-responders")

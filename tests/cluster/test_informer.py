@@ -28,7 +28,7 @@ class SlowToClose:
             await asyncio.sleep(1)
 
 
-def test_catch_up_during_an_earlier_catch_up_gets_the_current_version():
+def test_relist_requested_during_another_relist_reaches_the_current_resource_version():
     async def scenario():
         cluster = SlowToClose()
         informer = Informer(

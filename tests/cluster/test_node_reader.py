@@ -44,7 +44,7 @@ def test_cached_state_does_not_hide_a_new_cordon():
     run(nodes, scene)
 
 
-def test_cached_state_releases_no_pod():
+def test_node_is_reread_before_its_cached_state_can_release_a_held_pod():
     nodes = Nodes(a=RECLAIMED)
 
     async def scene(reader):
@@ -55,7 +55,7 @@ def test_cached_state_releases_no_pod():
     run(nodes, scene)
 
 
-def test_read_that_began_before_the_call_releases_no_pod():
+def test_node_read_that_began_before_the_eviction_call_cannot_release_a_held_pod():
     nodes = Nodes(a=RECLAIMED)
 
     async def scene(reader):

@@ -24,7 +24,7 @@ _save_tokens(file, {"id-token": "expired-token"}, {"id-token": "x" * 100})
 
 
 @pytest.mark.parametrize("token", ["x", "x" * 100], ids=["shorter", "longer"])
-def test_only_the_token_changes(tmp_path, token):
+def test_saving_a_refreshed_token_changes_nothing_else_in_the_kubeconfig(tmp_path, token):
     file = tmp_path / "config"
     file.write_text(KUBECONFIG)
     _save_tokens(file, {"id-token": "expired-token"}, {"id-token": token})

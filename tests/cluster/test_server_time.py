@@ -114,7 +114,9 @@ def _now(clocks: Clocks) -> datetime:
     return clocks.server
 
 
-def test_new_process_restores_a_recorded_jump(clocks: Clocks) -> None:
+def test_new_process_distrusts_the_clock_after_a_recently_recorded_clock_jump(
+    clocks: Clocks,
+) -> None:
     now = _now(clocks)
     clocks.time.restore_last_clock_jump(now - 5 * SECOND, now - timedelta(minutes=15))
     assert not clocks.time.is_settled
@@ -138,7 +140,7 @@ def test_new_process_detects_a_jump_from_the_recorded_time(clocks: Clocks, minut
     assert clocks.time.is_settled
 
 
-def test_long_running_process_ignores_the_recorded_jump(clocks: Clocks) -> None:
+def test_long_running_process_ignores_a_recorded_clock_jump(clocks: Clocks) -> None:
     clocks.ask()
     clocks.go_on(SETTLING.total_seconds())
     clocks.time.restore_last_clock_jump(clocks.server - timedelta(hours=1), clocks.server)

@@ -23,7 +23,7 @@ def broken():
     return [problem for line in sorted(LINES) for problem in problems(line)]
 
 
-def test_tuples_and_replaceable_classes_are_unchanged():
+def test_released_tuples_and_overridable_classes_stay_compatible():
     assert broken() == []
 
 

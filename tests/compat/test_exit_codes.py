@@ -161,5 +161,5 @@ def test_only_the_listed_exit_codes_differ(commands, tmp_path):
 
 
 @pytest.mark.parametrize("difference", DIFFERENCES, ids=str)
-def test_upgrade_note_calls_the_old_exit_code_wrong(difference):
+def test_upgrade_note_explains_each_changed_exit_code_as_a_bug_fix(difference):
     assert "wrong" in upgrade_note(difference)

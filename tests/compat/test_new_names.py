@@ -59,5 +59,5 @@ def test_new_names_are_private_or_documented():
         ("rules.eviction.my_rule:check", False),
     ],
 )
-def test_docs_offer_a_name_by_importing_it_or_in_the_sdk_reference(name, offered):
+def test_name_counts_as_public_if_the_docs_import_it_or_the_sdk_reference_lists_it(name, offered):
     assert is_offered(name, "from rules.api import Eviction, Pod\nA `Turn` has…") == offered

@@ -149,7 +149,7 @@ def gate_request(pod):
     return read_exported(document)
 
 
-def test_queued_gate_requests_keep_their_place_blocker_and_offer():
+def test_stored_gate_requests_keep_their_queue_time_blocker_and_slot_offer():
     called = parse_time("2026-12-25T19:59:29Z")
     started, blocked, offered = (
         read_gate_request(gate_request(pod)) for pod in ("queue-0", "queue-1", "offer-1")
@@ -160,7 +160,7 @@ def test_queued_gate_requests_keep_their_place_blocker_and_offer():
     assert (offered.stands, offered.queued_time, offered.has_offer) == (False, called, True)
 
 
-def test_gate_request_keeps_its_callers_and_its_drain():
+def test_stored_gate_request_keeps_its_call_times_and_autoscaler_annotation():
     request = gate_request("queue-0")
     own = read_gate_request(request)
     digests = [key for key in request.metadata.annotations if key.startswith("usher.dev/caller-")]
@@ -185,7 +185,9 @@ def test_descheduler_request_keeps_its_delete_options():
     ],
     ids=["while", "minAge", "windows"],
 )
-def test_wait_policy_holds_as_long_as_before(kind, labels, until):
+def test_stored_wait_policy_holds_a_pod_as_long_as_in_the_release_that_stored_it(
+    kind, labels, until
+):
     (document,) = stored("72d18a9", kind)
     policy = decode_object(SHAPES["usher.dev", "v1alpha1", kind], document)
     now = parse_time("2026-12-25T20:00:00Z")
@@ -270,7 +272,7 @@ def test_lease_keeps_the_state_of_the_upstream_controller(release):
 
 
 @pytest.mark.parametrize("release", RELEASES[5:])
-async def test_unanswered_upstream_probe_keeps_its_age(release):
+async def test_stored_probe_request_for_the_upstream_controller_keeps_its_unanswered_time(release):
     (probe,) = stored(release, "EvictionRequest", "upstream-probe")
     metadata, age = probe["metadata"], timedelta(minutes=5)
     since = metadata["creationTimestamp"]
@@ -341,7 +343,7 @@ def test_v1beta1_reviews_replay(usher):
 
 
 @pytest.mark.parametrize("name", ["runner", "annotated", "store-busy", "store-safe", "requested"])
-def test_hold_of_format_4_keeps_its_limit_to_the_second(name):
+def test_hold_in_storage_format_4_keeps_its_exact_time_limit(name):
     found = [
         json.loads(line) for line in (RELEASED / "05c503a4/holds.jsonl").read_text().splitlines()
     ]

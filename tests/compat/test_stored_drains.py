@@ -177,7 +177,7 @@ def test_hold_decodes_in_full(snapshot, pod):
 
 @pytest.mark.parametrize("pod", ["waiting", "young", "probed", "scaled-down", "requested"])
 @in_virtual_time
-async def test_held_pod_keeps_its_clocks_and_its_limit(snapshot, pod):
+async def test_held_pod_keeps_its_hold_timers_and_time_limit_after_an_upgrade(snapshot, pod):
     async with taken_over(snapshot, pod) as drain:
         for _ in range(3):
             await asyncio.sleep(90)
@@ -188,7 +188,7 @@ async def test_held_pod_keeps_its_clocks_and_its_limit(snapshot, pod):
 
 
 @in_virtual_time
-async def test_abandoned_drain_keeps_its_recorded_limit_when_it_resumes(snapshot):
+async def test_abandoned_drain_that_resumes_after_an_upgrade_keeps_its_time_limit(snapshot):
     async with taken_over(snapshot, "abandoned") as drain:
         await asyncio.sleep(1800)
         assert drain.status == drain.recorded
@@ -208,14 +208,14 @@ async def test_probe_that_keeps_failing_ends_at_the_recorded_limit(snapshot):
 
 @pytest.mark.parametrize("pod", ["probed", "released", "passed", "overridden", "expired"])
 @in_virtual_time
-async def test_pod_that_may_go_is_admitted(snapshot, pod):
+async def test_pod_that_nothing_holds_any_more_is_admitted_after_an_upgrade(snapshot, pod):
     async with taken_over(snapshot, pod, probe_problem="") as drain:
         await asyncio.sleep(20)  # a new leader's first probe waits for 15 seconds
         assert await drain.call() == ""
 
 
 @in_virtual_time
-async def test_condition_that_was_met_resets_only_its_own_clock(snapshot):
+async def test_met_condition_resets_only_its_own_hold_timer_after_an_upgrade(snapshot):
     async with taken_over(snapshot, "met") as drain:
         await asyncio.sleep(90)
         unmet = [each for each in drain.recorded["clocks"]["policies"] if "metTime" not in each]
@@ -235,7 +235,7 @@ async def test_node_that_is_not_ready_releases_its_pod_five_minutes_after_the_re
 
 
 @in_virtual_time
-async def test_responder_keeps_its_turn(snapshot):
+async def test_active_responder_keeps_its_turn_after_an_upgrade(snapshot):
     async with taken_over(snapshot, "responding") as drain:
         await asyncio.sleep(60)
         assert "db.acme.io/failover" in await drain.call()
@@ -244,7 +244,7 @@ async def test_responder_keeps_its_turn(snapshot):
 
 
 @in_virtual_time
-async def test_record_of_a_pod_that_has_left_is_deleted_after_its_caller_has_stopped(snapshot):
+async def test_stored_hold_of_a_deleted_pod_is_removed_once_eviction_calls_have_stopped(snapshot):
     async with taken_over(snapshot, "gone") as drain:
         assert drain.status == drain.recorded
         await asyncio.sleep(600)

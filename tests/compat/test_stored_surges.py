@@ -97,7 +97,9 @@ class RecordedSurge(World):
     ("deployment", "own"),
     [("surged", {}), ("starting", {}), ("delayed", {COST: "7", DELAY: "9s"})],
 )
-async def test_pod_that_stays_gets_its_own_deletion_cost_and_scale_up_delay_back(deployment, own):
+async def test_canceled_stored_surge_restores_the_pods_deletion_cost_and_scale_up_delay(
+    deployment, own
+):
     world = RecordedSurge(deployment)
     assert world.pod(world.old)["metadata"]["annotations"][DELAY].startswith("876543h")
     await Leader(world).lead([])
@@ -107,7 +109,7 @@ async def test_pod_that_stays_gets_its_own_deletion_cost_and_scale_up_delay_back
 
 
 @pytest.mark.parametrize("deployment", ["surged", "delayed", "starting"])
-async def test_surge_finishes_with_the_replacement_that_the_release_started(deployment):
+async def test_surge_finishes_with_the_replacement_that_an_earlier_release_started(deployment):
     world = RecordedSurge(deployment)
     world.is_ready = True
     await Leader(world).lead([world.old])

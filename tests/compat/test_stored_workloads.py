@@ -92,7 +92,9 @@ async def taken_over(snapshot, workload):
 @pytest.mark.parametrize("workload", ["waiting", "missing"])
 @both_formats
 @in_virtual_time
-async def test_pods_wait_for_the_replacement_until_the_recorded_limit(snapshot, workload):
+async def test_pods_wait_for_a_replacement_until_their_stored_time_limit_after_an_upgrade(
+    snapshot, workload
+):
     async with taken_over(snapshot, workload) as drain:
         first, last = sorted(parse_time(drain.recorded[pod]["limitTime"]) for pod in drain.pods)
         await drain.expect_held(drain.pods, first - timedelta(seconds=3))
@@ -102,7 +104,7 @@ async def test_pods_wait_for_the_replacement_until_the_recorded_limit(snapshot, 
 
 @both_formats
 @in_virtual_time
-async def test_one_waiting_pod_goes_when_the_replacement_is_ready(snapshot):
+async def test_one_held_pod_is_admitted_after_an_upgrade_once_the_replacement_is_ready(snapshot):
     async with taken_over(snapshot, "waiting") as drain:
         await drain.expect_held(drain.pods, drain.now + timedelta(minutes=1))
         (replacement,) = drain.world.store.pods.keys() - drain.pods
@@ -113,7 +115,7 @@ async def test_one_waiting_pod_goes_when_the_replacement_is_ready(snapshot):
 
 @both_formats
 @in_virtual_time
-async def test_pod_keeps_its_turn_and_the_other_pod_keeps_waiting(snapshot):
+async def test_pod_keeps_its_turn_after_an_upgrade_and_the_other_replica_stays_held(snapshot):
     async with taken_over(snapshot, "turn") as drain:
         (first,) = (pod for pod in drain.pods if "turnTime" in drain.recorded[pod]["workload"])
         (second,) = set(drain.pods) - {first}
@@ -126,7 +128,7 @@ async def test_pod_keeps_its_turn_and_the_other_pod_keeps_waiting(snapshot):
 @pytest.mark.parametrize("workload", ["surged", "autoscaled", "web"])
 @both_formats
 @in_virtual_time
-async def test_single_pod_keeps_waiting_for_surge(snapshot, workload):
+async def test_single_replica_keeps_waiting_for_surge_after_an_upgrade(snapshot, workload):
     async with taken_over(snapshot, workload) as drain:
         (pod,) = drain.pods
         await drain.expect_held([pod], drain.now + timedelta(minutes=2))
@@ -137,7 +139,7 @@ async def test_single_pod_keeps_waiting_for_surge(snapshot, workload):
 @pytest.mark.parametrize("workload", ["budgeted", "single"])
 @both_formats
 @in_virtual_time
-async def test_released_pod_stays_released(snapshot, workload):
+async def test_released_pod_stays_released_after_an_upgrade(snapshot, workload):
     async with taken_over(snapshot, workload) as drain:
         (pod,) = drain.pods
         assert await drain.admits(pod)
@@ -145,7 +147,7 @@ async def test_released_pod_stays_released(snapshot, workload):
 
 @pytest.mark.parametrize("workload", ["last", "late"])
 @in_virtual_time
-async def test_pod_that_goes_last_stays_held_beyond_its_own_limit(workload):
+async def test_pod_evicted_last_stays_held_past_its_own_time_limit_after_an_upgrade(workload):
     async with taken_over(FORMAT_8, workload) as drain:
         (pod,) = set(drain.pods) - {f"{workload}-job"}
         await drain.expect_held(drain.pods, drain.now + timedelta(minutes=11), retry_seconds=60)
@@ -154,7 +156,7 @@ async def test_pod_that_goes_last_stays_held_beyond_its_own_limit(workload):
 
 
 @in_virtual_time
-async def test_last_pod_goes_when_its_neighbor_has_left():
+async def test_pod_evicted_last_is_admitted_after_an_upgrade_once_the_other_held_pod_is_gone():
     async with taken_over(FORMAT_8, "last") as drain:
         await drain.expect_held(drain.pods, drain.now + timedelta(minutes=1))
         drain.world.end_pod("last-job", timedelta())
@@ -164,7 +166,7 @@ async def test_last_pod_goes_when_its_neighbor_has_left():
 
 @pytest.mark.slow
 @in_virtual_time
-async def test_last_pod_goes_at_the_recorded_limit_of_its_neighbor():
+async def test_pod_evicted_last_is_admitted_at_the_stored_time_limit_of_the_pod_it_waits_for():
     async with taken_over(FORMAT_8, "last") as drain:
         limit = parse_time(drain.recorded["last-0"]["workload"]["last"]["limitTime"])
         await drain.expect_held(drain.pods, limit - timedelta(minutes=2), retry_seconds=60)
@@ -174,7 +176,7 @@ async def test_last_pod_goes_at_the_recorded_limit_of_its_neighbor():
 
 
 @in_virtual_time
-async def test_pod_that_awaited_other_evictions_goes_early_if_none_came():
+async def test_pod_that_waited_for_other_eviction_calls_is_admitted_early_if_none_came():
     async with taken_over(FORMAT_8, "arriving") as drain:
         limit = parse_time(drain.recorded["arriving-0"]["limitTime"])
         await drain.sleep_until(limit - timedelta(seconds=30))

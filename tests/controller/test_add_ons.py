@@ -147,7 +147,7 @@ def test_leftover_role_without_an_upstream_controller_delays_no_eviction():
     play(scenario)
 
 
-def test_add_on_is_prepared_before_any_write_after_a_resume():
+def test_resumed_controller_runs_each_add_ons_prepare_hook_before_it_writes_anything():
     async def scenario(probe):
         await asyncio.sleep(10)
         probe.world.pause("maintenance")

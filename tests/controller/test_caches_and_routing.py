@@ -241,7 +241,7 @@ def test_eviction_enqueues_its_requests_when_its_outcome_changes() -> None:
     assert set(woken) >= set(items(ReconcileKind.REQUEST, key=REQUEST))
 
 
-def test_own_settled_status_write_does_not_enqueue_the_eviction_again() -> None:
+def test_controllers_own_status_write_does_not_enqueue_the_eviction_for_another_sync() -> None:
     seen = view(evictions=[eviction()])
     written = change(eviction(), eviction(**active()), read_eviction)
     assert written.new is not None
@@ -355,7 +355,7 @@ def test_final_request_status_is_not_deferred() -> None:
     assert deferred(seen, timedelta(seconds=1)) == (["evictionrequests"], None)
 
 
-def test_interim_status_is_deferred_while_the_last_report_is_awaited() -> None:
+def test_interim_eviction_status_write_is_deferred_while_a_responders_report_is_awaited() -> None:
     seen = view(evictions=[eviction(**active())], requests=[request()])
     second = timedelta(seconds=1)
     assert deferred(seen, second, sync=ReconcileKind.EVICTION) == ([], 5 * second)

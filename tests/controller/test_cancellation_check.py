@@ -80,7 +80,7 @@ class Scene:
 
 @pytest.mark.parametrize("version", [5, 6])
 @pytest.mark.parametrize("is_gone", [False, True])
-async def test_withdrawal_ahead_of_the_watch_is_verified_with_a_list(
+async def test_withdrawal_that_the_watch_has_not_yet_delivered_is_confirmed_by_listing_requests(
     version: int, *, is_gone: bool
 ) -> None:
     """Version 6 comes from a write's response, ahead of the watch. Version 5 is from the watch."""

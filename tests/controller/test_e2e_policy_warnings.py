@@ -174,7 +174,9 @@ def check_mistakes(cluster, namespace):
     assert answer.warnings == ('unknown field "spec.podSelector.app"',)
 
 
-def test_warnings_and_status_with_features_on_and_gate_in_warn_mode(cluster, tmp_path):
+def test_policy_warnings_and_status_name_each_problem_when_the_gate_is_in_warn_mode(
+    cluster, tmp_path
+):
     values = {
         "gate": "warn",
         "registration": {"pods": {"policies": True}},

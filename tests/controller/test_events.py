@@ -80,7 +80,7 @@ def test_heartbeat_timeout_of_any_responder_is_a_warning() -> None:
 @pytest.mark.parametrize(
     ("responders", "level"), [((), "ALL"), ((SURGE_RESPONDER,), "ALL"), ((FIRST,), "NOTABLE")]
 )
-def test_success_is_notable_only_with_a_custom_responder(
+def test_success_events_have_a_higher_level_only_if_the_pod_has_a_custom_responder(
     responders: tuple[str, ...], level: str
 ) -> None:
     scene = Scene(*responders)

@@ -251,7 +251,7 @@ def test_evictor_sends_heartbeats_while_calls_get_no_answer() -> None:
     assert plan.report.message is None
 
 
-def test_gate_request_waits_for_the_caller_and_keeps_its_heartbeat() -> None:
+def test_evictor_only_sends_heartbeats_for_a_gate_request_and_lets_the_caller_retry() -> None:
     scene = Scene()
     scene.request["spec"]["requester"] = GATE_REQUESTER
     for beat in range(10):
@@ -263,7 +263,7 @@ def test_gate_request_waits_for_the_caller_and_keeps_its_heartbeat() -> None:
         assert scene.report["heartbeatTime"] == format_time(START + after)
 
 
-def test_background_gate_request_is_evicted() -> None:
+def test_evictor_evicts_the_pod_of_a_gate_request_that_is_marked_as_background() -> None:
     scene = Scene()
     scene.request["spec"]["requester"] = GATE_REQUESTER
     scene.request["metadata"]["annotations"] = {BACKGROUND_ANNOTATION: "true"}

@@ -201,7 +201,7 @@ async def test_attempts_of_a_deleted_eviction_are_forgotten() -> None:
     assert trial.evictor._attempts == {}
 
 
-async def test_backoff_ends_once_each_time_the_pdb_opens() -> None:
+async def test_evictor_retries_once_without_backoff_each_time_the_pdb_allows_a_disruption() -> None:
     trial = Trial(BUDGET, BUDGET, None)
 
     async def allow(count: int, version: int) -> int:
@@ -254,7 +254,9 @@ async def seconds_until_evicted(trial: Trial, longest: int) -> float | None:
     return None
 
 
-async def test_pod_that_left_its_pdb_waits_for_the_next_healthy_pod() -> None:
+async def test_pod_no_longer_selected_by_its_pdb_is_evicted_once_that_pdb_has_a_healthy_pod() -> (
+    None
+):
     trial = await switching_over()
     assert await seconds_until_evicted(trial, 70) is None
     assert "budget web has no healthy pod" in trial.hands.reports[-1]["message"]
@@ -266,7 +268,7 @@ async def test_pod_that_left_its_pdb_waits_for_two_minutes_at_most() -> None:
     assert await seconds_until_evicted(await switching_over(), 600) == 120
 
 
-async def test_new_leader_also_waits_for_the_next_healthy_pod() -> None:
+async def test_new_leader_also_delays_the_eviction_until_the_pods_former_pdb_is_healthy() -> None:
     trial = await switching_over()
     assert await seconds_until_evicted(trial, 70) is None
     trial.evictor.forget(trial.view.evictions.get(KEY).uid)
@@ -290,7 +292,7 @@ async def test_pod_whose_pdb_was_deleted_does_not_wait() -> None:
         pytest.param([], 1, "replica", 0, id="no owner"),
     ],
 )
-async def test_pod_that_left_its_controller_s_pdb_before_the_first_call_waits(
+async def test_eviction_is_delayed_if_the_pod_left_its_owners_pdb_before_the_first_attempt(
     owners, desired, standby, seconds
 ) -> None:
     trial = Trial(None)
@@ -360,7 +362,7 @@ async def test_pdb_is_reported_once_it_has_blocked_the_caller_for_five_seconds()
     assert "the disruption budget web blocks it" in trial.hands.reports[-1]["message"]
 
 
-async def test_missing_retry_gets_one_event() -> None:
+async def test_evictor_records_one_event_if_the_caller_never_retries_the_eviction() -> None:
     trial = awaiting_retry()
     while trial.now < START + timedelta(hours=1):
         trial.now += await trial.evictor.run(ITEM)
@@ -368,6 +370,6 @@ async def test_missing_retry_gets_one_event() -> None:
     assert trial.events == ["EvictionAwaitsRetry"]
 
 
-def test_released_deadline_message_is_a_storage_format() -> None:
+def test_deadline_is_parsed_from_the_condition_message_that_earlier_releases_stored() -> None:
     message = "The eviction has not ended by the deadline of its requests, 2026-07-01T12:00:00Z."
     assert parse_requested_deadline(Condition(message=message)) == START

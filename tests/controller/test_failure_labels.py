@@ -30,11 +30,11 @@ from controller.metrics import Metrics
         (failures.WatchStalled(""), "Silent"),
     ],
 )
-def test_api_failure_has_its_released_label(failure, label):
+def test_api_failure_keeps_the_metric_label_of_earlier_releases(failure, label):
     assert failure.metric_label == failure_label(failure) == label
 
 
-async def test_stale_cache_has_its_released_label():
+async def test_stale_cache_failure_keeps_the_metric_label_of_earlier_releases():
     metrics, queue, failed = Metrics(), WorkQueue(), asyncio.Event()
 
     async def fail(_item):

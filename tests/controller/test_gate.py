@@ -225,20 +225,20 @@ def test_withdrawal_event_names_the_cause() -> None:
     assert preempted.endswith("another pod needs the slot.")
 
 
-def test_uncordon_by_cluster_autoscaler_withdraws_nothing() -> None:
+def test_uncordon_by_cluster_autoscaler_does_not_withdraw_the_request() -> None:
     request = request_called_ago(SECOND, cordoned=True)
     request.metadata.annotations[AUTOSCALER_ANNOTATION] = "true"
     assert plan_request(request) == GateRequestPlan(requeue_after=IDLE_TIMEOUT - SECOND)
 
 
-def test_background_request_and_zero_patience_never_expire() -> None:
+def test_request_never_expires_if_it_is_a_background_request_or_the_idle_timeout_is_zero() -> None:
     request = request_called_ago(IDLE_TIMEOUT)
     assert plan_gate_request(request, START, timedelta()) == GateRequestPlan()
     request.metadata.annotations[BACKGROUND_ANNOTATION] = "true"
     assert plan_request(request) == GateRequestPlan()
 
 
-async def test_resume_withdraws_an_uncordoned_drain_at_once() -> None:
+async def test_resuming_usher_withdraws_the_request_of_an_uncordoned_node_at_once() -> None:
     cluster = FakeCluster()
     cluster.add("aborted", SECOND, cordoned=True)
     await cluster.reconciler().withdraw_abandoned()

@@ -272,7 +272,7 @@ async def test_every_eviction_takes_six_writes(store: Store) -> None:
     assert list(store.pods) == ["bystander"]
 
 
-async def test_an_eviction_is_made_with_all_labels_and_owners(store: Store) -> None:
+async def test_new_eviction_needs_no_later_sync_of_labels_and_owners(store: Store) -> None:
     model = Model(store, lambda: None)
     populate(store)
     controller = Controller(model)

@@ -296,7 +296,7 @@ def test_evictions_end_when_the_last_node_fails() -> None:
 
 
 @sentence("when some nodes reappear, those that have not are evicted")
-def test_when_some_nodes_reappear_the_others_are_evicted() -> None:
+def test_nodes_that_stay_down_are_evicted_once_some_recover_from_a_total_outage() -> None:
     back = NodeChange(START + 600 * SECOND, ("b-000", "b-001"), Health.READY)
     found = simulate_nodes(cluster((20, 20), (4, 4)), back)
     assert seconds(found) == [610.0 + 10 * turn for turn in range(20)]

@@ -71,7 +71,7 @@ def test_requests_are_withdrawn_while_all_zones_are_down() -> None:
     assert plan.withdrawals == tuple(seen.requests.values())
 
 
-def test_when_some_nodes_reappear_the_others_are_evicted_after_10_seconds() -> None:
+def test_nodes_that_stay_down_are_evicted_10_seconds_after_a_total_outage_ends() -> None:
     down = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 3)])
     plan = plan_node_health(down, START)
     back = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 2)], budgets=plan.budgets)
@@ -97,7 +97,7 @@ def test_pods_are_evicted_unless_they_tolerate_the_taint() -> None:
     assert requested_pods(plan) == ["a-000-pod-1", "a-000-pod-2"]
 
 
-def test_a_node_waits_from_when_its_first_pod_is_due() -> None:
+def test_failed_node_is_queued_by_the_time_its_first_pod_is_due_for_eviction() -> None:
     pods = [
         pod("a-000", 0, 60 * SECOND),
         pod("a-000", 1, 20 * SECOND),

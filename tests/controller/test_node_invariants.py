@@ -359,7 +359,7 @@ def test_no_request_remains_after_all_nodes_recover(steps: list[Step]) -> None:
 
 
 @given(STEPS, st.sets(st.sampled_from(NAMES)), LIMITS)
-def test_no_node_is_served_twice_while_another_waits(
+def test_no_node_gets_a_second_eviction_round_while_another_in_its_zone_waits(
     steps: list[Step], refused: set[str], limits: ZoneRateLimits
 ) -> None:
     """This includes nodes whose requests the API server always refuses.

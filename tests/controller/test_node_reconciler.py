@@ -229,7 +229,7 @@ def test_no_node_is_evicted_while_nodes_cannot_be_read() -> None:
     assert {each.node for each in world.arrivals} == {"n0"}
 
 
-def test_dry_run_also_rereads_the_node_before_counting_it() -> None:
+def test_dry_run_does_not_count_a_recovered_node_as_evicted_when_the_watch_is_stale() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual_clocks(world):
@@ -240,7 +240,7 @@ def test_dry_run_also_rereads_the_node_before_counting_it() -> None:
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 0
 
 
-def test_no_request_is_sent_until_the_spent_token_is_saved_in_the_lease() -> None:
+def test_no_request_is_sent_until_the_rate_limit_state_is_saved_in_the_lease() -> None:
     """The token must be known to be spent before the first request is sent."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
@@ -302,7 +302,7 @@ def test_throttled_request_is_retried_without_a_new_token() -> None:
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 1
 
 
-def test_delayed_requests_do_not_exceed_the_rate_with_the_next_node() -> None:
+def test_throttled_requests_and_those_of_the_next_node_together_keep_the_rate_limit() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")
     with virtual_clocks(world):
@@ -396,7 +396,7 @@ def test_zone_earns_no_tokens_while_requests_wait_to_be_sent() -> None:
         assert plan.budgets[A].tokens == pytest.approx(0.5)
 
 
-def test_unreadable_stored_buckets_start_empty() -> None:
+def test_rate_limiter_starts_without_tokens_if_its_stored_state_is_corrupt() -> None:
     world = World()
     world.budgets = "{"
     world.turn(Health.UNREACHABLE, "n0")

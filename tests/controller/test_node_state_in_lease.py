@@ -60,7 +60,7 @@ async def check_outage_survives_the_pause(world):
 
 
 @pytest.mark.parametrize("is_restarted", [True, False], ids=["new process", "former leader"])
-def test_takeover_during_a_pause_keeps_the_outage_record(is_restarted):
+def test_leader_change_during_a_pause_keeps_the_total_outage_stored_in_the_lease(is_restarted):
     async def scenario():
         world = World(random.Random(1))
         world._known["nodes"], world._events["nodes"] = {}, []

@@ -153,13 +153,15 @@ def test_taint_evictions_are_withdrawn_in_a_total_outage() -> None:
         (tainted(of=Node("n", A, Health.UNREACHABLE, START)), True),
     ],
 )
-def test_a_request_is_kept_as_long_as_the_pod_has_to_leave(node: Node, *, kept: bool) -> None:
+def test_request_is_withdrawn_only_when_neither_a_taint_nor_node_failure_requires_it(
+    node: Node, *, kept: bool
+) -> None:
     only = served({"key": OTHER.key, "operator": "Exists"})
     found = plan(node, only, requests=[request(only)])
     assert bool(found.withdrawals) != kept
 
 
-def test_a_pod_that_tolerates_the_failure_stays_when_the_taint_goes() -> None:
+def test_request_is_withdrawn_with_the_custom_taint_if_the_pod_tolerates_the_failed_node() -> None:
     only = served({"key": "node.kubernetes.io/unreachable", "operator": "Exists"})
     failed = Node("n", A, Health.UNREACHABLE, START)
     assert plan(tainted(TAINT, of=failed), only, requests=[request(only)]).withdrawals == ()

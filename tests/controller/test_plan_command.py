@@ -194,7 +194,9 @@ def _dump() -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("write", [json.dumps, yaml.safe_dump, lambda it: json.dumps(it, indent=4)])
-def test_a_dump_of_kubectl_is_planned_as_a_whole(usher: Usher, write: Any) -> None:
+def test_plan_accepts_a_kubectl_dump_and_gives_the_same_plan_as_for_a_snapshot_line(
+    usher: Usher, write: Any
+) -> None:
     run = usher("plan", "--now", NOW, "-", stdin=write(_dump()))
     assert (run.exit_code, run.stderr) == (0, "1 planned\n")
     (answer,) = _answers(usher("plan", "-", stdin=_line()))

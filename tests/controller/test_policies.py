@@ -119,7 +119,7 @@ async def test_only_live_pods_are_counted_as_lacking_responders():
     assert cluster.counts() == [("own", 6, 2)]
 
 
-def test_status_follows_an_edit_at_once_and_pods_periodically():
+def test_policy_status_is_updated_at_once_after_an_edit_and_periodically_for_new_pods():
     async def scenario():
         cluster = FakeCluster()
         cache = new_cache(cluster)

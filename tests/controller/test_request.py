@@ -174,7 +174,7 @@ def test_new_eviction_needs_no_later_metadata_update() -> None:
     assert plan(ReconcileKind.METADATA, creation.key, seen, START) == Plan()
 
 
-def test_labels_follow_requests_and_outlive_the_pod() -> None:
+def test_eviction_role_labels_are_updated_from_its_requests_even_after_the_pod_is_gone() -> None:
     roles = {
         "acme.io/backup": "requester-responder",
         "acme.io/proxy": "responder",

@@ -59,7 +59,7 @@ def snapshot(
         ("CanceledDueToNoRequesters", timedelta(), HOUR, None),
     ],
 )
-def test_new_eviction_is_delayed_only_after_no_further_responder(
+def test_retry_delay_applies_only_after_an_eviction_failed_with_no_further_responder(
     reason: str, after: timedelta, damping: timedelta, wait: timedelta | None
 ) -> None:
     seen, now = snapshot(reason), START + after

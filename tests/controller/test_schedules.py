@@ -28,5 +28,5 @@ def test_final_statuses_are_correct_under_random_failures(chunk: int) -> None:
         assert not schedule.found, "\n".join((f"seed {seed}", *schedule.log))
 
 
-def test_same_seed_repeats_the_schedule() -> None:
+def test_random_failure_simulation_is_repeatable_with_the_same_seed() -> None:
     assert run_schedule(7).log == run_schedule(7).log

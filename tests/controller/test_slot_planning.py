@@ -43,7 +43,7 @@ def plan(*pods, requested="", budgets=()):
     }
 
 
-def test_oldest_call_gets_the_slot():
+def test_pod_that_has_been_queued_longest_gets_the_slot():
     assert plan(held("a", queued=1), held("b", queued=2)) == {"a": "BLOCK", "b": "GRANT"}
 
 
@@ -55,7 +55,7 @@ def test_primary_waits_while_its_standby_has_a_slot():
     assert plan(primary, standby, budgets=pdbs) == {"a": "BLOCK", "b": "GRANT"}
 
 
-def test_explicit_request_takes_a_slot_and_can_be_joined():
+def test_pod_with_an_explicit_request_shares_its_slot_with_the_gates_request():
     pods = held("a", queued=1), held("b", queued=2)
     assert plan(*pods, requested="a") == {"a": "GRANT", "b": "BLOCK"}
 
@@ -103,7 +103,7 @@ def test_refused_pod_is_retried_with_backoff(refusals, seconds, action):
     assert plan(held("a", queued=0, refusals=refusals, refusal_time=ago(seconds))) == {"a": action}
 
 
-def test_waiting_pod_holds_no_slot():
+def test_pod_held_by_a_policy_gives_its_slot_to_a_queued_pod():
     pods = held("a")._replace(waiting_since=START), held("b", queued=0)
     assert plan(*pods) == {"b": "GRANT"}
     assert plan(*pods, budgets=[budget(5, 4)]) == {"a": "YIELD", "b": "BLOCK"}
@@ -116,11 +116,11 @@ def test_surging_pod_gives_up_its_slot_while_a_policy_holds_it(until, action):
     assert plan(*pods, budgets=[budget(5, 4)]) == {"b": action}
 
 
-def test_request_that_was_active_for_long_survives_its_requeue():
+def test_long_running_request_that_is_queued_again_is_offered_a_slot_and_not_dropped():
     assert plan(held("a", called=3600, queued=1)) == {"a": "OFFER"}
 
 
-def test_old_call_starts_nothing():
+def test_queued_pod_is_granted_no_slot_if_its_eviction_call_is_old_or_its_node_uncordoned():
     assert plan(held("a", 100, 100)) == {"a": "OFFER"}
     assert plan(held("a", 1200, 1200)) == {"a": "DEQUEUE"}
     assert plan(held("a", 1, 1, cordoned_node="node-1")) == {"a": "DEQUEUE"}
@@ -143,7 +143,9 @@ def test_old_call_starts_nothing():
     ],
     ids=["idle", "retrying", "one call", "mid-cycle", "both idle", "background", "autoscaler"],
 )
-def test_only_a_retrying_caller_takes_an_idle_slot(holder, waiter, expected):
+def test_unused_slot_is_reassigned_only_to_a_pod_whose_caller_is_still_retrying(
+    holder, waiter, expected
+):
     assert plan(held("a", **holder), held("b", blocked_by=BEHIND_A, **waiter)) == expected
 
 
@@ -152,7 +154,7 @@ def annotation_changes(*pods, patience=IDLE_TIMEOUT):
     return [each.annotations for each in updates]
 
 
-def test_pod_whose_caller_returned_after_a_preemption_keeps_its_slot():
+def test_pod_whose_caller_retried_after_losing_a_slot_does_not_lose_it_again():
     waiter = held("b", called=20, queued=25, blocked_by=BEHIND_A)
     (changes,) = annotation_changes(held("a", called=300), waiter)
     assert changes["usher.dev/preemption-time"] == ago(0)
@@ -162,6 +164,6 @@ def test_pod_whose_caller_returned_after_a_preemption_keeps_its_slot():
 
 
 @pytest.mark.parametrize(("seconds", "is_removed"), [(1199, False), (1200, True)])
-def test_preemption_does_not_count_in_a_later_drain(seconds, is_removed):
+def test_record_of_a_lost_slot_is_cleared_when_a_later_drain_queues_the_pod(seconds, is_removed):
     (changes,) = annotation_changes(held("a", queued=0, preemption_time=ago(seconds)))
     assert ("usher.dev/preemption-time" in changes) is is_removed

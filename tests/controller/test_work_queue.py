@@ -39,7 +39,7 @@ def test_items_are_taken_by_priority_and_then_in_order() -> None:
     assert [taken(schedule, 0) for _ in range(3)] == [B, A, late]
 
 
-def test_items_of_one_lane_are_not_processed_concurrently() -> None:
+def test_work_items_with_the_same_lane_key_are_not_processed_concurrently() -> None:
     schedule: QueueState[Thing] = QueueState()
     first, second = Thing("1", "flow"), Thing("2", "flow")
     schedule.add(first, 0)
@@ -168,7 +168,7 @@ def test_urgent_item_is_taken_first() -> None:
     assert [thing.name for thing in found if thing] == ["urgent", "1"]
 
 
-def test_pools_have_separate_workers_but_share_lane_exclusion() -> None:
+def test_worker_pools_are_separate_but_never_process_the_same_lane_key_concurrently() -> None:
     schedule: QueueState[Thing] = QueueState()
     slow, quick = Thing("slow", "flow", pool="slow"), Thing("quick", "flow")
     other = Thing("other", "other")

@@ -77,7 +77,7 @@ def test_request_in_flight_stops_refill_of_its_zone_only(
     assert (found[A].tokens, found[B].tokens) == (pytest.approx(0.2), pytest.approx(0.7))
 
 
-def test_request_that_never_arrived_does_not_reduce_tokens(
+def test_zone_keeps_earning_rate_limit_tokens_if_a_request_never_reached_the_api_server(
     budgets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     clocks.pass_by(5)
@@ -86,7 +86,9 @@ def test_request_that_never_arrived_does_not_reduce_tokens(
     assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
-def test_refund_restores_the_token_and_queue_position(budgets: ZoneRateLimiter) -> None:
+def test_refunding_a_rate_limit_token_restores_it_and_the_nodes_queue_position(
+    budgets: ZoneRateLimiter,
+) -> None:
     budgets.update({A: ZoneBucket(START, CAPACITY, RATE, {"n1": START}).spend_token("n2")}, None)
     budgets.refund_token(A, "n2")
     assert budgets.buckets_before_refill(START)[A] == ZoneBucket(
@@ -122,7 +124,7 @@ def test_next_leader_inherits_the_last_outage(
     assert inherited(budgets, clocks).outage == Outage(seen=START + SECOND, is_over=is_over)
 
 
-def test_state_stored_without_an_outage_restores_none(
+def test_next_leader_inherits_no_total_outage_if_none_was_stored(
     budgets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     assert "outage" not in budgets.serialize()

@@ -101,7 +101,7 @@ def test_cluster_that_shrinks_to_50_nodes_stops_and_loses_its_tokens() -> None:
     assert found == [(300, "a-000")]
 
 
-def test_a_threshold_that_is_crossed_again_and_again_keeps_the_lower_rate() -> None:
+def test_zone_that_flaps_around_the_unhealthy_threshold_keeps_the_lower_eviction_rate() -> None:
     """54 and 55 of 100 nodes fail in alternate seconds. The lower rate applies between plans."""
     more, less = failed(A, 100, 55), failed(A, 100, 54)
     stages = [(second, more if second % 2 else less) for second in range(300)]

@@ -168,7 +168,7 @@ def test_deprecated_zone_labels_are_ignored() -> None:
     assert node("True", {f"{old}/region": "eu-1", f"{old}/zone": "a"}).zone == Zone()
 
 
-def test_custom_taints_are_the_no_execute_taints_not_about_health() -> None:
+def test_only_no_execute_taints_unrelated_to_node_health_are_read_as_custom_taints() -> None:
     added = format_time(START)
     mine = {"key": "a.io/b", "value": "c", "effect": "NoExecute"}
     soft = {"key": "a.io/d", "effect": "NoSchedule"}

@@ -56,7 +56,9 @@ def test_missing_package_is_unavailable(package: Package) -> None:
         download.downloaded(package._replace(version="2"))
 
 
-def test_other_platforms_use_the_index(package: Package, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_package_for_an_unpinned_platform_is_looked_up_in_the_channel_index(
+    package: Package, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(download, "PINNED_PLATFORM", "another")
     pinned = package._replace(build="another.conda", sha256="0" * 64)
     assert (download.downloaded(pinned) / "tool").read_text() == "program"

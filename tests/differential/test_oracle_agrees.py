@@ -57,7 +57,7 @@ def _native(answer: dict[str, Any]) -> set[Cause]:
     return found
 
 
-def test_oracle_agrees_on_fresh_cases(oracle: Oracle) -> None:
+def test_rules_agree_with_upstream_validation_on_new_random_cases(oracle: Oracle) -> None:
     seed = int(os.environ["USHER_TEST_SEED"])
     print(f"{COUNT} random cases, USHER_TEST_SEED={seed}")
     cases = Generator(random.Random(seed)).cases(COUNT)

@@ -11,14 +11,14 @@ from tests.examples.shell import ROOT, blocks
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 
 
-def test_denial_is_what_the_command_prints(monkeypatch):
+def test_denial_shown_in_the_readme_matches_the_commands_output(monkeypatch):
     monkeypatch.chdir(ROOT)
     command, *shown = blocks(README, "console")[0].splitlines()
     result = CliRunner().invoke(usher, shlex.split(command.removeprefix("$ usher ")))
     assert (result.exit_code, result.output.splitlines()) == (1, shown)
 
 
-def test_policy_has_the_wait_of_the_example():
+def test_readme_policy_matches_the_keep_available_example():
     (policy,) = map(yaml.safe_load, blocks(README, "yaml"))
     example = yaml.safe_load((ROOT / "examples/policies/keep-available.yaml").read_text())
     del example["spec"]["namespaceSelector"]

@@ -25,7 +25,7 @@ def _outcomes() -> list[Outcome]:
     return [*constants, *made]
 
 
-def test_every_reason_is_explained() -> None:
+def test_requesters_page_lists_every_eviction_condition_reason() -> None:
     rows = re.findall(r"^\| (?:`(\w+)`|none) \| `(\w+)` \|", PAGE, re.MULTILINE)
     wanted = set()
     for outcome in _outcomes():
@@ -38,7 +38,7 @@ def test_every_reason_is_explained() -> None:
     assert set(rows) == wanted
 
 
-def test_every_refusal_is_explained() -> None:
+def test_requesters_page_lists_every_invalid_target_message() -> None:
     told = re.findall(r"^\| `(Target .+?)(?: …)?` \|", PAGE, re.MULTILINE)
     source = inspect.getsource(request) + inspect.getsource(target)
     said = re.findall(r"\"(Target [^\"]+)\"", source)

@@ -99,7 +99,7 @@ def test_only_the_lease_holder_acts(database):
     assert "Traceback" not in leader.tail()
 
 
-def test_unready_until_the_missing_permission_is_granted(database):
+def test_responder_is_unready_until_its_missing_rbac_permission_is_granted(database):
     port = free_port()
     health = ("--health-host=127.0.0.1", f"--health-port={port}")
     with responding(database, "true", *health, rights="acme.io/other") as responder:

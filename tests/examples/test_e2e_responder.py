@@ -97,7 +97,9 @@ def test_failed_command_is_reported_and_retried(database: Database) -> None:
     assert database.entry(EVICTION)["message"] == "Drained: done"
 
 
-def test_responder_with_hand_over_completes_its_turn_when_it_gives_up(database: Database) -> None:
+def test_responder_with_the_hand_over_flag_completes_its_turn_when_it_gives_up(
+    database: Database,
+) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, "false", "--patience", "1", "--hand-over"):
         ended = database.wait_for_reason("evictions", EVICTION, "PodDeleted")
@@ -105,7 +107,9 @@ def test_responder_with_hand_over_completes_its_turn_when_it_gives_up(database: 
     assert database.entry(EVICTION)["message"].startswith("Gave up: ")
 
 
-def test_responder_without_hand_over_times_out_after_it_gives_up(database: Database) -> None:
+def test_responder_without_the_hand_over_flag_times_out_after_it_gives_up(
+    database: Database,
+) -> None:
     database.request(database.create_pod("db-0", NAME), "drain")
     with responding(database, "false", "--patience", "1"):
 
@@ -125,7 +129,7 @@ def test_responder_without_hand_over_times_out_after_it_gives_up(database: Datab
     assert "completionTime" not in database.entry(EVICTION)
 
 
-def test_stops_when_the_request_is_withdrawn(database: Database) -> None:
+def test_responder_stops_its_command_when_the_request_is_withdrawn(database: Database) -> None:
     drain = database.script_that_waits("trap 'touch undone; exit 1' TERM; touch begun")
     pod = database.create_pod("db-0", NAME)
     database.request(pod, "drain")

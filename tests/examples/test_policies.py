@@ -7,7 +7,7 @@ from tests.examples.shell import ROOT, blocks, page
 EXAMPLES = sorted((ROOT / "examples/policies").glob("*.yaml"))
 
 
-def test_every_recipe_is_an_example():
+def test_every_policy_in_the_manual_is_also_in_the_examples_folder():
     text = page("policies.md") + page("keep-available.md")
     recipes = [yaml.safe_load(block) for block in blocks(text, "yaml")]
     specs = [yaml.safe_load(path.read_text())["spec"] for path in EXAMPLES]

@@ -56,7 +56,7 @@ async def test_command_runs_without_permission_to_get_pods(monkeypatch) -> None:
 
 
 @pytest.mark.parametrize(("hand_over", "outcome"), [(True, "given up"), (False, "failed")])
-async def test_command_is_not_run_once_patience_has_expired(
+async def test_command_is_not_run_once_the_timeout_of_the_patience_flag_has_passed(
     tmp_path: Path, *, hand_over: bool, outcome: str
 ) -> None:
     eviction = await _run_turn(_example(f"touch {tmp_path}/run", patience=-1, hand_over=hand_over))

@@ -94,7 +94,9 @@ def test_deployments_stay_up_without_extra_nodes_or_pods(cluster, disrupt, sizes
     assert is_quiet
 
 
-def test_surge_outlasts_the_silence_of_a_restarted_karpenter(cluster, restart_karpenter, tmp_path):
+def test_surge_finishes_although_a_restarted_karpenter_stops_retrying_evictions(
+    cluster, restart_karpenter, tmp_path
+):
     """A restart empties Karpenter's eviction queue, and it adds no marked pod to that."""
     pool = protected_pool(cluster, "10m", single_seconds=100)
     with (
@@ -114,7 +116,9 @@ def test_surge_outlasts_the_silence_of_a_restarted_karpenter(cluster, restart_ka
         assert pool.outcome() == CHEAPEST
 
 
-def test_node_goes_at_the_limit_if_the_controller_dies(cluster, controller):
+def test_karpenter_removes_the_node_at_the_hold_time_limit_if_the_controller_dies(
+    cluster, controller
+):
     pool = protected_pool(cluster, "90s")
     with started(pool) as old_claims:
         pool.expire()

@@ -36,7 +36,7 @@ def play_with_one_slot(scenario):
     play(3, prepared)
 
 
-def test_missed_deadline_frees_the_slot():
+def test_request_that_missed_its_deadline_frees_its_slot_for_another_pod():
     async def scenario(model):
         await miss_deadline(model, 600)
         await evict(model, "db-1")
@@ -44,7 +44,7 @@ def test_missed_deadline_frees_the_slot():
     play_with_one_slot(scenario)
 
 
-def test_old_deadline_does_not_skip_responders():
+def test_deadline_missed_long_ago_does_not_let_a_later_drain_skip_responders():
     async def scenario(model):
         uid = await miss_deadline(model, 600)
         await evict(model, "db-0")
@@ -53,7 +53,7 @@ def test_old_deadline_does_not_skip_responders():
     play_with_one_slot(scenario)
 
 
-def test_call_right_after_the_deadline_skips_responders():
+def test_eviction_call_right_after_a_missed_deadline_skips_responders():
     async def scenario(model):
         await miss_deadline(model, 5)
         await evict(model, "db-0")

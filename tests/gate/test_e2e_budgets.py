@@ -299,5 +299,5 @@ def outcomes(request, tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_scenario_ends_like_its_control(outcomes, name):
+def test_pdb_scenario_ends_the_same_with_and_without_responders(outcomes, name):
     outcomes[name].result()

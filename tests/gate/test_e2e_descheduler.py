@@ -57,7 +57,9 @@ def run_cycle(replicas: Replicas, *flags: str) -> str:
     return done.stderr
 
 
-def test_limit_of_one_holds_with_and_without_responders(cluster: Cluster) -> None:
+def test_descheduler_keeps_its_limit_of_one_eviction_with_and_without_responders(
+    cluster: Cluster,
+) -> None:
     control, guarded = Replicas(cluster, 6, {}), Replicas(cluster, 6, WITH_RESPONDER)
     finished: set[str] = set()
     for _ in range(2):

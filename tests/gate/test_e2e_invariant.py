@@ -198,7 +198,9 @@ def test_call_that_another_webhook_denies_evicts_nothing(cluster, webhook):
     assert compare(cluster, scenario) == (403, True)
 
 
-def test_aborted_drain_is_undone_unless_the_autoscaler_uncordons(cluster, tmp_path):
+def test_uncordon_cancels_the_eviction_of_an_aborted_drain_but_not_of_the_autoscaler(
+    cluster, tmp_path
+):
     """There is no control: without a responder, the first call evicts the pod."""
     aborted, scaled = (Workload(cluster, has_responder=True) for _ in range(2))
     aborted.deploy()
@@ -220,7 +222,7 @@ def test_aborted_drain_is_undone_unless_the_autoscaler_uncordons(cluster, tmp_pa
     assert reasons(scaled.eviction("pod-1-db-0")) == set()
 
 
-def test_pause_then_resume_evicts_nothing(cluster, controller):
+def test_drain_aborted_while_usher_is_paused_evicts_nothing_after_the_resume(cluster, controller):
     db = Workload(cluster, has_responder=True)
     db.deploy(2)
     before = db.running()

@@ -18,13 +18,13 @@ def drain(*workloads, drains=None, **options):
     return result.cluster.workloads
 
 
-def test_last_ready_pod_of_a_pair_still_goes_last_after_at_most():
+def test_last_ready_of_two_replicas_is_evicted_after_a_held_job_despite_its_own_time_limit():
     after = drain(WorkloadSpec("db", "StatefulSet", (NODE,) * 2, at_most=40, is_tied=True), JOB)
     assert after["db"].outages[0].start >= after["job"].pods[0].deleted
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
-def test_evicted_broken_pod_counts_as_unavailable_for_only_half_of_at_most(kind):
+def test_evicted_broken_replica_blocks_the_others_only_briefly_so_there_is_no_outage(kind):
     faults = (Fault(0, -600, is_lasting=True),)
     after = drain(WorkloadSpec("web", kind, (NODE,) * 4, at_most=180, faults=faults))
     assert not after["web"].outages
@@ -37,7 +37,7 @@ def test_recovery_of_a_broken_pod_does_not_allow_an_extra_eviction():
     assert second - first > 35
 
 
-def test_single_replica_in_a_stuck_rollout_stays_until_its_limit():
+def test_single_replica_in_a_stuck_rollout_is_held_until_its_time_limit():
     spec = WorkloadSpec("web", "Deployment", (NODE,), at_most=60, stuck_nodes=(NODE,))
     pod = drain(spec, has_surge=False)["web"].pods[0]
     assert pod.deleted - pod.calls[0].began == pytest.approx(60, abs=10)

@@ -44,7 +44,7 @@ def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
 
 
 @pytest.mark.parametrize("seed", CLOCK_SEEDS)
-def test_holds_end_when_the_documented_clock_rule_says(seed):
+def test_holds_end_at_the_time_that_the_documented_timer_rules_predict(seed):
     assert hold_clock_model.violations(seed) == []
 
 
@@ -67,7 +67,7 @@ def test_surge_wastes_no_node_or_pod_and_leaves_no_trace(seed, theme):
     assert not result.violations, result.report()
 
 
-def test_model_notices_if_the_autoscaler_is_not_told_of_replacements(monkeypatch):
+def test_model_check_fails_if_surge_does_not_annotate_replaced_pods_for_the_autoscaler(monkeypatch):
     monkeypatch.setattr(marker, "plan_mark", lambda *_: None)
     assert availability_model_reports(hold_availability_costs.MORE_NODES, "autoscaler")
 
@@ -78,7 +78,7 @@ def test_model_notices_if_surge_gives_up_a_ready_replacement(monkeypatch):
     assert availability_model_reports(hold_availability_costs.LOST_REPLACEMENT, "rollouts")
 
 
-def test_model_notices_if_one_pod_too_many_gets_a_turn(monkeypatch):
+def test_model_check_fails_if_one_pod_too_many_gets_a_turn(monkeypatch):
     allowed = _availability_plan.max_unavailable
     monkeypatch.setattr(_availability_plan, "max_unavailable", lambda size: allowed(size) + 1)
     assert availability_model_reports(hold_availability_judges.EARLY)
@@ -87,12 +87,12 @@ def test_model_notices_if_one_pod_too_many_gets_a_turn(monkeypatch):
 @pytest.mark.parametrize(
     "message", [hold_availability_downtime.WORSE, hold_availability_judges.NOT_LAST]
 )
-def test_model_notices_if_no_pod_goes_last(monkeypatch, message):
+def test_model_check_fails_if_no_pod_is_held_to_be_evicted_last(monkeypatch, message):
     monkeypatch.setattr(_availability, "plan_last_place", lambda *_, **__: None)
     assert availability_model_reports(message)
 
 
-def test_model_notices_if_time_with_a_free_turn_counts_toward_the_limit(monkeypatch):
+def test_model_check_fails_if_the_hold_timer_runs_while_the_workload_can_spare_a_pod(monkeypatch):
     monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
     seeds = (75, *AVAILABILITY_SEEDS)  # few scenes resume a drain at the right moment
     assert availability_model_reports(hold_availability_judges.SKIPPED_TURN, seeds=seeds)

@@ -360,7 +360,7 @@ def test_abandoned_drain_leaves_nothing_behind(seed):
 
 
 @pytest.mark.parametrize("seed", range(SEEDS // 3))
-def test_abandoned_slot_does_not_starve_a_drain(seed):
+def test_slot_of_an_abandoned_drain_is_reassigned_so_that_another_drain_finishes(seed):
     """Requests never expire here, so the slot must be taken away."""
 
     async def scenario(model):

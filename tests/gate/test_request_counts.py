@@ -77,7 +77,7 @@ def requests_per_pod(deployments):
     return {kind: count / (deployments + 1) for kind, count in kinds.most_common()}
 
 
-def test_replaced_pod_gets_each_event_once():
+def test_surge_records_each_event_once_for_the_pod_and_its_deployment():
     events = filter(None, (each.event for each in drain(single("web"))))
     assert [(each["involvedObject"]["kind"], each["reason"]) for each in events] == [
         ("Pod", "EvictionHeld"),
@@ -89,7 +89,7 @@ def test_replaced_pod_gets_each_event_once():
 
 
 @pytest.mark.slow
-def test_requests_for_each_pod_do_not_grow_with_its_node():
+def test_api_requests_per_pod_do_not_grow_with_the_number_of_pods_on_the_node():
     few, many = requests_per_pod(10), requests_per_pod(30)
     assert sum(few.values()) <= 37, few
     assert controller_requests(many) <= 1.1 * controller_requests(few), (few, many)

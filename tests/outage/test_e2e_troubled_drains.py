@@ -58,7 +58,7 @@ def wait_for_last_places(pool):
     eventually(go_last, "both databases wait for the Job")
 
 
-def test_node_bound_databases_go_after_a_held_job_even_if_the_controller_is_killed(
+def test_node_bound_databases_are_evicted_after_a_held_job_despite_a_controller_kill(
     cluster, tmp_path
 ):
     pools = {tool: NodeBoundPool(cluster) for tool in (KubectlDrain, UsherDrain)}
@@ -212,5 +212,5 @@ def outcomes(cluster, tmp_path_factory):
 
 
 @pytest.mark.parametrize("scene", SCENES)
-def test_troubled_drain_scenario_ends_as_expected(outcomes, scene):
+def test_each_drain_scenario_with_failures_ends_as_expected(outcomes, scene):
     outcomes[scene].result()

@@ -55,7 +55,7 @@ def test_usher_check_reports_the_new_finding(tree):
 
 
 @pytest.mark.exhaustive
-def test_whole_recipe_passes_the_checks(tree):
+def test_finding_added_by_the_contributor_guide_passes_type_import_and_docs_checks(tree):
     tree.check_types_and_layers()
     checks = ("compat/test_new_names.py", "docs/test_pages.py", "cli/test_explain.py")
     tree.run("pytest", *(f"tests/{each}" for each in checks))
@@ -69,7 +69,9 @@ def test_whole_recipe_passes_the_checks(tree):
         ("docs/check.md", f"add a row for {NAME} to docs/check.md"),
     ],
 )
-def test_skipped_edit_fails_a_test_that_names_it(tree, file, advice):
+def test_skipping_a_step_of_the_contributor_guide_fails_a_test_that_names_the_step(
+    tree, file, advice
+):
     (tree.root / file).write_bytes((ROOT / file).read_bytes())
     assert advice in tree.run("pytest", "tests/cli/check/test_catalog.py", check=False)
 
@@ -82,7 +84,7 @@ def test_skipped_edit_fails_a_test_that_names_it(tree, file, advice):
         ('    """', f"give the function of {NAME} a docstring"),
     ],
 )
-def test_omitted_line_fails_a_test_that_names_it(tree, start, advice):
+def test_omitting_a_line_of_a_new_finding_fails_a_test_that_says_what_to_add(tree, start, advice):
     module = tree.root / MODULE
     lines = module.read_text(encoding="utf-8").splitlines(keepends=True)
     module.write_text("".join(each for each in lines if not each.startswith(start)), "utf-8")

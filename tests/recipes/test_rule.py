@@ -26,7 +26,7 @@ def test_new_rule_denies_a_write(tmp_path):
 
 
 @pytest.mark.exhaustive
-def test_whole_recipe_passes_the_checks(tmp_path):
+def test_rule_added_by_the_contributor_guide_passes_type_import_and_test_checks(tmp_path):
     tree = Tree(tmp_path)
     tree.follow(RECIPE)
     tree.check_types_and_layers()

@@ -19,7 +19,7 @@ def test_new_condition_works_everywhere_after_at_most_three_edited_files(tmp_pat
 
 
 @pytest.mark.exhaustive
-def test_whole_recipe_passes_the_checks(tmp_path):
+def test_wait_condition_added_by_the_contributor_guide_passes_type_import_and_test_checks(tmp_path):
     tree = Tree(tmp_path)
     tree.follow(RECIPE)
     tree.check_types_and_layers()
@@ -35,7 +35,9 @@ def test_whole_recipe_passes_the_checks(tmp_path):
         ("_policy_until.py", "Required()] = None\n", "wait.until.forgotten"),
     ],
 )
-def test_field_without_an_entry_fails_a_test_that_names_it(tmp_path, file, last_field, name):
+def test_new_wait_field_missing_from_the_condition_table_fails_a_test_that_names_it(
+    tmp_path, file, last_field, name
+):
     tree = Tree(tmp_path)
     path = tree.root / "rules" / file
     before, _, after = path.read_text(encoding="utf-8").rpartition(last_field)

@@ -97,7 +97,7 @@ def test_validation_and_warnings_name_the_field(value, text):
 
 
 @pytest.mark.parametrize(("uptime", "minutes"), [("90m", 30), ("30m", 0)])
-def test_forecast_predicts_the_rest_of_the_wait(uptime, minutes):
+def test_preflight_predicts_the_remaining_wait_of_the_new_condition(uptime, minutes):
     started_an_hour_ago = pod(DB)
     state = cluster(started_an_hour_ago, policy(DB, wait=WAIT | {"minUptime": uptime}))
     assert check_pod(started_an_hour_ago, state.context).wait.limit == minutes * MINUTE

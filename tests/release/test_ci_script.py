@@ -68,7 +68,7 @@ def test_arguments_choose_stages(ci):
     assert "there is no stage tests" in unknown.stderr
 
 
-def test_files_that_lower_a_count_are_repeated_in_the_extended_run():
+def test_tests_that_run_fewer_iterations_in_ci_are_marked_for_the_extended_run():
     texts = {file: file.read_text() for file in (ROOT / "tests").rglob("test_*.py")}
     lowered = [file for file, text in texts.items() if re.search(r"count\(.*in_ci=", text)]
     assert lowered
@@ -92,7 +92,7 @@ def collected_by(target, files):
 
 
 @pytest.mark.slow
-def test_each_case_is_in_exactly_one_run():
+def test_each_test_case_is_selected_by_exactly_one_make_target():
     files = ("tests/controller/test_e2e_chaos.py", "tests/gate/test_e2e_invariant.py")
     targets = ("test-core", "test-prebuilt", "test-extended-e2e")
     core, prebuilt, extended = (collected_by(target, files) for target in targets)

@@ -22,6 +22,8 @@ TURN = ActiveResponder("db.acme.io/failover", 1, 1, start_time=START)
         ({"start_time": None}, 600, False),
     ],
 )
-def test_responder_is_absent_without_a_first_heartbeat(changes, seconds, is_absent):
+def test_responder_is_reported_as_not_running_if_its_first_heartbeat_is_overdue(
+    changes, seconds, is_absent
+):
     message = absent_responder_message(TURN._replace(**changes), START + timedelta(seconds=seconds))
     assert message.startswith("responder db.acme.io/failover is not running") is is_absent

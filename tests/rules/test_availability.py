@@ -70,7 +70,7 @@ def answered(answer, seen=None):
         ("StatefulSet/db", 1, False, True, Protection.NONE),
     ],
 )
-def test_protection_depends_on_workload_size_pdb_and_surge(
+def test_keep_available_chooses_its_method_by_workload_size_pdb_and_surge_support(
     workload, size, has_pdb, has_surge, wanted
 ):
     assert choose_protection(workload, size, has_pdb=has_pdb, has_surge=has_surge) is wanted
@@ -90,7 +90,7 @@ def test_jobs_daemon_sets_and_bare_pods_are_not_services():
     assert all(map(is_service, (WEB, "StatefulSet/db", "Cluster/postgres")))
 
 
-def test_terminating_pod_counts_as_a_replica_only_if_its_successor_must_wait():
+def test_terminating_pod_counts_as_a_replica_in_a_stateful_set_but_not_in_a_deployment():
     assert counts_as_replica("StatefulSet/db", is_terminating=True, has_ended=True)
     assert not counts_as_replica(WEB, is_terminating=True, has_ended=False)
     assert counts_as_replica(WEB, is_terminating=False, has_ended=False)
@@ -105,7 +105,7 @@ def test_keep_available_holds_only_a_serving_pod(is_held):
     assert concerns_workload(called(seen)) is is_held
 
 
-def test_pod_is_held_until_the_limit_if_the_leader_gives_no_answer():
+def test_pod_is_held_until_its_time_limit_if_the_controller_never_gives_it_a_turn():
     hold = called(serving())
     assert hold.status.reason == (
         "ResponderPolicy keep holds the pod to keep its workload available (Usher's controller "
@@ -120,7 +120,7 @@ def test_reason_names_the_workload_and_the_pod_that_is_waited_for():
     assert "to keep Deployment/web available (pod web-1 is unavailable); waiting until" in reason
 
 
-def test_turn_lasts_ten_seconds_and_is_renewed_after_four():
+def test_turn_to_be_evicted_expires_after_ten_seconds_and_is_renewed_after_four():
     hold = answered(TURN)
     assert not decide_hold(hold, serving(), at(0) + 9 * SECOND).holds
     assert decide_hold(hold, serving(), at(0) + 10 * SECOND).holds
@@ -130,7 +130,7 @@ def test_turn_lasts_ten_seconds_and_is_renewed_after_four():
 
 
 @pytest.mark.parametrize("answer", [NO_ROOM, WorkloadAnswer(WEB, Protection.TURNS)])
-def test_withdrawn_turn_keeps_the_recorded_workload_size_for_a_while(answer):
+def test_hold_keeps_the_workload_size_for_15_seconds_after_its_pod_loses_its_turn(answer):
     hold = record_answer(answered(TURN), answer, serving(), at(0) + SECOND)
     assert decide_hold(hold, serving(), at(0) + SECOND).holds
     gone = review_hold(hold, Observation(is_leaving=True), PATIENCE, at(30)).hold
@@ -141,25 +141,25 @@ def test_withdrawn_turn_keeps_the_recorded_workload_size_for_a_while(answer):
     assert not decide_hold(renewed, serving(), at(0) + 2 * SECOND).holds
 
 
-def test_recorded_size_is_dropped_when_the_workload_has_shrunk_to_one_pod():
+def test_hold_forgets_the_workload_size_when_the_workload_has_shrunk_to_one_pod():
     assert record_answer(answered(TURN), SURGED, serving(), at(0)).status.workload.size == 0
 
 
 @pytest.mark.parametrize("protection", [Protection.PDB, Protection.NONE])
-def test_pod_that_keep_available_does_not_protect_has_no_clock(protection):
+def test_pod_that_keep_available_does_not_protect_is_not_held_and_has_no_hold_timer(protection):
     hold = answered(WorkloadAnswer(WEB, protection))
     assert hold.status.clocks.policies == ()
     assert not decide_hold(hold, serving(), at(5)).holds
     assert concerns_workload(hold)
 
 
-def test_pod_that_leaves_its_pdb_gets_the_whole_limit():
+def test_pod_that_is_no_longer_covered_by_a_pdb_gets_the_full_hold_time_limit():
     hold = called(serving(), answered(WorkloadAnswer(WEB, Protection.PDB)), 60)
     hold = record_answer(hold, NO_ROOM, serving(), at(60))
     assert called(serving(), hold, 60).status.limit_time == at(70)
 
 
-def test_turn_is_wanted_only_when_no_other_condition_holds_the_pod():
+def test_pod_asks_for_a_turn_only_when_no_other_policy_holds_it():
     hold = called(serving("busy"))
     assert "while its labels match busy=true; then ResponderPolicy keep" in hold.status.reason
     assert hold.status.limit_time == at(250)
@@ -167,14 +167,14 @@ def test_turn_is_wanted_only_when_no_other_condition_holds_the_pod():
     assert wants_turn(hold, serving("busy", busy=False), at(1))
 
 
-def test_probe_is_asked_and_named_before_the_turn():
+def test_http_probe_runs_and_is_named_in_the_hold_reason_before_the_pod_awaits_a_turn():
     decision = decide_hold(NEW, serving("probe"), at(0))
     assert decision.probes
     assert decision.reason.startswith("ResponderPolicy probe holds the pod until GET")
     assert not decision.awaits_workload
 
 
-def test_single_replica_waits_for_surge_until_the_limit():
+def test_single_replica_waits_for_its_surge_replacement_until_the_hold_time_limit():
     hold = answered(SURGED)
     decision = decide_hold(hold, serving(), at(9))
     assert (decision.holds, decision.surge_until) == (False, at(10))
@@ -185,18 +185,18 @@ def test_single_replica_waits_for_surge_until_the_limit():
     assert "to keep Deployment/web available (no replacement is ready)" in decision.message
 
 
-def test_surge_is_not_awaited_on_a_node_that_is_gone_or_while_another_policy_holds():
+def test_pod_does_not_wait_for_surge_if_its_node_is_deleted_or_another_policy_holds_it():
     assert decide_hold(answered(SURGED), serving(node=DELETED_NODE), at(1)).surge_until is None
     decision = decide_hold(answered(SURGED, serving("busy")), serving("busy"), at(1))
     assert (decision.holds, decision.surge_until) == (True, None)
 
 
-def test_pod_whose_responder_has_started_needs_no_further_turn():
+def test_keep_available_does_not_hold_a_pod_whose_responder_has_started():
     decision = decide_hold(answered(TURN), serving(is_disrupted=True), at(5))
     assert (decision.holds, decision.reason) == (False, "")
 
 
-def test_record_of_an_evicted_pod_stays_until_the_pod_is_replaced():
+def test_hold_of_an_evicted_pod_is_kept_until_the_pod_is_replaced():
     def review(hold, minutes):
         return review_hold(hold, Observation(is_leaving=True), PATIENCE, at(minutes)).hold
 
@@ -211,7 +211,7 @@ def test_record_of_an_evicted_pod_stays_until_the_pod_is_replaced():
     assert review(gone, 120) is None
 
 
-def test_drain_that_is_given_up_loses_its_turn_and_its_clock():
+def test_abandoned_drain_clears_the_pods_turn_and_its_keep_available_timer():
     hold = review_hold(answered(TURN), Observation(serving(node=OPEN)), PATIENCE, at(0)).hold
     assert hold is None
     seen = serving("job", node=OPEN)
@@ -228,12 +228,12 @@ def test_limit_does_not_run_out_while_usher_is_paused(is_paused, limit):
 
 
 @pytest.mark.parametrize("restart_policy", ["Never", "OnFailure"])
-def test_pod_that_runs_to_completion_is_no_service(restart_policy):
+def test_keep_available_does_not_treat_a_run_to_completion_pod_as_a_service(restart_policy):
     assert not is_service("Workflow/build", restart_policy)
     assert is_service("Workflow/build", "Always")
 
 
-def test_workers_of_a_deployment_are_a_service_of_their_own():
+def test_worker_pods_owned_directly_by_a_deployment_are_a_service_that_cannot_surge():
     workers = workload_of([OwnerReference(kind="Deployment", name="web", controller=True)], {})
     assert workers == "DeploymentWorkers/web"
     assert is_service(workers, "Never")
@@ -245,24 +245,24 @@ def with_room(hold, since, minutes):
     return record_answer(hold, answer, serving(), at(minutes))
 
 
-def test_resumed_drain_has_a_new_clock_if_the_workload_could_spare_a_pod():
+def test_resumed_drain_restarts_the_hold_timer_if_the_workload_could_spare_a_pod_meanwhile():
     assert called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15).status.limit_time == at(25)
     assert called(serving(), answered(NO_ROOM), 15).status.expired
 
 
-def test_brief_chance_of_a_turn_does_not_reset_the_clock():
+def test_hold_timer_is_not_reset_if_the_workload_could_spare_a_pod_only_briefly():
     brief = with_room(answered(NO_ROOM), 1, 1)
     assert with_room(brief, 1, 1.2) is brief
     lost = record_answer(with_room(brief, 1, 1.5), NO_ROOM, serving(), at(1.75))
     assert called(serving(), lost, 15).status.expired
 
 
-def test_free_turn_recorded_by_a_stopped_leader_resets_the_clock_only_once():
+def test_stale_note_that_the_workload_can_spare_a_pod_resets_the_hold_timer_only_once():
     hold = called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15)
     assert called(serving(), hold, 30).status.expired
 
 
-def test_record_of_an_evicted_pod_stays_until_its_replacement_is_ready():
+def test_hold_of_an_evicted_pod_is_kept_until_its_replacement_is_ready():
     leaving = Observation(is_leaving=True)
     gone = review_hold(answered(TURN._replace(ready=2)), leaving, PATIENCE, at(30)).hold
     starting = record_replacement(gone, is_ready=False)

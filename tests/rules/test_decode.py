@@ -91,7 +91,7 @@ def test_pod_template_is_decoded_from_its_workload() -> None:
         decode_object(shape, {"spec": {"jobTemplate": []}})
 
 
-def test_the_annotation_is_a_list_of_responders() -> None:
+def test_responder_annotation_decodes_only_if_it_is_a_json_list_of_responders() -> None:
     (responder,) = decode_responders('[{"name": "a.io/x", "priority": 1000, "more": {}}]')
     assert (responder.name, responder.priority) == ("a.io/x", 1000)
     for text, problem in (

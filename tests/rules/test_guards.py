@@ -53,7 +53,9 @@ def test_new_delete_options_need_permission(before, after, intent, is_checked):
     ("is_controller", "was_delegated", "is_checked"),
     [(True, True, False), (True, False, True), (False, True, True)],
 )
-def test_controller_may_activate_a_request_for_a_slot(is_controller, was_delegated, is_checked):
+def test_controller_skips_the_requester_check_when_it_activates_a_request_queued_for_a_slot(
+    is_controller, was_delegated, is_checked
+):
     def request(intent, is_delegated):
         metadata = {"annotations": {SLOTS_ANNOTATION: "true"} if is_delegated else {}}
         spec = {"intent": intent, "requester": "drain.usher.dev/node"}

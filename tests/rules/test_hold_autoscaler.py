@@ -84,12 +84,14 @@ def annotated(value):
         (annotated("30m"), False),
     ],
 )
-def test_only_a_condition_that_stays_met_once_met_pauses_a_scale_down(seen, expected):
+def test_only_a_long_hold_whose_condition_stays_met_once_met_pauses_an_autoscaler_scale_down(
+    seen, expected
+):
     assert denied(seen).is_waiting
     assert pauses_scale_down(denied(seen), seen, at(0.1)) is expected
 
 
-def test_only_the_autoscalers_denied_call_starts_a_pause():
+def test_scale_down_is_paused_only_after_the_gate_denies_an_eviction_by_the_autoscaler():
     drained = LONG_JOB._replace(node=DRAINED)
     for hold in (
         NEW,
@@ -126,7 +128,9 @@ def gate_request(intent="Eviction", requester=GATE_REQUESTER, annotations=None):
     ],
     ids=["too young", "busy", "probe", "expired", "window", "responders", "DaemonSet", "ended"],
 )
-def test_node_is_not_paused_while_another_pod_needs_the_next_attempt(neighbor, expected):
+def test_scale_down_is_not_paused_while_another_pod_needs_the_autoscaler_to_retry(
+    neighbor, expected
+):
     assert is_node_paused([pod("job"), neighbor], at(2)) is expected
 
 
@@ -140,12 +144,14 @@ def test_node_is_not_paused_while_another_pod_needs_the_next_attempt(neighbor, e
         (DRAINED, gate_request(requester="ops.acme.io/drain"), True),
     ],
 )
-def test_node_is_not_paused_while_a_held_pod_has_surged_for_the_autoscaler(node, stored, expected):
+def test_scale_down_is_not_paused_while_a_held_pod_has_an_active_request_for_the_autoscaler(
+    node, stored, expected
+):
     surged = PodOnNode(call(NEW, inputs("job", node=node)), inputs("job"), [stored])
     assert is_node_paused([pod("job"), surged], at(2)) is expected
 
 
-def test_daemon_set_pod_starts_no_pause_but_keeps_its_clock_during_one():
+def test_daemon_set_pod_does_not_pause_a_scale_down_but_its_hold_timer_runs_during_a_pause():
     hold, seen, *_ = agent = pod("job")._replace(is_node_bound=True)
     assert not is_node_paused([agent], at(1))
     for minute in range(0, 300, 5):
@@ -163,13 +169,13 @@ def test_daemon_set_pod_starts_no_pause_but_keeps_its_clock_during_one():
         ({SCALE_DOWN_DISABLED: "true"}, [], 0, False),
     ],
 )
-def test_pause_taint_stays_until_the_autoscalers_own_taint_is_back(
+def test_scale_down_pause_taint_stays_until_the_autoscaler_taints_the_node_again(
     annotations, taints, minutes, expected
 ):
     assert keeps_taint(annotations, taints, minutes * MINUTE) is expected
 
 
-def test_pause_counts_as_a_call_and_the_hold_stays_waiting():
+def test_hold_stays_waiting_without_eviction_calls_while_the_scale_down_is_paused():
     hold = paused(LONG_JOB, 300)
     assert (hold.status.phase, hold.status.limit_time) == ("Waiting", at(540))
     assert hold.status.reason.startswith("cluster-autoscaler's scale-down is paused: Responder")
@@ -177,12 +183,12 @@ def test_pause_counts_as_a_call_and_the_hold_stays_waiting():
     assert record_pause(hold, LONG_JOB, at(304)) is hold
 
 
-def test_two_hour_reset_counts_from_the_end_of_the_pause():
+def test_hold_timer_is_reset_two_hours_after_the_scale_down_pause_ends():
     hold = paused(LONG_JOB, 540)
     assert (limit(hold, LONG_JOB, 659), limit(hold, LONG_JOB, 660)) == (None, 1200)
 
 
-def test_callers_silence_counts_from_the_end_of_the_pause():
+def test_drain_idle_timeout_counts_from_the_end_of_the_scale_down_pause():
     hold = paused(LONG_JOB, 540)
     assert (hold.status.phase, hold.status.deferred) == ("Waiting", False)
     assert review(hold, 539 + GIVEN_UP, LONG_JOB).is_waiting
@@ -197,41 +203,41 @@ def test_callers_silence_counts_from_the_end_of_the_pause():
         (HoldInputs(None), 2, ""),
     ],
 )
-def test_end_of_the_pause_updates_the_reason(seen, minutes, rest):
+def test_hold_reason_says_that_the_scale_down_has_resumed_when_its_pause_ends(seen, minutes, rest):
     reason = follow(paused(LONG_JOB, minutes - 1), seen, at(minutes)).status.reason
     assert reason.startswith(f"cluster-autoscaler's scale-down has resumed{rest}")
 
 
-def test_pause_that_ended_hours_ago_leaves_no_clock():
+def test_hold_has_no_time_limit_left_if_its_scale_down_pause_ended_hours_ago():
     status = end_pause(paused(LONG_JOB, 0), LONG_JOB, at(120)).status
     assert (status.deferred, status.limit_time, status.last_call_time) == (False, None, START)
 
 
-def test_pause_ends_when_only_a_label_holds_the_pod():
+def test_scale_down_pause_ends_when_only_a_busy_label_still_holds_the_pod():
     seen = inputs(policy("old", minAge="10m"), "busy", node=OPEN)
     assert paused(seen, 9).status.deferred
     hold = paused(seen, 10)
     assert (hold.status.deferred, limit(hold, seen, 20)) == (False, 250)
 
 
-def test_override_ends_the_pause():
+def test_manual_release_of_a_hold_ends_its_scale_down_pause():
     assert not follow(overridden(paused(LONG_JOB, 1)), LONG_JOB, at(2)).status.deferred
 
 
-def test_only_a_new_denied_call_starts_another_pause():
+def test_scale_down_is_paused_again_only_after_another_denied_autoscaler_eviction():
     hold = paused(inputs(policy("job", atMost="3m"), node=OPEN), 3)
     assert hold.is_waiting
     assert not pauses_scale_down(hold, LONG_JOB, at(4))
     assert pauses_scale_down(call(hold, LONG_JOB._replace(node=DRAINED), 5), LONG_JOB, at(5))
 
 
-def test_probe_gets_its_whole_time_after_a_pause():
+def test_http_probe_gets_its_full_time_limit_after_a_scale_down_pause():
     seen = inputs(policy("probe", atMost="9h", minAge="5h"), node=OPEN)
     hold = review(paused(seen, 300), 302, seen)
     assert limit(hold, seen, 310) == 850
 
 
-def test_pause_that_is_not_renewed_ends_and_keeps_no_clock():
+def test_scale_down_pause_expires_unless_renewed_and_the_hold_timer_is_later_reset():
     hold = paused(LONG_JOB, 0)
     assert review(hold, 6, LONG_JOB).status.deferred
     assert not review(hold, 7, LONG_JOB).status.deferred
@@ -249,13 +255,15 @@ def test_pause_that_is_not_renewed_ends_and_keeps_no_clock():
         ("probe", True, "--max-pod-eviction-time"),
     ],
 )
-def test_remedy_depends_on_whether_the_pod_can_pause_a_scale_down(name, can_pause, words):
+def test_advice_for_a_blocked_scale_down_depends_on_whether_the_hold_can_pause_it(
+    name, can_pause, words
+):
     hold, seen = denied(inputs(name)), inputs(name)
     remedy = scale_down_remedy(hold, decide_hold(hold, seen, START), can_pause=can_pause)
     assert (words in remedy) if words else not remedy
 
 
-def test_no_remedy_is_needed_without_a_denied_call_of_the_autoscaler():
+def test_no_scale_down_advice_is_given_unless_an_autoscaler_eviction_was_recently_denied():
     for hold, minutes in ((call(NEW, inputs("job")), 0), (denied(inputs("job")), 60)):
         decision = decide_hold(hold, inputs("job"), at(minutes))
         assert scale_down_remedy(hold, decision, can_pause=False) == ""

@@ -37,13 +37,13 @@ REFUSAL = "it answered 503"
 # --- what starts it -----------------------------------------------------------------------------
 
 
-def test_admitted_call_starts_no_clock():
+def test_admitted_eviction_call_does_not_start_the_hold_timer():
     hold = call(call(NEW, inputs(), step=Step.AWAIT), IDLE, 1)
     assert (hold.status.phase, hold.status.clocks.policies) == ("Released", ())
     assert limit(call(hold, BUSY, 1.5), BUSY, 10) == 241.5
 
 
-def test_clock_runs_while_the_calls_go_on_whatever_the_condition_does():
+def test_hold_timer_keeps_running_during_eviction_retries_even_while_the_pod_is_idle():
     hold = call(NEW, BUSY)
     for half_minutes in range(1, 11):
         hold = call(hold, IDLE, half_minutes / 2)
@@ -53,7 +53,7 @@ def test_clock_runs_while_the_calls_go_on_whatever_the_condition_does():
 
 
 @pytest.mark.parametrize(("cap", "start", "caller"), [(DAY, 10, "joe"), (50, 0, "jane")])
-def test_expiry_names_the_start_of_the_clock_that_ended_the_hold(cap, start, caller):
+def test_expired_hold_reports_when_and_by_whom_the_expired_timer_was_started(cap, start, caller):
     seen = inputs(policy("job", atMost="5m"), policy("busy", atMost="1h"), cap=cap * MINUTE)
     hold = call(NEW, seen._replace(pod=seen.pod._replace(policies=seen.pod.policies[:1])))
     hold = call(call(hold, seen, 10, caller="joe"), seen, 20, caller="jim")
@@ -67,7 +67,9 @@ def test_expiry_names_the_start_of_the_clock_that_ended_the_hold(cap, start, cal
 @pytest.mark.parametrize("node", [CORDONED, OPEN], ids=["cordoned", "uncordoned"])
 @pytest.mark.parametrize("has_controller", [True, False])
 @pytest.mark.parametrize(("minutes", "start"), [(119, 0), (120, 120), (30 * DAY, 30 * DAY)])
-def test_two_hours_reset_the_clock_and_an_unused_override(node, has_controller, minutes, start):
+def test_two_hours_without_an_eviction_call_reset_the_hold_timer_and_a_manual_release(
+    node, has_controller, minutes, start
+):
     seen = inputs("busy", node=node)
     hold = overridden(call(NEW, BUSY))
     if has_controller:
@@ -77,18 +79,18 @@ def test_two_hours_reset_the_clock_and_an_unused_override(node, has_controller, 
     assert hold.is_overridden is (start == 0)
 
 
-def test_two_hours_without_a_call_reset_the_cluster_wide_limit():
+def test_two_hours_without_an_eviction_call_restart_the_cluster_wide_wait_limit():
     hold = review(call(NEW, inputs("busy", "job")), GIVEN_UP, inputs("busy", "job"))
     assert limit(hold, inputs("busy", "job"), 3 * DAY) == 3 * DAY + 240
 
 
-def test_cordon_after_the_last_call_does_not_keep_the_clock():
+def test_hold_is_deleted_two_hours_after_the_last_eviction_call_despite_a_later_cordon():
     hold = review(call(NEW, inputs("busy", node=OPEN)), 10, BUSY)
     assert review(hold, 119, BUSY) is not None
     assert review(hold, 120, BUSY) is None
 
 
-def test_open_request_counts_as_a_call_until_it_ends():
+def test_open_eviction_request_keeps_the_hold_timer_running_without_eviction_calls():
     hold = request(NEW, BUSY)
     for minutes in range(5, 200, 5):
         hold = review(hold, minutes, requests=REQUESTED)
@@ -97,13 +99,13 @@ def test_open_request_counts_as_a_call_until_it_ends():
     assert limit(hold, BUSY, 319) == 319 + 240
 
 
-def test_clock_of_a_request_expires_unless_a_controller_renews_it():
+def test_hold_timer_started_by_a_request_is_reset_unless_the_controller_renews_it():
     hold = request(NEW, BUSY)
     assert limit(hold, BUSY, DAY) == DAY + 240
     assert limit(review(hold, DAY, requests=REQUESTED), BUSY, DAY) == DAY + 240
 
 
-def test_calls_recorded_on_the_gates_request_keep_the_clock():
+def test_eviction_retries_recorded_on_the_gates_request_keep_the_hold_timer_running():
     hold = call(NEW, IDLE, step=Step.AWAIT)
     for half_minutes in range(1, 400):
         time = half_minutes / 2
@@ -120,7 +122,7 @@ def test_calls_recorded_on_the_gates_request_keep_the_clock():
     ("last_call", "idle_from", "idle_until", "is_reset"),
     [(0, 2, 3, True), (0, 2, 2.9, False), (2.5, 2, 3.4, False), (2.5, 2, 3.5, True)],
 )
-def test_conditions_met_for_a_minute_without_a_call_reset_the_clock(
+def test_hold_timer_is_reset_after_the_pod_is_idle_for_a_minute_without_an_eviction_call(
     last_call, idle_from, idle_until, is_reset
 ):
     hold = review(call(NEW, BUSY), idle_from, IDLE)
@@ -130,19 +132,19 @@ def test_conditions_met_for_a_minute_without_a_call_reset_the_clock(
     assert limit(hold, BUSY, 10) == (250 if is_reset else 240)
 
 
-def test_two_short_idle_times_do_not_add_up():
+def test_two_idle_periods_of_under_a_minute_each_do_not_reset_the_hold_timer():
     hold = call(NEW, BUSY)
     for minutes, seen in ((1, IDLE), (1.9, BUSY), (2, IDLE), (2.9, BUSY)):
         hold = review(hold, minutes, seen)
     assert limit(hold, BUSY, 10) == 240
 
 
-def test_gate_resets_a_clock_whose_pod_was_last_seen_idle():
+def test_gate_resets_the_hold_timer_a_minute_after_it_last_saw_the_pod_idle():
     hold = call(call(NEW, BUSY), IDLE, 1)
     assert (limit(hold, BUSY, 1.9), limit(hold, BUSY, 2)) == (240, 242)
 
 
-def test_window_that_was_open_for_a_minute_resets_its_clock():
+def test_hold_timer_is_reset_after_the_maintenance_window_has_been_open_for_a_minute():
     seen = inputs(policy("window", atMost="1h", windows=[{"from": "12:10", "for": "5m"}]))
     hold = review(call(NEW, seen), 10, seen)
     assert review(hold, 10.9, seen).status.clocks.policies
@@ -150,7 +152,7 @@ def test_window_that_was_open_for_a_minute_resets_its_clock():
 
 
 @pytest.mark.parametrize("period", [1.1, 5, 20])
-def test_record_outlives_its_clock_so_that_a_slow_caller_finds_the_passed_probe(period):
+def test_hold_is_kept_after_its_timer_is_reset_so_a_slow_retry_sees_the_passed_http_probe(period):
     seen = inputs("probe")
     hold = call(NEW, seen)
     for seconds in range(2, int(period * 60), 2):
@@ -162,14 +164,14 @@ def test_record_outlives_its_clock_so_that_a_slow_caller_finds_the_passed_probe(
 
 
 @pytest.mark.parametrize(("seen", "minutes"), [(IDLE, 2), (BUSY, 120)], ids=["met", "silent"])
-def test_reset_drops_the_limit_and_the_reason_that_names_it(seen, minutes):
+def test_resetting_the_hold_timer_removes_the_time_limit_from_status_and_reason(seen, minutes):
     hold = review(call(NEW, BUSY), 1, seen)
     assert "waiting until" in hold.status.reason
     status = reset_clocks(hold, at(minutes)).status
     assert (status.limit_time, "waiting until" in status.reason) == (None, False)
 
 
-def test_record_shows_the_limit_of_the_clock_that_is_left():
+def test_hold_shows_the_time_limit_of_the_remaining_policy_after_another_one_is_reset():
     idle = inputs("busy", "job", busy=False)
     hold = review(call(NEW, inputs("busy", "job")), 1, idle)
     status = review(hold, 2, idle).status
@@ -178,14 +180,14 @@ def test_record_shows_the_limit_of_the_clock_that_is_left():
     assert review(hold, 2, inputs("busy", "job")).status.limit_time is None, "it is busy again"
 
 
-def test_policy_counts_as_met_from_when_its_last_condition_was_met():
+def test_minute_before_a_timer_reset_counts_from_when_the_policys_last_condition_was_met():
     both = policy("busy", minAge="1h")
     hold = review(call(NEW, inputs(both)), 1, inputs(both, busy=False))
     hold = review(hold, 60, inputs(both, busy=False))
     assert (limit(hold, inputs(both), 60.9), limit(hold, inputs(both), 61)) == (240, 301)
 
 
-def test_unmet_policy_does_not_keep_the_clock_of_a_met_one():
+def test_timer_of_a_satisfied_policy_is_reset_although_another_policy_still_holds_the_pod():
     hold = review(call(NEW, inputs("busy", "job")), 1, inputs("busy", "job", busy=False))
     hold = review(hold, 2, inputs("busy", "job"))
     assert limit(hold, inputs("busy", "job"), 10) == 250
@@ -198,7 +200,7 @@ def test_policy_is_met_only_when_all_its_conditions_are():
     assert limit(review(hold, 5, inputs(both)), inputs(both), 10) == 240
 
 
-def test_added_policy_does_not_inherit_a_clock_that_was_reset():
+def test_newly_added_policy_starts_its_own_timer_if_the_earlier_hold_timer_was_reset():
     hold = review(call(NEW, BUSY), 1, IDLE)
     assert limit(hold, inputs("job"), 30) == 90
 
@@ -206,7 +208,9 @@ def test_added_policy_does_not_inherit_a_clock_that_was_reset():
 @pytest.mark.parametrize(
     ("yes_from", "yes_until", "is_reset"), [(1, 2, True), (1, 1.9, False), (31, 32, True)]
 )
-def test_probe_that_passes_for_a_minute_resets_its_clock(yes_from, yes_until, is_reset):
+def test_hold_timer_is_reset_after_the_http_probe_has_passed_for_a_minute(
+    yes_from, yes_until, is_reset
+):
     seen = inputs("probe")
     hold = probe(probe(call(NEW, seen), 0.1, REFUSAL), yes_from)
     hold = probe(hold, yes_until, REFUSAL)
@@ -214,7 +218,9 @@ def test_probe_that_passes_for_a_minute_resets_its_clock(yes_from, yes_until, is
 
 
 @pytest.mark.parametrize(("answer", "is_reset"), [(None, True), ("", True), (REFUSAL, False)])
-def test_clock_of_a_pod_awaiting_its_turn_follows_its_last_probe_result(answer, is_reset):
+def test_last_http_probe_result_decides_if_the_timer_resets_while_the_pod_awaits_its_turn(
+    answer, is_reset
+):
     hold = call(NEW, inputs("probe"))
     if answer is not None:
         hold = probe(hold, 0.1, answer)
@@ -226,13 +232,13 @@ def test_clock_of_a_pod_awaiting_its_turn_follows_its_last_probe_result(answer, 
     ("is_paused", "has_probes", "is_reset"),
     [(True, True, True), (False, True, False), (True, False, False)],
 )
-def test_probes_clock_is_reset_while_usher_is_paused(is_paused, has_probes, is_reset):
+def test_http_probe_timer_is_reset_while_usher_is_paused(is_paused, has_probes, is_reset):
     seen = inputs("probe", has_probes=has_probes)
     hold = review(probe(call(NEW, seen), 0.1, REFUSAL), 1, seen, is_usher_paused=is_paused)
     assert limit(hold, seen, 10) == (40 if is_reset else 30)
 
 
-def test_probes_time_starts_again_after_a_drain_is_given_up():
+def test_http_probe_timer_restarts_after_the_drain_is_abandoned():
     seen = inputs("job", "probe")
     hold = call(probe(retry(NEW, seen, 0, 60), 60, REFUSAL), seen, 61)
     assert limit(review(hold, 60 + GIVEN_UP, seen), seen, 85) == 90
@@ -241,7 +247,7 @@ def test_probes_time_starts_again_after_a_drain_is_given_up():
     assert review(probe(call(NEW, alone), 0, REFUSAL), GIVEN_UP, alone) is None
 
 
-def test_probes_clock_outlives_the_reset_of_another_policy():
+def test_http_probe_timer_keeps_running_when_the_timer_of_another_policy_is_reset():
     seen = inputs("busy", "probe", busy=False)
     hold = review(probe(call(NEW, seen), 0, REFUSAL), 5, seen)
     assert (hold.is_open, hold.status.clocks.start_time) == (True, None)
@@ -261,13 +267,15 @@ def test_probes_clock_outlives_the_reset_of_another_policy():
     ],
     ids=["busy", "deferred probe", "responders", "idle", "one met", "probe", "released"],
 )
-def test_retries_are_recorded_often_only_while_a_one_minute_reset_is_possible(seen, step, seconds):
+def test_eviction_retries_are_recorded_often_only_while_the_hold_timer_could_soon_be_reset(
+    seen, step, seconds
+):
     hold = call(call(NEW, seen, step=Step.AWAIT), seen, step=step)
     assert call(hold, seen, (seconds - 1) / 60, step) is hold
     assert call(hold, seen, seconds / 60, step) is not hold
 
 
-def test_changed_reason_is_recorded_after_half_a_minute():
+def test_changed_hold_reason_is_written_only_after_half_a_minute():
     hold = probe(call(NEW, inputs("probe")), 0, REFUSAL)
     assert call(hold, inputs("probe"), 0.4) is hold
     assert REFUSAL in call(hold, inputs("probe"), 0.5).status.reason
@@ -295,7 +303,9 @@ def of_format_5(hold, **status):
         ({"deferred": True, "last_call_time": at(-DAY)}, 1, 1),
     ],
 )
-def test_clock_of_an_older_release_is_kept_if_a_call_started_it(status, minutes, start):
+def test_hold_timer_from_an_older_release_is_kept_if_an_eviction_call_started_it(
+    status, minutes, start
+):
     old = of_format_5(call(NEW, BUSY), **status)
     hold = decode_hold(msgspec.json.encode(old), at(minutes))
     assert call(hold, BUSY, minutes).status.clocks.start_time == at(start)
@@ -305,12 +315,12 @@ def test_clock_of_an_older_release_is_kept_if_a_call_started_it(status, minutes,
     assert call(reviewed, BUSY, minutes).status.clocks.start_time == at(start)
 
 
-def test_old_record_is_converted_only_once():
+def test_hold_in_an_older_storage_format_is_converted_only_once():
     old = of_format_5(request(NEW, BUSY))
     converted = decode_hold(msgspec.json.encode(old), at(200))
     assert decode_hold(msgspec.json.encode(converted), at(DAY)) == converted
 
 
-def test_renewed_record_keeps_its_last_call_under_an_outdated_crd():
+def test_recently_renewed_hold_keeps_its_last_call_time_under_an_outdated_crd():
     old = of_format_5(request(NEW, BUSY))
     assert decode_hold(msgspec.json.encode(old), at(4)).status.last_call_time == at(0)

@@ -27,7 +27,9 @@ AUTOSCALER = CORDONED | {AUTOSCALER_ANNOTATION: "true"}
         (AUTOSCALER, NodeDrainState.NONE, 20, WithdrawalCause.SILENCE),
     ],
 )
-def test_drain_is_given_up_by_silence_or_by_an_uncordon(annotations, node, minutes, cause):
+def test_drain_counts_as_abandoned_when_retries_stop_or_the_node_is_uncordoned(
+    annotations, node, minutes, cause
+):
     drain = drain_of_request(EvictionRequest(metadata=ObjectMeta(annotations=annotations)), START)
     assert give_up_cause(drain, node, PATIENCE, at(minutes)) is cause
     assert give_up_cause(drain, node, timedelta(), at(minutes)) is None
@@ -42,5 +44,5 @@ def test_drain_is_given_up_by_silence_or_by_an_uncordon(annotations, node, minut
         (WithdrawalCause.REFUSED, "PodDisruptionBudget refuses"),
     ],
 )
-def test_each_cause_has_a_description(cause, words):
+def test_each_cause_of_a_withdrawn_eviction_has_a_description(cause, words):
     assert words in describe_withdrawal(cause, "node-1", PATIENCE)

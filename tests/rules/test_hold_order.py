@@ -46,13 +46,13 @@ def last(answer, seen=None, place=AFTER_JOB):
 
 
 @pytest.mark.parametrize("answer", [ALONE, SURGED, NO_ROOM])
-def test_pod_that_goes_last_waits_for_the_neighbor_with_the_latest_limit(answer):
+def test_pod_evicted_last_waits_for_the_held_pod_on_its_node_with_the_latest_time_limit(answer):
     earlier = job()._replace(pod="shop/zebra", limit=at(30))
     assert plan(answer, earlier, job()) == AFTER_JOB
     assert last(answer).status.limit_time == at(60)
 
 
-def test_single_pod_stays_past_its_own_limit_and_says_for_whom():
+def test_single_replica_is_held_past_its_own_time_limit_and_names_the_pod_it_waits_for():
     hold = last(ALONE)
     assert hold.status.reason == (
         "ResponderPolicy keep holds the pod because StatefulSet/db goes down without it (it goes "
@@ -63,13 +63,13 @@ def test_single_pod_stays_past_its_own_limit_and_says_for_whom():
     assert (decision.holds, decision.is_expired) == (False, False)
 
 
-def test_going_last_ends_with_the_neighbors_hold_even_before_at_most():
+def test_pod_evicted_last_is_released_with_the_pod_it_waits_for_even_before_its_own_limit():
     assert last(ALONE, place=LastPlace("shop/other", at(2))).status.limit_time == at(2)
     released = record_answer(last(ALONE), ALONE, serving(), at(1))
     assert not decide_hold(released, serving(), at(1)).holds
 
 
-def test_cluster_wide_limit_a_lost_node_and_a_started_responder_end_the_wait():
+def test_pod_evicted_last_is_released_by_the_global_limit_a_lost_node_or_a_started_responder():
     capped = serving(cap=30 * MINUTE)
     assert last(ALONE, capped).status.limit_time == at(30)
     assert decide_hold(last(ALONE, capped), capped, at(30)).is_expired
@@ -77,7 +77,7 @@ def test_cluster_wide_limit_a_lost_node_and_a_started_responder_end_the_wait():
     assert not decide_hold(last(ALONE), serving(is_disrupted=True), at(1)).holds
 
 
-def test_pod_that_goes_last_keeps_surging_and_stays_held_if_surge_gives_up():
+def test_pod_evicted_last_keeps_trying_surge_and_stays_held_if_surge_gives_up():
     trying = decide_hold(last(SURGED), serving(), at(20))
     assert (trying.holds, trying.surge_until, trying.goes_last) == (False, at(60), True)
     assert decide_hold(last(SURGED), serving(has_surge_ended=True), at(1)).until == at(60)
@@ -87,25 +87,25 @@ def test_pod_that_goes_last_keeps_surging_and_stays_held_if_surge_gives_up():
 @pytest.mark.parametrize(
     ("state", "wanted"), [("Inactive", False), ("Active", False), ("Completed", True)]
 )
-def test_surge_has_ended_after_its_turn(state, wanted):
+def test_surge_counts_as_ended_only_once_its_responder_has_completed(state, wanted):
     status = {"targetResponders": [{"name": SURGE_RESPONDER, "state": state}]}
     assert has_surge_ended(decode_model(Eviction, {"status": status})) is wanted
     assert not has_surge_ended(None)
 
 
-def test_last_ready_pod_without_a_turn_stays_only_for_a_later_limit():
+def test_last_ready_replica_waits_for_another_held_pod_only_if_that_pods_limit_is_later():
     decision = decide_hold(last(NO_ROOM), serving(), at(20))
     assert "(pod web-1 is unavailable; otherwise it goes last on its node" in decision.reason
     assert (decision.until, decision.goes_last) == (at(60), True)
     assert plan(NO_ROOM, job()._replace(limit=at(5))) is None
 
 
-def test_pod_that_goes_last_still_wants_a_turn_after_its_own_limit():
+def test_pod_evicted_last_still_asks_for_a_turn_after_its_own_time_limit():
     assert wants_turn(last(NO_ROOM), serving(), at(20))
     assert not wants_turn(answered(NO_ROOM), serving(), at(20))
 
 
-def test_pod_that_gets_a_sibling_while_it_goes_last_has_its_whole_limit():
+def test_single_replica_evicted_last_gets_a_full_time_limit_when_a_second_replica_appears():
     hold = record_answer(last(ALONE), NO_ROOM, serving(), at(30))
     assert called(serving(), hold, 30).status.limit_time == at(40)
 
@@ -124,25 +124,27 @@ def test_pod_that_gets_a_sibling_while_it_goes_last_has_its_whole_limit():
         pytest.param(TURN._replace(protection=Protection.PDB), serving(), 0, False, id="a PDB"),
     ],
 )
-def test_pod_waits_only_for_neighbors_that_a_policy_still_holds(answer, seen, minutes, is_awaited):
+def test_pod_evicted_last_waits_only_for_pods_that_a_policy_still_holds(
+    answer, seen, minutes, is_awaited
+):
     assert (neighbor(answer, seen, minutes) is not None) is is_awaited
 
 
-def test_pod_waits_neither_for_itself_nor_for_its_siblings():
+def test_pod_evicted_last_waits_neither_for_itself_nor_for_replicas_of_its_own_workload():
     assert plan(ALONE, job()._replace(pod="shop/runner")) is None
     assert plan(NO_ROOM, neighbor(NO_ROOM)._replace(limit=at(60))) is None
 
 
-def test_neighbor_is_no_longer_awaited_once_the_drain_stops_calling_for_it():
+def test_pod_stops_waiting_for_another_held_pod_once_the_drain_stops_retrying_that_pod():
     assert plan(ALONE, job(), hold=last(ALONE), now=at(15)) == AFTER_JOB
     assert plan(ALONE, job(), hold=called(serving(), last(ALONE), 15), now=at(15)) is None
 
 
-def test_pod_does_not_go_last_on_a_node_that_is_not_drained():
+def test_pod_is_not_held_to_be_evicted_last_if_its_node_is_not_being_drained():
     assert plan(ALONE, job(), seen=serving(node=OPEN), arriving=True) is None
 
 
-def test_single_replica_briefly_waits_for_the_other_calls_of_its_drain():
+def test_single_replica_is_held_briefly_until_the_drains_other_eviction_calls_arrive():
     place = plan(ALONE, arriving=True)
     hold = last(ALONE, place=place)
     assert "after any pod that a policy holds" in hold.status.reason
@@ -163,7 +165,7 @@ def test_single_replica_briefly_waits_for_the_other_calls_of_its_drain():
         (ALONE, False, 61, False),
     ],
 )
-def test_awaited_neighbor_is_not_rewritten_for_a_slightly_different_limit(
+def test_pod_evicted_last_does_not_switch_to_waiting_for_a_pod_with_a_similar_time_limit(
     answer, arriving, minutes, is_kept
 ):
     other = job()._replace(pod="shop/zebra", limit=at(minutes))
@@ -171,19 +173,19 @@ def test_awaited_neighbor_is_not_rewritten_for_a_slightly_different_limit(
     assert place == (AFTER_JOB if is_kept else LastPlace("shop/zebra", at(minutes)))
 
 
-def test_awaited_neighbor_is_not_rewritten_for_a_provisional_limit():
+def test_pod_evicted_last_ignores_a_provisional_time_limit_of_the_pod_it_waits_for():
     other = job()._replace(limit=at(65), is_provisional=True)
     assert plan(ALONE, other, hold=last(ALONE)) == AFTER_JOB
     assert plan(ALONE, other._replace(is_provisional=False), hold=last(ALONE)).limit_time == at(65)
 
 
-def test_awaited_neighbors_limit_is_renewed_just_before_it_passes():
+def test_pod_evicted_last_extends_its_expiring_hold_if_the_pod_it_waits_for_is_held_longer():
     place = LastPlace("shop/other", at(0) + 20 * SECOND)
     other = job()._replace(limit=at(1))
     assert plan(SURGED, other, hold=last(SURGED, place=place)).limit_time == at(1)
 
 
-def test_pod_that_goes_last_neither_prevents_nor_prolongs_the_pause_of_a_scale_down():
+def test_pod_evicted_last_neither_prevents_nor_prolongs_an_autoscaler_scale_down_pause():
     held = inputs("job", node=SCALED_DOWN)
     seen = serving(node=SCALED_DOWN, has_surge_ended=True)
     spec = {"requester": GATE_REQUESTER, "intent": "Eviction"}
@@ -193,7 +195,7 @@ def test_pod_that_goes_last_neither_prevents_nor_prolongs_the_pause_of_a_scale_d
     assert not is_node_paused(pods, at(1))
 
 
-def test_only_a_pod_without_a_turn_gets_a_remedy_for_the_autoscaler():
+def test_max_drain_parallelism_is_advised_only_for_a_pod_that_was_refused_a_turn():
     seen = serving(node=SCALED_DOWN)
 
     def remedy(hold):

@@ -120,7 +120,7 @@ def overridden(hold):
 
 @pytest.mark.parametrize("step", Step)
 @pytest.mark.parametrize("phase", Phase)
-def test_each_step_leads_to_its_expected_phase(phase, step):
+def test_each_hold_phase_transition_leads_to_the_expected_phase(phase, step):
     is_new, is_denied = phase is Phase.NONE, step in (Step.HOLD, Step.AWAIT)
     expected = {
         Step.HOLD: Phase.WAITING,
@@ -138,7 +138,7 @@ def test_each_step_leads_to_its_expected_phase(phase, step):
     assert next_phase(phase, step) is expected
 
 
-def test_unheld_pod_gets_no_record_and_a_deleted_pods_phase_is_final():
+def test_pod_that_is_not_held_gets_no_hold_and_the_hold_of_a_deleted_pod_never_reopens():
     assert call(NEW, inputs("busy", busy=False)) is NEW
     assert call(NEW, HoldInputs(None)) is NEW
     gone = review(call(NEW, inputs("busy")), 1, is_leaving=True)
@@ -160,25 +160,25 @@ def test_hold_phase_follows_the_responders_progress():
     assert review(released, GIVEN_UP) is None
 
 
-def test_request_whose_responders_have_finished_gets_no_record():
+def test_no_hold_is_created_for_a_request_whose_responders_have_finished():
     assert review(NEW, 0, requests=finished(0)) is None
     assert review(NEW, 0, requests=responding(0)).status.phase == "Responding"
 
 
 @pytest.mark.parametrize(("is_withdrawn", "phase"), [(True, "Abandoned"), (False, "Released")])
-def test_record_is_given_up_with_the_gates_request(is_withdrawn, phase):
+def test_hold_is_abandoned_when_the_gates_eviction_request_is_withdrawn(is_withdrawn, phase):
     hold = call(NEW, inputs("busy", busy=False), step=Step.AWAIT)
     hold = review(hold, 0.2, inputs("busy"), is_withdrawn=is_withdrawn)
     assert hold.status.phase == "Responding"
     assert review(hold, 2, inputs("busy"), is_withdrawn=is_withdrawn).status.phase == phase
 
 
-def test_record_is_not_given_up_while_the_gates_request_is_open():
+def test_hold_is_not_abandoned_while_the_gates_eviction_request_is_open():
     hold = review(call(NEW, inputs("busy")), 30, inputs("busy", node=OPEN), requests=responding(0))
     assert hold.is_waiting
 
 
-def test_request_keeps_the_hold_until_it_ends():
+def test_hold_lasts_while_its_eviction_request_is_open_and_is_abandoned_when_that_ends():
     hold = request(NEW, inputs("busy"))
     assert request(hold, inputs("busy"), 4) is hold
     assert review(hold, 4, requests=REQUESTED) == hold
@@ -198,7 +198,7 @@ def test_request_keeps_the_hold_until_it_ends():
         (OPEN, 100, timedelta(), None),
     ],
 )
-def test_drain_is_given_up_and_its_clock_stays(node, minutes, patience, reason):
+def test_hold_of_an_abandoned_drain_keeps_its_time_limit(node, minutes, patience, reason):
     seen = Observation(inputs("busy", node=node))
     hold, given_up = review_hold(call(NEW, inputs("busy")), seen, patience, at(minutes))
     assert hold.status.phase == ("Abandoned" if reason else "Waiting")
@@ -207,19 +207,19 @@ def test_drain_is_given_up_and_its_clock_stays(node, minutes, patience, reason):
     assert limit(hold, inputs("busy"), minutes + 1) == 240
 
 
-def test_drain_is_not_given_up_after_an_unrecorded_call():
+def test_drain_idle_timeout_allows_for_a_retry_that_was_not_recorded():
     hold = call(NEW, inputs("busy"))
     assert call(hold, inputs("busy"), 4.9) is hold
     assert review(hold, 4.9 + 20, inputs("busy")).is_waiting
 
 
-def test_record_is_deleted_after_two_silent_hours_if_no_drain_is_ever_given_up():
+def test_hold_is_deleted_after_two_hours_without_a_retry_if_the_idle_timeout_is_off():
     hold = call(NEW, inputs("busy"))
     assert review(hold, 120, inputs("busy"), timedelta()).is_waiting
     assert review(hold, 125, inputs("busy"), timedelta()) is None
 
 
-def test_uncordon_between_attempts_of_the_autoscaler_ends_nothing():
+def test_hold_keeps_waiting_when_the_autoscaler_uncordons_the_node_between_attempts():
     hold = call(NEW, inputs("busy", node=NodeState(NodeDrainState.AUTOSCALER)))
     assert review(hold, 3, inputs("busy", node=OPEN)).status.phase == "Waiting"
 
@@ -232,7 +232,7 @@ def test_reopened_hold_clears_its_cordoned_and_autoscaler_flags():
     assert review(hold, 32, inputs("busy", node=OPEN)).status.phase == "Abandoned"
 
 
-def test_override_that_was_used_ends_with_its_drain():
+def test_manual_release_of_a_hold_is_cleared_when_the_drain_that_used_it_stops_retrying():
     hold = call(overridden(call(NEW, inputs("busy"))), inputs("busy"), 1)
     assert review(hold, GIVEN_UP, inputs("busy")).is_overridden
     assert not review(hold, 1 + GIVEN_UP, inputs("busy")).is_overridden
@@ -253,7 +253,7 @@ def test_override_that_was_used_ends_with_its_drain():
         (["window", "busy"], 1440),
     ],
 )
-def test_limit_shown_first_is_the_limit_that_applies(names, minutes):
+def test_time_limit_shown_at_the_first_denial_stays_the_same_until_the_hold_expires(names, minutes):
     for seen in (inputs(*names), inputs(*reversed(names))):
         hold = NEW
         for minute in range(0, minutes, 5):
@@ -264,7 +264,7 @@ def test_limit_shown_first_is_the_limit_that_applies(names, minutes):
         assert decide_hold(hold, seen, at(minutes)).is_expired
 
 
-def test_limit_counts_a_window_that_closes_and_opens_again():
+def test_hold_time_limit_allows_for_a_maintenance_window_that_closes_and_reopens():
     window = policy("window", atMost="2d", windows=[{"from": "12:00", "for": "3h"}])
     seen, hold = inputs(window, policy("job", atMost="25h"), cap=10_000 * MINUTE), NEW
     for hour in range(73):
@@ -275,7 +275,7 @@ def test_limit_counts_a_window_that_closes_and_opens_again():
     assert limit(hold, seen, 73 * 60) is None
 
 
-def test_message_names_the_condition_that_follows():
+def test_hold_message_names_the_current_condition_and_the_next_one():
     assert decide_hold(NEW, inputs("probe", "window"), START).message == (
         "ResponderPolicy window holds the pod until a maintenance window opens at "
         f"{format_time(at(360))}; then ResponderPolicy probe holds the pod until GET / on port "
@@ -283,7 +283,7 @@ def test_message_names_the_condition_that_follows():
     )
 
 
-def test_deferred_clock_starts_when_the_other_policy_lets_go():
+def test_http_probe_timer_starts_only_when_the_other_policy_stops_holding_the_pod():
     hold = call(NEW, inputs("busy", "probe"))
     idle = inputs("busy", "probe", busy=False)
     assert needed_probes(hold, inputs("busy", "probe"), at(100)) == ()
@@ -291,19 +291,19 @@ def test_deferred_clock_starts_when_the_other_policy_lets_go():
     assert limit(call(hold, idle, 100), idle, 100.5) == 130
 
 
-def test_conditions_of_one_policy_share_its_at_most():
+def test_conditions_of_one_policy_share_one_time_limit():
     both = policy("probe", windows=[{"from": "12:20", "for": "1h"}])
     assert limit(NEW, inputs(both), 0) == 30
 
 
-def test_policy_added_during_a_hold_gets_its_at_most_within_the_cap():
+def test_policy_added_during_a_hold_gets_its_full_time_limit_up_to_the_cluster_wide_limit():
     hold = retry(NEW, inputs("busy"), 0, 200)
     assert limit(hold, inputs("busy", "job"), 230) == 290
     assert limit(hold, inputs("busy", "job", cap=250 * MINUTE), 230) == 250
 
 
 @pytest.mark.parametrize("name", ["old", "window", "busy"])
-def test_cap_bounds_every_kind_of_condition(name):
+def test_cluster_wide_wait_limit_ends_a_hold_for_every_kind_of_condition(name):
     seen = inputs(name, "probe", cap=10 * MINUTE)
     assert limit(NEW, seen, 0) == 10
     expired = decide_hold(call(NEW, seen), seen, at(10))
@@ -313,17 +313,17 @@ def test_cap_bounds_every_kind_of_condition(name):
 @pytest.mark.parametrize(
     ("names", "minutes"), [([], 0), (["busy", "job"], 240), (["busy", "probe"], 270), (WAITS, 1440)]
 )
-def test_longest_wait_adds_up_the_kinds(names, minutes):
+def test_longest_possible_hold_adds_up_the_time_limits_of_different_condition_kinds(names, minutes):
     assert longest_wait(map(policy, names), 1440 * MINUTE) == minutes * MINUTE
 
 
-def test_replica_whose_clock_is_behind_keeps_the_stored_start():
+def test_webhook_replica_with_a_slow_system_clock_keeps_the_stored_hold_start_time():
     hold = call(NEW, inputs("busy"))
     assert decide_hold(hold, inputs("busy"), START - SECOND).until == at(240)
     assert limit(hold, inputs("busy"), -60) == 180, "the server's clock was set back"
 
 
-def test_limit_that_is_not_stored_is_not_shown():
+def test_hold_message_shows_no_time_limit_if_the_hold_could_not_be_stored():
     shown = decide_hold(NEW, inputs("job"), START).without_limit("quota").message
     assert shown == "ResponderPolicy job holds the pod until it ends; no limit is running: quota"
     for hold, name in ((call(NEW, inputs("job")), "job"), (NEW, "old")):
@@ -331,13 +331,13 @@ def test_limit_that_is_not_stored_is_not_shown():
         assert decision.without_limit("quota") == decision
 
 
-def test_pod_whose_conditions_cannot_be_read_is_held_to_the_cap():
+def test_pod_whose_conditions_cannot_be_read_is_held_until_the_cluster_wide_limit():
     assert hold_to_limit("no answer", START, MINUTE, START).is_provisional
     assert hold_to_limit("no answer", START, MINUTE, at(0.9)).until == at(1)
     assert hold_to_limit("no answer", START, MINUTE, at(1)).is_expired
 
 
-def test_passed_probe_releases_the_pod_briefly_and_is_repeated():
+def test_passed_http_probe_releases_the_pod_for_a_few_seconds_and_probing_continues():
     seen = inputs("probe")
     hold = probe(call(NEW, seen), 0, "it answered 503")
     assert "(it answered 503)" in decide_hold(hold, seen, START).message
@@ -372,7 +372,7 @@ def node(taint="", status="True", **times):
         (DELETED_NODE, "no longer exists"),
     ],
 )
-def test_node_releases_its_pods_only_if_it_is_lost(state, cause):
+def test_held_pod_is_released_because_of_its_node_only_if_the_node_is_lost(state, cause):
     decision = decide_hold(NEW, inputs("job", node=state), START)
     assert decision.holds is not bool(cause)
     assert cause in decision.message
@@ -400,7 +400,7 @@ def test_not_ready_timer_continues_when_the_condition_changes_to_unknown(
     assert limit(hold, unknown, silent_minutes + 5) == (None if is_released else 240)
 
 
-def test_override_and_started_responder_release_the_pod_and_say_why():
+def test_manual_release_or_a_started_responder_ends_the_hold_and_the_message_says_why():
     assert RELEASE_ANNOTATION in decide_hold(overridden(NEW), inputs("job"), START).message
     disrupted = decide_hold(NEW, inputs("job", "probe", is_disrupted=True), START)
     assert (disrupted.holds, "responder" in disrupted.message) == (False, True)
@@ -453,7 +453,7 @@ def test_pending_finished_or_terminating_pod_is_not_held():
         assert waiting_pod(other, ()) is None
 
 
-def test_unmet_conditions_leave_out_probes():
+def test_list_of_unmet_wait_conditions_leaves_out_http_probes():
     assert unmet_conditions(inputs(*WAITS, busy=False).pod, START) == {
         ("ResponderPolicy job", "Work"),
         ("ResponderPolicy old", "Time"),
@@ -470,7 +470,7 @@ def test_unmet_conditions_leave_out_probes():
         ({"db.acme.io/failover": "Interrupted", EVICTOR: "Active"}, True),
     ],
 )
-def test_only_the_turn_of_a_custom_responder_is_a_disruption(states, expected):
+def test_pod_counts_as_disrupted_only_once_a_custom_responder_has_started(states, expected):
     responders = [{"name": name, "state": state} for name, state in states.items()]
     eviction = decode_model(Eviction, {"status": {"targetResponders": responders}})
     assert has_disruption_started(eviction) is expected
@@ -479,5 +479,5 @@ def test_only_the_turn_of_a_custom_responder_is_a_disruption(states, expected):
 @pytest.mark.parametrize(
     ("seconds", "expected"), [(-60, False), (-59, True), (59, True), (60, False)]
 )
-def test_time_far_in_the_future_is_not_recent(seconds, expected):
+def test_timestamp_far_in_the_future_does_not_count_as_recent(seconds, expected):
     assert is_recent(MINUTE, START + timedelta(seconds=seconds), START) is expected

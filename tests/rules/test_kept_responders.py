@@ -86,7 +86,7 @@ def test_both_lists_are_restored_together():
         ),
     ],
 )
-def test_other_writes_are_left_to_validation(write):
+def test_stored_responders_are_not_restored_for_other_kinds_of_pod_writes(write):
     assert keep_stored_responders(write, Policy()) == UNCHANGED
 
 

@@ -37,7 +37,7 @@ def published(settings):
 
 
 @pytest.mark.parametrize("settings", POLICIES)
-def test_prediction_equals_the_decision_on_every_pod_case(settings):
+def test_predicted_pod_denial_equals_the_webhooks_decision_for_every_sample_pod(settings):
     assert len(NEW_PODS) > 20
     for document in NEW_PODS:
         creation = request("Pod", document)
@@ -47,20 +47,20 @@ def test_prediction_equals_the_decision_on_every_pod_case(settings):
         assert denial is None or predict_denial(new, STRICTEST, NOW)
 
 
-def test_answer_of_an_older_gate_has_no_settings():
+def test_no_admission_settings_are_parsed_from_the_probe_warning_of_an_older_webhook():
     assert (
         read_pod_admission(["Usher's gate answered: no such pod (mode=hold secret=valid)"]) is None
     )
 
 
 @pytest.mark.parametrize("is_registered", [True, False])
-def test_settings_say_whether_policies_add_responders(is_registered):
+def test_published_webhook_settings_say_whether_policies_add_responders_to_pods(is_registered):
     settings = Policy(installation=Installation(pod_policies=is_registered))
     assert published(settings).adds_responders is is_registered
 
 
 @pytest.mark.parametrize(("build", "is_native"), [(annotated, False), (with_field, True)])
-def test_responders_of_policies_count_toward_the_budget(build, is_native):
+def test_responders_added_by_policies_count_toward_a_pods_response_budget(build, is_native):
     def predict(*entries, added=ADDED, adds_responders=True):
         policies = [decode_model(ResponderPolicy, policy("mesh", added))]
         new = NewPod(decode_model(Pod, build(*entries)), policies, is_native=is_native)

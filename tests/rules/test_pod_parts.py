@@ -23,6 +23,6 @@ READY = {"type": "Ready", "status": "True"}
         (pod_parts.StatusWithConditions, {"phase": "Running", "conditions": [READY]}, "podIP"),
     ],
 )
-def test_part_does_not_decode_other_fields(part, kept, skipped):
+def test_partial_pod_decoder_skips_fields_that_it_does_not_declare(part, kept, skipped):
     decoded = read(part, msgspec.json.encode({**kept, skipped: 1}))
     assert msgspec.json.decode(msgspec.json.encode(decoded)) == kept

@@ -125,14 +125,14 @@ def test_cluster_policy_that_names_an_excluded_namespace_gets_a_warning(selector
     assert reasons(subject, excluded_namespaces=("kube-system",)) == wanted
 
 
-def test_gap_in_the_warning_is_long_enough_for_at_most():
+def test_gap_between_windows_named_in_the_warning_clears_the_warning_when_set_as_at_most():
     windows = [{**SATURDAY, "for": "2h29m30s"}]
     (warning,) = policy_warnings(policy(wait={"atMost": "4h", "windows": windows}))
     assert "gap of 6d21h30m30s between" in warning.message
     assert reasons(policy(wait={"atMost": "6d21h30m30s", "windows": windows})) == []
 
 
-def test_longest_gap_matches_an_hourly_calendar():
+def test_longest_gap_between_maintenance_windows_matches_a_brute_force_calculation():
     chance = random.Random(42)
     zones = {"": 0, "Asia/Tokyo": 9, "America/Bogota": -5}
     for _ in range(300):
@@ -184,7 +184,7 @@ def test_status_counts_running_pods_that_lack_a_responder():
     assert "missing from 6 pods" in condition.message
 
 
-def test_wait_policy_is_effective_for_older_pods():
+def test_wait_policy_has_the_status_effective_for_pods_created_before_it():
     pods = [SelectedPods("shop", frozenset())]
     status = plan_status(policy(wait={"atMost": "1h"}), pods, EXCLUDING, NOW)
     assert (status.observed_generation, status.pods_without_responders) == (2, None)

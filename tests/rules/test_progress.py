@@ -48,7 +48,9 @@ def test_stage_follows_the_active_responder_and_its_message(name, message, expec
         ("Failed", "False", "AwaitingEviction", EvictionStage.BLOCKED),
     ],
 )
-def test_true_condition_overrides_the_turn(type_, status, reason, stage):
+def test_true_eviction_condition_decides_the_progress_stage_despite_an_active_responder(
+    type_, status, reason, stage
+):
     condition = Condition(type=type_, status=status, reason=reason)
     progress = classify_eviction(active(EVICTOR, BLOCKED, (condition,)))
     assert progress.stage is stage

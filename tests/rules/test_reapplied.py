@@ -55,7 +55,9 @@ MANIFESTS = [
 
 
 @pytest.mark.parametrize(("manifest", "mode"), MANIFESTS)
-def test_unchanged_manifest_gets_the_stored_list_whatever_the_policies_say_now(manifest, mode):
+def test_reapplied_pod_manifest_keeps_its_stored_responders_although_policies_have_changed(
+    manifest, mode
+):
     stored = created(manifest, mode)
     update = request("Pod", manifest, stored)
     assert not evaluate(update).allowed
@@ -87,7 +89,9 @@ def test_pod_from_an_older_release_is_compared_with_the_current_policies(manifes
         pytest.param([FIRST, SECOND, {"name": "a.io/b", "priority": 5000}], id="added"),
     ],
 )
-def test_real_change_is_still_denied(entries, build, mode, has_count):
+def test_reapplied_pod_manifest_with_changed_responders_is_still_denied(
+    entries, build, mode, has_count
+):
     stored = created(build(FIRST, SECOND), mode, has_count=has_count)
     result = restored("Pod", build(*entries), stored, MESH)
     assert result == build(*entries)
@@ -100,19 +104,19 @@ def test_unreadable_annotation_is_not_taken_for_an_empty_list():
 
 
 @pytest.mark.parametrize("count", ["", "-1", "many", "9" * 5000], ids=lambda text: text[:4])
-def test_invalid_count_is_ignored(count):
+def test_invalid_own_responders_count_annotation_is_ignored(count):
     stored = created(annotated(FIRST), CRD)
     stored["metadata"]["annotations"][OWN_RESPONDERS] = count
     assert restored("Pod", annotated(), stored, MESH) == annotated()
 
 
-def test_reinvocation_keeps_the_first_count():
+def test_webhook_reinvocation_keeps_the_original_count_of_the_pods_own_responders():
     twice = created(created(annotated(FIRST), CRD), CRD, facts(policy("late", ("a.io/b", 2000))))
     assert len(json.loads(twice["metadata"]["annotations"][ANNOTATION])) == 3
     assert restored("Pod", annotated(FIRST), twice) == twice
 
 
-def test_pod_that_no_policy_selects_gets_no_count():
+def test_pod_that_no_policy_selects_gets_no_own_responders_count_annotation():
     assert created(annotated(FIRST), CRD, facts()) == annotated(FIRST)
 
 

@@ -21,7 +21,7 @@ def _request(**annotations: str) -> EvictionRequest:
     return EvictionRequest(metadata=ObjectMeta(annotations=annotations), spec=spec)
 
 
-def test_instants_are_read_from_annotations() -> None:
+def test_deadline_and_last_call_time_are_parsed_from_request_annotations() -> None:
     request = _request(**{DEADLINE_ANNOTATION: TIME, CALL_TIME_ANNOTATION: TIME})
     assert deadline_of(request) == last_eviction_call_time(request) == parse_time(TIME)
 

@@ -41,7 +41,7 @@ def test_pod_without_a_declaration_has_no_responders(mode: ApiMode) -> None:
     assert responder_list_error(Pod(), NOW) is None
 
 
-def test_the_annotation_counts_where_there_is_no_field() -> None:
+def test_responder_annotation_is_used_if_the_pod_has_no_field_except_in_native_mode() -> None:
     text = BOTH.metadata.annotations[RESPONDERS_ANNOTATION]
     assert responders_of(effective_responders_pod(pod(text=text))) == (ANNOTATED,)
     assert responders_of(effective_responders_pod(pod(text=text), ApiMode.NATIVE)) == ()
@@ -54,7 +54,7 @@ def test_invalid_responder_list_gives_an_error(text: str, problem: str) -> None:
     assert problem in str(responder_list_error(effective_responders_pod(pod(text=text)), NOW))
 
 
-def test_facts_return_the_pod_for_its_lookup() -> None:
+def test_pod_lookup_returns_the_fetched_pod_or_none_if_it_is_missing() -> None:
     lookup, evictee = PodToEvictLookup("db", "web-0"), PodToEvict(LivePod("1"), BOTH)
     assert Facts({lookup: evictee}).pod_to_evict(lookup) == evictee
     assert Facts({lookup: None}).pod_to_evict(lookup) is None

@@ -31,19 +31,19 @@ def record(met_time=None, **changes):
 
 
 @pytest.mark.parametrize("source", [{}, {"requested": True}, {"deferred": True}], ids=str)
-def test_wait_runs_until_two_hours_after_the_last_recorded_call(source):
+def test_hold_counts_as_running_until_two_hours_after_the_last_eviction_call(source):
     hold = record(**source)
     assert list(running_waits([hold], START + timedelta(minutes=119))) == [hold]
     assert list(running_waits([hold], START + timedelta(hours=2))) == []
 
 
-def test_wait_ends_when_its_last_clock_is_reset():
+def test_hold_stops_counting_as_running_a_minute_after_its_conditions_are_met():
     hold = record(met_time=START)
     assert list(running_waits([hold], START + timedelta(seconds=59))) == [hold]
     assert list(running_waits([hold], START + timedelta(minutes=1))) == []
 
 
-def test_drain_is_silent_after_two_hours_without_a_call():
+def test_drain_counts_as_inactive_after_two_hours_without_an_eviction_call():
     assert not is_silent(record(), START + timedelta(minutes=119))
     assert is_silent(record(), START + timedelta(hours=2))
 

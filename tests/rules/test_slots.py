@@ -95,7 +95,7 @@ def test_number_of_started_pods_is_limited_by_the_available_slots(budgets, chang
 
 
 @pytest.mark.parametrize(("budgets", "cause"), [([], "pod db-1 "), ([budget(5, 4)], "Budget db ")])
-def test_only_related_pods_compete_and_the_cause_is_named(budgets, cause):
+def test_only_related_pods_compete_for_a_slot_and_the_pod_that_has_it_is_named(budgets, cause):
     others = [pod(namespace="other"), pod("web", workload="Job/web", labels={})]
     others.append(pod("plain", (), is_deleted=True))
     assert find_blocker(pod(), others, budgets) is None
@@ -128,7 +128,7 @@ def test_primary_waits_while_another_pod_of_its_workload_has_a_slot(workload, is
     assert (blocker is not None) is is_blocked
 
 
-def test_blocker_names_the_remedy():
+def test_message_of_a_pod_blocked_by_its_pdb_names_the_setting_that_unblocks_it():
     assert f"{UNBLOCK_ANNOTATION}=true" in find_blocker(pod(), [], [budget(5, 5)]).message
     alone = budget(1, 0, expectedPods=1)
     assert "AlwaysAllow" in find_blocker(pod(was_refused=True), [], [alone]).message
@@ -147,13 +147,15 @@ def test_blocker_names_the_remedy():
         ([], False),
     ],
 )
-def test_primary_is_alone_under_its_pdb_and_has_a_standby(others, expected):
+def test_pod_counts_as_a_primary_if_it_is_alone_under_its_pdb_and_has_a_standby(others, expected):
     pods = [(each.workload, each.pod) for each in (pod(), *others)]
     assert is_primary(budget(1, 1), "StatefulSet/db", pods) is expected
 
 
 @pytest.mark.parametrize(("min_available", "expected"), [(1, 2), ("20%", 5)])
-def test_recount_drops_finished_and_unready_pods(min_available, expected):
+def test_recomputed_pdb_status_does_not_count_deleted_or_failed_pods_as_healthy(
+    min_available, expected
+):
     stale = budget(2, 1)
     stale = replace(stale, spec=replace(stale.spec, min_available=min_available))
     pods = [pod(), pod(is_deleted=True), pod(phase="Failed", is_ready=False), pod(labels={})]
@@ -220,12 +222,12 @@ def test_any_requester_can_queue_for_a_slot():
     [("2", 2), ("", 0), ("-1", 0), ("9" * 5000, 10**9 - 1)],
     ids=["number", "empty", "negative", "long"],
 )
-def test_refusal_count_accepts_any_text(text, count):
+def test_refusal_count_annotation_is_parsed_without_an_error_whatever_its_text(text, count):
     assert refusal_count(request({"refusals": text})) == count
     assert not is_backing_off(count, None, ZERO)
 
 
-def test_evictor_takes_valid_options_only_from_requests_that_it_acts_for():
+def test_evictor_uses_only_valid_delete_options_of_requests_that_it_evicts_for():
     stored = {"delete-options": encode_options(DeleteOptions(("All",), grace_period_seconds=0))}
     ignored = [request(stored), request({}, "a.io/b"), request({"delete-options": "["}, "a.io/b")]
     assert requested_options(ignored) == DeleteOptions()
@@ -234,7 +236,9 @@ def test_evictor_takes_valid_options_only_from_requests_that_it_acts_for():
 
 
 @pytest.mark.parametrize(("healthy", "is_blocked"), [(5, True), (6, False)])
-def test_pod_without_responders_leaves_room_for_a_surges_scale_down(healthy, is_blocked):
+def test_pod_without_responders_is_blocked_if_a_surging_pod_needs_the_pdbs_last_disruption(
+    healthy, is_blocked
+):
     plain, surging = pod("a", responders=()), pod("b", responders=(SURGE_RESPONDER,))
     pdbs = [budget(healthy, 4)]
     assert (find_blocker(plain, [surging], pdbs) is not None) is is_blocked
@@ -242,6 +246,6 @@ def test_pod_without_responders_leaves_room_for_a_surges_scale_down(healthy, is_
 
 
 @pytest.mark.parametrize("disrupted", [{}, {"b": "2026-07-01T12:00:00Z"}])
-def test_last_healthy_pod_waits_for_an_eviction_that_its_pdb_has_admitted(disrupted):
+def test_last_healthy_pod_is_blocked_while_its_pdb_lists_another_disrupted_pod(disrupted):
     blocker = find_blocker(pod("a"), [], [budget(1, 0, disruptedPods=disrupted)])
     assert (blocker is not None) is bool(disrupted)

@@ -42,12 +42,12 @@ def autoscaler_of(api_version, kind, *, controller=True):
         (SurgeFacts(quota=Shortfall("full", is_certain=True)), "QUOTA"),
     ],
 )
-def test_obstacle_has_a_typed_reason(facts, reason):
+def test_each_obstacle_to_a_surge_is_reported_with_its_reason_code(facts, reason):
     obstacle = find_surge_obstacle(facts)
     assert (obstacle and obstacle.reason.name) == reason
 
 
-def test_certain_obstacle_comes_before_possible_ones():
+def test_definite_obstacle_to_a_surge_is_reported_before_possible_ones():
     facts = SurgeFacts(owner="App/web")
     assert not find_surge_obstacle(facts).is_certain
     facts = facts._replace(

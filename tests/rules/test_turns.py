@@ -45,7 +45,7 @@ def test_turn_has_its_position_timeout_and_next_responder() -> None:
     assert (turn.next_responder, turn.is_evictor, turn.message) == (EVICTOR, False, "")
 
 
-def test_a_responder_that_has_reported_nothing_has_a_turn_without_times() -> None:
+def test_active_responder_without_a_report_has_no_start_time_or_heartbeat_deadline() -> None:
     turn = find_active_responder(_status("Active", "Inactive", "Inactive"))
     assert turn is not None
     assert (turn.place, turn.start_time, turn.silent_until) == (1, None, None)

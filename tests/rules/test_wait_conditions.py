@@ -43,7 +43,9 @@ def decide(held, now=START):
         ({SAFE_TO_EVICT: "false", DO_NOT_DISRUPT: "30m"}, 240),
     ],
 )
-def test_annotation_holds_the_pod_only_by_opt_in(annotations, minutes):
+def test_do_not_disrupt_annotation_holds_the_pod_only_under_a_while_annotated_policy(
+    annotations, minutes
+):
     held, until = pod(ANNOTATED, annotations=annotations), START + minutes * MINUTE
     assert decide(held).until == until
     assert not decide(held, until).holds
@@ -51,7 +53,7 @@ def test_annotation_holds_the_pod_only_by_opt_in(annotations, minutes):
 
 
 @pytest.mark.parametrize("own", [None, "", "false", "5m"])
-def test_surges_mark_for_karpenter_does_not_hold_the_pod(own):
+def test_do_not_disrupt_annotation_that_surge_sets_for_karpenter_does_not_hold_the_pod(own):
     assert not decide(pod(ANNOTATED, annotations=with_karpenter_mark(own, 40 * MINUTE))).holds
 
 
@@ -63,11 +65,11 @@ def test_invalid_or_expired_annotation_is_ignored(annotation, value):
     assert not decide(pod(ANNOTATED, annotations={annotation: value})).holds
 
 
-def test_duration_holds_a_pod_without_a_start_time():
+def test_do_not_disrupt_duration_holds_a_pod_without_a_start_time_until_the_time_limit():
     assert decide(pod(ANNOTATED, annotations={DO_NOT_DISRUPT: "1s"}, start_time=None)).is_limit
 
 
-def test_window_must_be_open_when_the_annotation_expires():
+def test_pod_is_held_until_the_next_window_if_its_annotation_expires_outside_a_window():
     wait = ANNOTATED | {"windows": [{"from": "12:00", "for": "5m"}, {"from": "14:00", "for": "5m"}]}
     assert decide(pod(wait, annotations={DO_NOT_DISRUPT: "30m"})).until == START + 120 * MINUTE
 
@@ -99,10 +101,10 @@ def test_longest_wait_is_capped(waits, hours):
 
 
 @pytest.mark.parametrize(("wait", "expected"), [({}, None), ({"minAge": "2h"}, 60)])
-def test_limit_is_not_reported_as_an_expected_end(wait, expected):
+def test_hold_time_limit_is_not_reported_as_the_expected_completion_time(wait, expected):
     report = next_responder_status(ResponderStatus(WAIT_RESPONDER, START), decide(pod(wait)), START)
     assert report.expected_completion_time == (expected and START + expected * MINUTE)
 
 
-def test_pod_created_ahead_of_the_clock_is_not_held_without_min_age():
+def test_pod_with_a_future_creation_time_is_not_held_by_a_policy_without_min_age():
     assert not decide(pod(ANNOTATED, created=START + MINUTE)).holds

@@ -79,7 +79,7 @@ def test_pod_is_held_until_the_reported_time(wait, minutes, reason):
         (pod(policy({"while": IDLE, "minAge": "10m"})), "no policy holds the pod"),
     ],
 )
-def test_pod_is_released_at_once(released, reason):
+def test_pod_that_no_wait_condition_holds_is_released_at_once_with_the_reason(released, reason):
     assert decide_wait(released, START, CAP, START) == WaitDecision(reason)
 
 
@@ -91,7 +91,7 @@ def test_namespace_policy_cannot_weaken_cluster_policy():
 
 
 @pytest.mark.parametrize("message", ["steady", "changes at minute {}"])
-def test_reports_are_rare_but_keep_the_turn_alive(message):
+def test_wait_responder_sends_heartbeats_rarely_but_within_the_heartbeat_deadline(message):
     stored, writes = ResponderStatus(WAIT_RESPONDER, START), []
     for minute in range(120):
         now = START + minute * MINUTE

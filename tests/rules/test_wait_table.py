@@ -41,7 +41,7 @@ def with_marker(model, name):
 
 
 @pytest.mark.parametrize("field", condition_fields())
-def test_every_field_has_an_entry_that_reads_it(field):
+def test_every_wait_field_is_read_by_exactly_one_entry_of_the_condition_table(field):
     has_entry = field in [each.field for each in CONDITIONS]
     assert has_entry, f'wait.{field} has no entry: add WaitCondition(field="{field}") to {TABLE}'
     found = [(each.field, value) for each, value in conditions_of(with_marker(WaitSpec, field))]
@@ -49,7 +49,7 @@ def test_every_field_has_an_entry_that_reads_it(field):
 
 
 @pytest.mark.parametrize("condition", CONDITIONS, ids=lambda each: each.field)
-def test_every_entry_has_a_field_a_description_and_a_check(condition):
+def test_every_wait_condition_has_a_field_a_description_and_a_check(condition):
     assert condition.field in condition_fields(), "add the field in rules/policies.py"
     assert [each.field for each in CONDITIONS].count(condition.field) == 1
     assert condition.description.startswith("Hold "), "say when the condition holds a pod"
@@ -71,13 +71,13 @@ def test_windows_is_listed_last_among_the_timed_conditions():
     assert timed[-1] == "windows", f"move {timed[-1]} above windows, or pods leave outside a window"
 
 
-def test_only_a_probe_and_keep_available_need_the_leader():
+def test_only_http_probes_and_keep_available_are_evaluated_by_the_leading_controller():
     """The leader stores its answers for these two, and for no other condition."""
     leader_kinds = {ConditionKind.PROBE, ConditionKind.AVAILABILITY}
     fields = [each.field for each in CONDITIONS if leader_kinds & each.checks.keys()]
     assert fields == ["until.httpGet", "keepAvailable"], "teach controller/wait/ the new condition"
 
 
-def test_kinds_are_listed_in_the_order_of_their_clocks():
+def test_wait_condition_kinds_are_ordered_time_then_work_then_availability():
     wait = WaitSpec(keep_available=True, while_annotated=True)
     assert kinds_of(wait) == [ConditionKind.TIME, ConditionKind.WORK, ConditionKind.AVAILABILITY]

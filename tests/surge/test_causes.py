@@ -47,7 +47,9 @@ ROLLOUT = "1 of 2 pods are new"
     ],
 )
 @pytest.mark.parametrize("is_refused", [False, True])
-def test_scheduling_conflict_hands_over_unless_the_pdb_refuses(words, is_refused):
+def test_surge_gives_up_on_a_scheduling_conflict_unless_the_pdb_refuses_the_eviction(
+    words, is_refused
+):
     world = surging(1, "web-1")
     world.turn_facts["web-1"] = REFUSED if is_refused else {}
     break_pod(world, "web-2", ReplacementProblem(FailureReason.UNSCHEDULABLE, words))
@@ -65,7 +67,9 @@ def test_surge_gives_up_after_kubelets_reject_three_replacements(count):
 
 @pytest.mark.parametrize("max_surge", [1, 2])
 @pytest.mark.parametrize("problem", [NO_ROOM, UNREADY, QUOTA], ids=lambda each: each.reason)
-def test_failing_deployment_waits_for_one_timeout_for_all_its_pods(problem, max_surge):
+def test_surge_gives_up_on_all_pods_of_a_failing_deployment_after_a_single_timeout(
+    problem, max_surge
+):
     world = World(4, max_surge)
     world.trouble = problem if problem is QUOTA else None
     originals = list(world.pods)
@@ -87,7 +91,7 @@ def test_surge_is_tried_again_despite_an_earlier_timeout_for_lack_of_room():
     assert set(world.pods) == {"web-2"}
 
 
-def test_final_rejection_hands_over_at_once():
+def test_surge_gives_up_at_once_if_the_replacement_is_rejected_permanently():
     world = World(1, facts={"is_trouble_final": True})
     world.trouble = QUOTA
     world.ask("web-1")
@@ -162,7 +166,7 @@ def test_failure_under_a_refusing_pdb_is_retried_with_backoff():
 
 
 @pytest.mark.parametrize("is_ready", [False, True])
-def test_pod_that_a_responder_took_out_of_service_gets_one_attempt(is_ready):
+def test_surge_is_tried_only_once_for_a_pod_that_a_responder_took_out_of_service(is_ready):
     facts = REFUSED | {"refused_since": START, "is_out_of_service": True}
     world = World(1, turn_facts={"web-1": facts})
     break_pod(world, "web-1")
@@ -191,7 +195,7 @@ def after_failed_replacement():
 
 
 @pytest.mark.parametrize("minimum", [1, 2], ids=["replicas", "minReplicas"])
-def test_user_scaling_to_the_surged_count_after_the_scale_down_is_kept(minimum):
+def test_replica_count_that_a_user_sets_after_a_surge_is_kept_even_if_it_equals_the_surges(minimum):
     world = after_failed_replacement()
     world.replicas, world.autoscaler = 2, Autoscaler(minimum, 3)
     converge(world, ready=True)
@@ -223,7 +227,7 @@ def test_surge_finishes_if_the_autoscaler_leaves_room_for_one_of_two_replacement
 
 
 @pytest.mark.parametrize("has_room", [False, True])
-def test_autoscaler_at_its_maximum_ends_the_replacement_once_a_new_pod_is_ready(has_room):
+def test_surge_gives_up_once_a_new_pod_is_ready_if_the_hpa_has_scaled_to_its_maximum(has_room):
     world = World(1, 1, Autoscaler(1, 3))
     world.ask("web-1")
     converge(world)
@@ -238,7 +242,7 @@ def test_autoscaler_at_its_maximum_ends_the_replacement_once_a_new_pod_is_ready(
     assert (world.made, world.pods["web-1"].cost) == (3, None)
 
 
-def test_hold_stops_the_timeout():
+def test_surge_timeout_is_suspended_while_a_policy_holds_the_pod():
     world = surging(1, "web-1")
     world.now += PATIENCE - MINUTE
     world.turn_facts["web-1"] = HELD
@@ -251,7 +255,7 @@ def test_hold_stops_the_timeout():
     assert converge(world).given_up
 
 
-def test_hold_that_begins_just_before_the_scale_down_keeps_the_pod():
+def test_surge_keeps_the_old_pod_if_a_policy_holds_it_just_before_the_scale_down():
     world = surging(1, "web-1")
     world.make_ready()
     while world.look().write != SetReplicas(1):
@@ -265,7 +269,7 @@ def test_hold_that_begins_just_before_the_scale_down_keeps_the_pod():
     assert (set(world.pods), world.surge) == ({"web-2"}, None)
 
 
-def test_held_pod_gives_its_replacement_to_a_waiting_pod():
+def test_replacement_of_a_held_pod_is_used_for_another_pod_that_is_being_evicted():
     world = surging(2, "web-1", "web-2")
     world.make_ready()
     world.turn_facts["web-1"] = HELD
@@ -333,7 +337,7 @@ RUNNING = WaitDecision("asks for a replacement", surge_until=START + MINUTE)
         (RUNNING._replace(goes_last=True), {}, False, 2),
     ],
 )
-def test_turn_ends_at_the_limit_unless_a_pdb_or_policy_keeps_the_pod(
+def test_surge_gives_up_at_the_hold_time_limit_unless_a_pdb_or_policy_keeps_the_pod(
     decision, changes, is_expired, seconds
 ):
     turn = PodToReplace("web-1", START - MINUTE, **changes)

@@ -79,7 +79,9 @@ FAILED_REPLACEMENTS: Final = (
 """What prevents a replacement, its reason in the metrics, and its message."""
 
 
-def test_without_a_replacement_the_next_responder_follows(cluster: Cluster, tmp_path: Path) -> None:
+def test_next_responder_starts_when_surge_cannot_get_a_ready_replacement(
+    cluster: Cluster, tmp_path: Path
+) -> None:
     shops = {reason: Shop(cluster) for _, reason, _ in FAILED_REPLACEMENTS}
     pods, versions = {}, {}
     for prepare, reason, _ in FAILED_REPLACEMENTS:

@@ -143,7 +143,9 @@ def test_surge_does_not_delete_an_unready_sibling(shop, fails):
 @pytest.mark.parametrize(
     ("max_surge", "message"), [(0, "has maxSurge 0"), (1, "didn't match pod anti-affinity rules")]
 )
-def test_required_anti_affinity_hands_over(shop, tmp_path, max_surge, message):
+def test_surge_gives_up_under_required_anti_affinity_and_the_drain_finishes(
+    shop, tmp_path, max_surge, message
+):
     strategy = {"rollingUpdate": {"maxSurge": max_surge, "maxUnavailable": 1}}
     shop.deploy(replicas=2, strategy=strategy, template=shop.template(affinity=ANTI_AFFINITY))
     (pod,), bystanders = shop.on(shop.name), shop.on(shop.far)

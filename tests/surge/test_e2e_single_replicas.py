@@ -141,7 +141,9 @@ def test_pod_that_opts_out_is_evicted_without_a_surge(cluster, tmp_path, tool):
 
 @pytest.mark.parametrize("tool", TOOLS)
 @pytest.mark.parametrize("cause", ["unready", pytest.param("atMost", marks=pytest.mark.exhaustive)])
-def test_starting_replacement_survives_the_handover(cluster, tmp_path, cause, tool):
+def test_replacement_that_is_still_starting_is_kept_when_surge_gives_up(
+    cluster, tmp_path, cause, tool
+):
     shop = Single(cluster, "20s" if cause == "atMost" else "1h", annotations={START_SECONDS: "inf"})
     drain = tool(shop, tmp_path)
     replacement = shop.wait_for_replacement()
@@ -167,7 +169,9 @@ def test_replacement_that_uses_up_the_pdb_does_not_block_the_drain(cluster, tmp_
 
 
 @pytest.mark.parametrize(("own", "delay"), [({}, "876543h"), ({SCALE_UP_DELAY: "9s"}, "876543h9s")])
-def test_only_the_old_pod_delays_a_scale_up_and_only_during_the_surge(cluster, own, delay):
+def test_scale_up_delay_annotation_is_set_only_on_the_old_pod_and_only_during_the_surge(
+    cluster, own, delay
+):
     annotations = {START_SECONDS: "inf"} | own
     shop = Single(cluster, annotations=annotations)
     shop.ask()

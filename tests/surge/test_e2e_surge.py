@@ -281,7 +281,9 @@ def test_surge_gives_up_on_a_bare_pod(shop: Shop) -> None:
     shop.wait_until_drained([eviction])
 
 
-def test_taking_replicas_from_server_side_apply_is_reported(shop: Shop) -> None:
+def test_surge_warns_when_it_takes_the_replicas_field_from_a_server_side_apply_manager(
+    shop: Shop,
+) -> None:
     shop.deploy()
     path = shop.path("deployments", "web") + "?fieldManager=helm"
     applied = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}}

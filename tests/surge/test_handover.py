@@ -49,7 +49,7 @@ def test_overlapping_drains_finish_without_losing_availability(seed):
     assert untouched <= world.pods.keys()
 
 
-def test_requested_replacement_that_never_starts_is_replaced_too():
+def test_unready_replacement_whose_eviction_is_requested_is_replaced_too():
     world = surging(1, "web-1")
     world.ask("web-2")
     converge(world)
@@ -98,7 +98,7 @@ def test_only_the_unschedulable_replacement_is_given_up():
     assert set(world.pods) == {"web-2", "web-4"}
 
 
-def test_missing_capacity_is_reported_and_waited_out():
+def test_surge_reports_an_unschedulable_replacement_and_keeps_waiting_for_capacity():
     world = surging(1, "web-1")
     break_pod(world, "web-2", ReplacementProblem(FailureReason.UNSCHEDULABLE, "Insufficient cpu"))
     planned = converge(world)
@@ -130,7 +130,7 @@ def test_misplaced_replacement_is_deleted_before_the_handover(zone, max_skew, su
 
 
 @pytest.mark.parametrize("is_requested", [False, True])
-def test_surge_stored_without_a_baseline_resumes(is_requested):
+def test_surge_stored_by_a_release_without_the_baseline_field_is_resumed(is_requested):
     stored = (
         b'{"namespace":"shop","name":"web","surge":{"replicas":{"users":1,"previous":1,"wanted":2},'
         b'"replacements":[{"pod":"web-1","name":"web-1","since":"2026-07-01T12:00:00Z"}]}}'

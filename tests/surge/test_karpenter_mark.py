@@ -40,7 +40,7 @@ def test_do_not_disrupt_duration_counts_from_the_start_of_the_pod():
     assert end_of(plan_mark({}, START, Need.RENEWED, NOW)) == NOW + LIFETIME
 
 
-def test_mark_is_renewed_only_when_it_is_about_to_end():
+def test_surge_renews_its_do_not_disrupt_annotation_only_when_it_is_about_to_expire():
     mark = plan_mark({}, START, Need.RENEWED, NOW)
     assert plan_mark(mark, START, Need.RENEWED, NOW + 2 * MINUTE) is None
     later = NOW + 3 * MINUTE
@@ -64,18 +64,18 @@ def test_pod_that_stays_gets_its_own_do_not_disrupt_value_back(own):
 
 
 @pytest.mark.parametrize("value", ["true", "3h"])
-def test_value_that_a_user_sets_over_the_mark_stays(value):
+def test_do_not_disrupt_value_that_a_user_sets_during_a_surge_is_kept(value):
     changed = plan_mark({}, START, Need.RENEWED, NOW) | {DO_NOT_DISRUPT: value}
     assert plan_mark(changed, START, Need.NONE, NOW) == {DO_NOT_DISRUPT: value}
 
 
-def test_mark_ends_soon_after_a_handover_and_is_not_renewed():
+def test_do_not_disrupt_annotation_expires_soon_after_surge_gives_up_and_is_not_renewed():
     ending = plan_mark(plan_mark({}, START, Need.RENEWED, NOW), START, Need.ENDING, NOW)
     assert end_of(ending) == NOW + HANDOVER_TIME
     assert plan_mark(ending, START, Need.ENDING, NOW + MINUTE) is None
 
 
-def test_handover_does_not_shorten_the_pods_own_duration():
+def test_surge_that_gives_up_does_not_shorten_the_pods_own_do_not_disrupt_duration():
     mark = plan_mark(own_annotations("61m"), START, Need.RENEWED, NOW)
     assert end_of(plan_mark(mark, START, Need.ENDING, NOW)) == NOW + MINUTE
 
@@ -129,7 +129,7 @@ async def test_pod_on_another_kind_of_node_is_not_marked():
     assert world.marks_at_scaling == [False, False]
 
 
-async def test_rejected_mark_does_not_stop_the_surge():
+async def test_surge_continues_if_its_do_not_disrupt_annotation_is_rejected():
     world = KarpenterWorld()
     world.mark_failure = Rejected("a policy forbids this annotation")
     await Leader(world).lead([POD.name])
@@ -180,7 +180,7 @@ async def wait_without_calls(world, minutes):
     return SimpleNamespace(silence=longest, pod_writes=world.writes - writes)
 
 
-async def test_drain_is_not_abandoned_while_the_mark_stops_karpenters_calls():
+async def test_drain_is_not_abandoned_while_surges_annotation_stops_karpenters_retries():
     world = KarpenterWorld()
     world.stored[NODES, NODE]["metadata"]["deletionTimestamp"] = format_time(world.now)
     waited = await wait_without_calls(world, minutes=10)
@@ -188,5 +188,5 @@ async def test_drain_is_not_abandoned_while_the_mark_stops_karpenters_calls():
     assert waited.pod_writes == 3
 
 
-async def test_silence_counts_if_karpenter_is_not_removing_the_node():
+async def test_drain_idle_time_keeps_counting_if_karpenter_is_not_removing_the_node():
     assert (await wait_without_calls(KarpenterWorld(), minutes=10)).silence == 10 * MINUTE

@@ -281,7 +281,7 @@ async def test_client_that_keeps_reverting_the_scaled_object_ends_the_surge():
 
 
 @pytest.mark.parametrize("verb", ["get", "patch"])
-async def test_stored_minimum_outlasts_a_lost_permission(verb):
+async def test_scaled_object_minimum_is_restored_once_a_lost_rbac_permission_is_back(verb):
     world = KedaWorld()
     await crash_during_the_surge(world)
     world.denials[verb] = Forbidden("no", f"{verb} scaledobjects")
@@ -309,7 +309,9 @@ class StrictWorld(KedaWorld):
 
 @pytest.mark.parametrize("is_withdrawn", [False, True], ids=["finished", "withdrawn"])
 @pytest.mark.parametrize("spec", [{}, {"minReplicaCount": 0}], ids=str)
-async def test_minimum_that_cannot_be_restored_becomes_one(spec, is_withdrawn):
+async def test_min_replica_count_is_set_to_one_with_a_warning_if_the_original_is_rejected(
+    spec, is_withdrawn
+):
     world = StrictWorld(**spec)
     await crash_during_the_surge(world)
     leader, events = Leader(world), []

@@ -210,7 +210,7 @@ def test_timed_out_replacement_is_undone_and_reports_its_reason() -> None:
     assert world.surge is None
 
 
-def test_a_canceled_replacement_is_undone_and_a_cost_restored() -> None:
+def test_canceled_surge_restores_the_replica_count_and_the_pod_deletion_cost() -> None:
     world = World(replicas=2)
     world.pods["web-1"] = world.pods["web-1"]._replace(cost="7")
     world.ask("web-1")

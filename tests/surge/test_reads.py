@@ -73,7 +73,9 @@ async def test_replacement_ends_within_five_minutes_if_the_watch_is_silent(world
 
 
 @pytest.mark.parametrize("is_still_ready", [True, False])
-async def test_scale_down_rests_on_a_read_and_not_on_the_watch(world, is_still_ready):
+async def test_surge_rereads_the_replacements_readiness_before_it_scales_down(
+    world, is_still_ready
+):
     leader = await starting_replacement(world)
     leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
     world.set_ready(NEW, is_ready=is_still_ready)
@@ -82,7 +84,7 @@ async def test_scale_down_rests_on_a_read_and_not_on_the_watch(world, is_still_r
 
 
 @pytest.mark.parametrize("news", ["event", "delay"])
-async def test_scale_down_reads_again_after_an_event_or_a_slow_write(world, news):
+async def test_surge_rereads_before_scaling_down_after_a_pod_event_or_a_slow_write(world, news):
     leader = await starting_replacement(world)
     leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
     save, reads = leader.reconciler._store.save, []
@@ -101,7 +103,7 @@ async def test_scale_down_reads_again_after_an_event_or_a_slow_write(world, news
     assert (world.replicas("web"), world.requests - reads[0] > scaling) == (1, True)
 
 
-async def test_retry_does_not_reuse_a_read_whose_checks_have_failed(world):
+async def test_surge_does_not_scale_down_on_a_retry_while_pdbs_cannot_be_read(world):
     leader = await starting_replacement(world)
     leader.reconciler.on_pod_event(world.set_ready(NEW, is_ready=True))
     leader.reconciler._protection.read_margins = AsyncMock(
@@ -135,7 +137,7 @@ async def test_rejected_pod_is_noticed_although_no_pod_event_comes(world):
     assert "exceeded quota" in (await turn).message
 
 
-async def test_reverted_minimum_is_raised_again_at_one_request_for_each_resync(world):
+async def test_surge_polls_once_per_resync_and_raises_a_reverted_hpa_minimum_again(world):
     spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": 5}
     original = {"metadata": {}, "spec": spec | {"minReplicas": 1}}
     world._store(AUTOSCALERS, HPA, original)

@@ -54,7 +54,9 @@ async def test_long_hold_sends_heartbeats():
         ('Internal error occurred: failed calling webhook "a"', False, False),
     ],
 )
-async def test_rejection_is_waited_out_only_if_it_may_pass(message, has_deletions, is_final):
+async def test_surge_keeps_waiting_after_a_rejected_replacement_only_if_that_may_be_temporary(
+    message, has_deletions, is_final
+):
     leader = Leader(world := World(web=1))
     condition = {"type": "ReplicaFailure", "status": "True", "message": message}
     world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["status"] = {"conditions": [condition]}
@@ -71,7 +73,7 @@ async def loaded(world):
     return store
 
 
-async def test_failure_lasts_for_an_hour_and_one_revision():
+async def test_failed_surge_is_remembered_for_an_hour_and_only_for_the_same_revision():
     world = World()
     await (await loaded(world)).save_failure("web", "1", PROBLEM)
     store = await loaded(world)
@@ -83,7 +85,7 @@ async def test_failure_lasts_for_an_hour_and_one_revision():
     assert "web" not in json.dumps(world.stored[CONFIG_MAPS, STATE_CONFIG_MAP])
 
 
-async def test_failures_fit_into_an_annotation():
+async def test_stored_surge_failures_stay_within_the_annotation_size_limit():
     store = await loaded(world := World())
     for number in range(250):
         await store.save_failure(

@@ -55,7 +55,9 @@ def test_unready_pod_leaves_although_the_pdb_is_violated():
 
 
 @pytest.mark.parametrize("is_ready", [False, True])
-def test_undo_keeps_a_held_replacement_and_the_autoscalers_minimum(is_ready):
+def test_canceled_surge_keeps_its_replacement_and_raised_hpa_minimum_while_a_policy_holds_it(
+    is_ready,
+):
     world = World(1, autoscaler=Autoscaler(1, 3), held={"web-2"})
     world.ask("web-1")
     world.settle()
@@ -78,7 +80,7 @@ def test_next_drain_uses_the_kept_replacement():
     assert (set(world.pods), world.surge, world.made) == ({"web-2"}, None, 2)
 
 
-def test_undo_removes_the_replacement_that_no_policy_holds():
+def test_canceled_surge_removes_the_replacement_that_no_policy_holds():
     world = surging(2, "web-1", "web-2", max_surge=2)
     world.held = {"web-4"}
     world.make_ready()
@@ -87,7 +89,7 @@ def test_undo_removes_the_replacement_that_no_policy_holds():
     assert (set(world.pods), world.surge) == ({"web-2", "web-4"}, None)
 
 
-def test_hold_after_the_scale_down_does_not_redirect_it_to_the_old_pod():
+def test_canceled_surge_keeps_the_old_pod_if_the_replacement_is_held_after_the_scale_down():
     world = surging(1, "web-1")
     world.make_ready()
     world.turns.clear()

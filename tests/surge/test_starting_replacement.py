@@ -51,7 +51,7 @@ def test_surge_does_not_remove_a_pod_that_it_has_handed_over():
     assert set(world.pods) == {"web-1", "web-2", "web-3"}
 
 
-def test_new_turn_uses_the_kept_replacement():
+def test_new_surge_reuses_the_replacement_left_by_one_that_timed_out():
     world = handed_over("timed out")
     world.make_ready()
     world.ask("web-1")
@@ -70,7 +70,7 @@ def test_timeout_deletes_only_the_replacement_that_has_an_error(problem):
     assert set(world.pods) == {"web-1", "web-2", "web-4"}
 
 
-def test_misplaced_replacement_is_not_kept():
+def test_replacement_that_violates_topology_spread_is_removed_when_surge_gives_up():
     world = surging(2, "web-1")
     world.evictable = {"web-1"}
     world.spreads = (TopologySpread("zone", 1, {"web-1": "a", "web-2": "b", "web-3": "b"}),)

@@ -88,7 +88,9 @@ def test_usher_takes_over_and_yields_in_the_middle_of_an_eviction(cluster, contr
     assert set(node.evictions_called(201).values()) == {1}
 
 
-def test_upstream_revives_only_the_expired_request_that_check_has_named(cluster, controller):
+def test_upstream_controller_restarts_only_the_expired_request_that_check_warned_about(
+    cluster, controller
+):
     switch(cluster, controller, has_upstream=False)
     *withdrawn, named = miss_deadlines(cluster)
     switch(cluster, controller, has_upstream=True)
@@ -103,7 +105,7 @@ def test_upstream_revives_only_the_expired_request_that_check_has_named(cluster,
         assert (len(subject.list("evictions")), is_running(subject, subject.pod)) == (1, True)
 
 
-def test_usher_stands_down_again_after_a_webhook_outage(bed, controller):
+def test_usher_yields_to_the_upstream_controller_again_after_a_webhook_outage(bed, controller):
     cluster, webhook = bed
     switch(cluster, controller, has_upstream=True)
     outlast_webhook_outage(cluster, webhook)
@@ -126,7 +128,9 @@ def test_status_stops_showing_the_hold_reason_once_the_wait_has_ended(cluster, c
     subject.wait_until_gone("pods", POD)
 
 
-def test_held_pod_is_refused_where_the_gate_cannot_hold_the_upstream_evictor(cluster, controller):
+def test_evict_refuses_a_held_pod_if_the_upstream_controller_would_bypass_the_gate(
+    cluster, controller
+):
     switch(cluster, controller, has_upstream=True)
     subject = Subject(cluster, TABLE["policy"], has_upstream=True)
     configuration = "validatingwebhookconfiguration/usher-gate"
@@ -143,7 +147,9 @@ def test_held_pod_is_refused_where_the_gate_cannot_hold_the_upstream_evictor(clu
 
 
 @pytest.mark.parametrize("has_upstream", [True, False], ids=["answered", "unanswered"])
-def test_probe_passes_the_audit(cluster, controller, has_upstream):
+def test_request_that_probes_for_the_upstream_controller_passes_usher_audit(
+    cluster, controller, has_upstream
+):
     switch(cluster, controller, has_upstream=has_upstream)
     run = usher(cluster, "audit", "-n", NAMESPACE, "--fail-on-warnings")
     assert run.code == 0, run.output

@@ -109,14 +109,14 @@ async def test_usher_waits_for_a_leader_change_of_the_controller_manager():
     assert set(states + await server.states(60)) == {ACTIVE}
 
 
-async def test_busy_controller_may_answer_late_but_not_forever():
+async def test_busy_upstream_controller_that_ignores_the_probe_counts_as_active_only_for_a_while():
     server = await working_upstream()
     server.is_upstream_working = False
     assert set(await server.states(TRACE_AGE.seconds, is_writing=True)) == {ACTIVE}
     assert (await server.states(20, is_writing=True))[-1] is ABSENT
 
 
-async def test_forged_field_manager_does_not_outweigh_an_unanswered_probe():
+async def test_upstream_controller_stays_absent_despite_a_forged_field_manager():
     server = Server()
     await server.states(60)
     assert set(await server.states(600, is_writing=True)) == {ABSENT}
@@ -132,18 +132,18 @@ async def upstream_in_backoff(outage):
 
 
 @pytest.mark.parametrize("outage", [100, 105, 110, 3600])
-async def test_new_probe_ends_the_backoff_of_the_upstream_controller(outage):
+async def test_upstream_controller_in_backoff_is_detected_again_with_a_new_probe_request(outage):
     server = await upstream_in_backoff(outage)
     assert (await server.states(20))[-1] is ACTIVE
 
 
 @pytest.mark.parametrize("outage", [100, 105, 110])
-async def test_upstream_write_repeats_the_probe_at_once(outage):
+async def test_write_by_the_upstream_controller_triggers_a_new_probe_request_at_once(outage):
     server = await upstream_in_backoff(outage)
     assert (await server.states(2 * TICK, is_writing=True))[-1] is ACTIVE
 
 
-async def test_standby_measures_the_silence_across_replaced_probes():
+async def test_standby_replica_sees_the_upstream_controller_as_absent_despite_replaced_probes():
     server = Server()
     await server.states(60)
     standby = UpstreamDetector(server, server.time.now, UpstreamProbe(server, "", lambda: False))
@@ -170,7 +170,7 @@ async def test_standby_reads_the_probe_and_writes_nothing():
     assert (set(await server.states(60)), server.writes) == ({ACTIVE}, 1)
 
 
-async def test_short_failure_keeps_the_state_and_a_long_one_makes_it_unknown():
+async def test_upstream_controller_state_becomes_unknown_only_after_a_long_api_outage():
     server = await working_upstream()
     server.role_failure = server.write_failure = Unreachable("no answer")
     assert set(await server.states(25)) == {ACTIVE}
@@ -180,7 +180,7 @@ async def test_short_failure_keeps_the_state_and_a_long_one_makes_it_unknown():
 
 
 @pytest.mark.parametrize("denied", ["role_failure", "write_failure"])
-async def test_recent_upstream_writes_decide_if_the_probe_is_forbidden(denied):
+async def test_upstream_controller_is_detected_by_its_recent_writes_if_probing_is_forbidden(denied):
     server = Server(is_upstream_working=True)
     setattr(server, denied, Forbidden("no", "a permission"))
     server.write_eviction("kubectl")
@@ -190,14 +190,14 @@ async def test_recent_upstream_writes_decide_if_the_probe_is_forbidden(denied):
 
 
 @pytest.mark.parametrize("ago", [timedelta(days=31), -timedelta(days=365)])
-def test_write_that_is_old_or_in_the_future_is_ignored(ago):
+def test_old_or_future_write_of_the_upstream_controller_does_not_make_usher_yield(ago):
     server = Server()
     server.write_eviction(ago=ago)
     assert server.detector.stand_down_reason() is None
 
 
 @pytest.mark.parametrize("time", ["", "yesterday", None])
-def test_write_without_a_time_is_ignored(time):
+def test_upstream_write_without_a_valid_timestamp_does_not_make_usher_yield(time):
     detector = Server().detector
     detector.check_eviction({"metadata": {"managedFields": [{"manager": MANAGER, "time": time}]}})
     assert detector.stand_down_reason() is None

@@ -50,7 +50,7 @@ def test_run_without_a_deadline_does_not_inherit_an_expired_one(cluster, is_aban
         second.stop(patience=0)
 
 
-def test_then_evict_keeps_its_request_while_a_pdb_blocks_the_pod(cluster):
+def test_then_evict_flag_keeps_renewing_its_request_while_a_pdb_blocks_the_pod(cluster):
     subject = SlowPod(cluster)
     subject.patch(subject.path("pods", POD), {"metadata": {"labels": {"app": "db"}}})
     subject.create_budget("db", {"app": "db"})
@@ -69,7 +69,7 @@ def test_then_evict_keeps_its_request_while_a_pdb_blocks_the_pod(cluster):
         run.stop(patience=0)
 
 
-def test_usher_stands_down_again_after_a_webhook_outage(bed):
+def test_usher_yields_to_the_upstream_controller_again_after_a_webhook_outage(bed):
     cluster, webhook = bed
     with answering_the_probe(cluster, NAMESPACE):
         outlast_webhook_outage(cluster, webhook)

@@ -97,7 +97,9 @@ def test_running_command_keeps_its_request():
 
 
 @pytest.mark.parametrize("is_delegated", [False, True])
-def test_request_of_another_requester_is_withdrawn_only_if_it_is_delegated(is_delegated):
+def test_expired_request_of_another_requester_is_withdrawn_only_if_it_opted_in_to_slots(
+    is_delegated,
+):
     scene = Scene()
     name = scene.request(OTHER, DEADLINE)
     if is_delegated:
@@ -152,7 +154,9 @@ def failed_request(requester, reason="DeadlineExceeded", annotations=None, inten
 @pytest.mark.parametrize(
     ("reason", "is_withdrawn"), [("DeadlineExceeded", True), ("NoFurtherResponder", False)]
 )
-def test_background_request_of_the_gate_is_given_up_only_after_a_deadline(reason, is_withdrawn):
+def test_gate_withdraws_an_idle_background_request_only_if_it_missed_a_deadline(
+    reason, is_withdrawn
+):
     called = Store().now
     annotations = {BACKGROUND_ANNOTATION: "true", CALL_TIME_ANNOTATION: format_time(called)}
     request = decode_model(EvictionRequest, failed_request(GATE_REQUESTER, reason, annotations))

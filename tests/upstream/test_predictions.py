@@ -60,7 +60,9 @@ def effects(result):
 
 @both_modes
 @pytest.mark.parametrize("name", [name for name, row in TABLE.items() if not row.flags])
-def test_preflight_and_check_follow_the_table(name, has_upstream):
+def test_preflight_and_check_predict_each_case_with_and_without_the_upstream_controller(
+    name, has_upstream
+):
     row = TABLE[name]
     fate, state = row.fate(has_upstream=has_upstream), cluster_state(row, has_upstream=has_upstream)
     result, report = preflight(state), build_report(state)
@@ -77,7 +79,7 @@ def test_preflight_and_check_follow_the_table(name, has_upstream):
 
 
 @pytest.mark.parametrize("name", TABLE)
-def test_rows_with_an_error_have_a_flag_that_upstream_ignores(name):
+def test_drain_flags_that_the_upstream_controller_ignores_are_those_of_the_error_cases(name):
     row = TABLE[name]
     spec = DrainSpec(
         ("node-1",),
@@ -112,7 +114,9 @@ def test_preflight_reports_when_the_upstream_controller_skips_the_wait(
 
 
 @both_modes
-def test_pause_cannot_hold_the_upstream_evictor_without_the_gate(has_upstream):
+def test_preflight_refuses_a_paused_drain_if_the_upstream_controller_would_bypass_the_gate(
+    has_upstream,
+):
     state = cluster_state(TABLE["pause, unprotected"], has_upstream=has_upstream)
     result = preflight(state, ungated=frozenset({"shop"}))
     assert result.has_effect(DrainEffect.REFUSE) == has_upstream
@@ -169,7 +173,7 @@ async def test_commands_say_why_the_state_is_unknown(leader, server, cause):
     assert [note.name for note in report.notes] == ["not-checked"] * bool(cause)
 
 
-async def test_namespace_is_ungated_unless_the_gate_answers_in_hold_mode():
+async def test_namespace_counts_as_unprotected_unless_the_gate_answers_in_hold_mode():
     found = await find_ungated_namespaces(Server(), ["hold", "warn", "skipped"])
     assert found == {"warn", "skipped"}
 

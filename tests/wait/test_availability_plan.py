@@ -52,7 +52,7 @@ def test_next_pod_gets_a_turn_as_soon_as_the_replacement_is_ready():
     assert turns(plan(workload("bc"), "b", turn, 3)) == "b"
 
 
-def test_later_pod_loses_its_turn_when_another_pod_turns_unready():
+def test_pod_with_the_newest_turn_loses_it_when_another_replica_becomes_unready():
     turn = WorkloadTurn(WEB)
     assert turns(plan(workload("abcde"), "ab", turn)) == "ab"
     assert turns(plan(workload("abcde", unavailable="e"), "ba", turn, 1)) == "a"
@@ -95,7 +95,9 @@ def test_rollout_of_a_stateful_set_adds_no_extra_pods():
         (workload("abc", new="b"), "a", "pod web-a goes first"),
     ],
 )
-def test_pair_gets_no_turn_while_its_rollout_may_delete_a_pod(state, wanted, problem):
+def test_workload_with_two_replicas_gets_no_turn_while_its_rollout_may_delete_a_pod(
+    state, wanted, problem
+):
     answers = plan(state._replace(has_newly_ready_pod=True), "ab")
     assert turns(answers) == wanted
     assert answers["b"].problem == problem
@@ -143,12 +145,14 @@ def troubled(names, unready, since=-10, new="", **changes):
         pytest.param(troubled("abcd", "d", new="d"), 0, "", id="unknown replicas"),
     ],
 )
-def test_broken_pod_counts_as_unavailable_for_only_half_of_at_most(state, seconds, wanted):
+def test_broken_replica_counts_as_unavailable_for_only_half_of_the_hold_time_limit(
+    state, seconds, wanted
+):
     answers = plan(state, "ab", seconds=seconds, first_call=at(0), at_most=timedelta(minutes=10))
     assert turns(answers) == wanted
 
 
-def test_workload_may_go_down_only_if_all_its_ready_pods_are_waiting():
+def test_workload_is_marked_as_facing_an_outage_only_if_all_its_ready_pods_await_eviction():
     state = workload("abc", unavailable="c")
     assert plan(state, "ab")["a"].may_go_down
     assert not plan(state, "a")["a"].may_go_down

@@ -99,7 +99,7 @@ def warning(node, reason):
     return eventually(lambda: warnings(node, reason), f"a Warning Event {reason}")[0]
 
 
-def test_then_evict_overrides_a_responder_without_waiting_for_a_watch_event(cluster, tmp_path):
+def test_then_evict_flag_skips_a_responder_without_waiting_for_a_watch_event(cluster, tmp_path):
     """It runs before the scenarios: their writes would hide a gate that waits for a watch."""
     control, node = Node(cluster), Node(cluster)
     control.run_pod("db-0")
@@ -109,7 +109,9 @@ def test_then_evict_overrides_a_responder_without_waiting_for_a_watch_event(clus
         assert each.evictions_called(429)["db-0"] <= 2
 
 
-def test_idle_minute_resets_the_clock_while_usher_is_paused(cluster, controller, tmp_path):
+def test_hold_timer_is_reset_after_a_minute_of_pod_idleness_even_while_usher_is_paused(
+    cluster, controller, tmp_path
+):
     """It runs before the scenarios, which the pause would stop. The control stays busy."""
     (node, pod), (control, other) = runners = [busy_runner(cluster, HALF_HOUR) for _ in range(2)]
     for each, _ in runners:

@@ -73,7 +73,9 @@ def test_single_replica_with_a_pdb_and_an_hpa_is_replaced_first(cluster, tmp_pat
             assert shop.pods()[0]["spec"]["nodeName"] == shop.other
 
 
-def test_without_surge_the_status_says_so_and_a_single_replica_goes(cluster, tmp_path):
+def test_policy_reports_surge_off_and_a_single_replica_goes_down_if_surge_is_disabled(
+    cluster, tmp_path
+):
     shop = Shop(cluster)
     shop.deploy(template=TEMPLATE)
     protect(shop)

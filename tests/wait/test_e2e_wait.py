@@ -131,7 +131,9 @@ class TestWithOneController:
         set_busy(node, busy=True)
         assert denial(node, HELD_AS_BUSY)
 
-    def test_uncordon_ends_the_hold_and_two_quiet_hours_clear_its_clock(self, cluster):
+    def test_uncordon_ends_the_hold_and_its_timer_is_reset_after_two_hours_without_a_call(
+        self, cluster
+    ):
         node, pod = busy_runner(cluster)
         cordon(node)
         assert denial(node, HELD_AS_BUSY)
@@ -146,7 +148,7 @@ class TestWithOneController:
         eventually(lambda: not hold_status(node, pod), "the record is deleted")
         assert denial(node, HELD_AS_BUSY)
 
-    def test_window_that_has_closed_holds_again(self, cluster):
+    def test_pod_is_held_again_after_its_maintenance_window_closes(self, cluster):
         opened = datetime.now(UTC) - timedelta(minutes=30)
         wait = {"atMost": "24h", "windows": [{"from": f"{opened:%H:%M}", "for": "2h"}]}
         node, _ = busy_runner(cluster, wait)
@@ -184,7 +186,7 @@ class TestWithOneController:
         node.respond()
         node.wait_until_gone("pods", "runner")
 
-    def test_evictor_is_held_if_the_pod_is_busy_again(self, cluster):
+    def test_gate_denies_the_controllers_eviction_call_if_the_pod_is_busy_again(self, cluster):
         node, pod = busy_runner(cluster)
         set_busy(node, busy=False)
         node.create_budget("runners", {"app": "runner"})
@@ -197,7 +199,9 @@ class TestWithOneController:
         node.withdraw("drain")
         eventually(lambda: not is_marked(node, pod), "the hold ends with the request")
 
-    def test_waiting_pod_holds_no_slot(self, cluster, tmp_path):
+    def test_pod_held_by_a_policy_takes_no_slot_from_another_pod_of_its_pdb(
+        self, cluster, tmp_path
+    ):
         node, pod = busy_runner(cluster, BUSY, FIRST)
         node.create_budget("runners", {"app": "runner"})
         node.run_pod("spare", FIRST, labels={"app": "runner"})

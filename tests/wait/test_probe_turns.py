@@ -25,13 +25,13 @@ def turn():
     return turn
 
 
-def test_passed_probe_blocks_the_other_pods_until_it_expires(turn):
+def test_pod_whose_http_probe_passed_blocks_other_replicas_until_the_result_expires(turn):
     assert turn.blocker("a", at(2)) == ""
     assert turn.blocker("b", at(14)) == "pod db-0 of StatefulSet/db goes first"
     assert turn.blocker("b", at(15)) == ""
 
 
-def test_next_pod_is_asked_when_the_replacement_is_ready(turn):
+def test_next_replica_is_probed_once_the_evicted_pods_replacement_is_ready(turn):
     turn.observe(WorkloadState(frozenset("abc"), 2, leaving="db-0"), at(5))
     assert "db-0" in turn.blocker("b", at(600))
     turn.observe(WorkloadState(frozenset("dbc"), 2), at(600))
@@ -40,13 +40,13 @@ def test_next_pod_is_asked_when_the_replacement_is_ready(turn):
     assert turn.blocker("b", at(659)) == ""
 
 
-def test_missing_replacement_blocks_for_a_minute_only(turn):
+def test_missing_replacement_blocks_the_next_replica_for_only_a_minute(turn):
     turn.observe(WorkloadState(frozenset("bc"), 2), at(5))
     assert turn.blocker("b", at(64))
     assert not turn.blocker("b", at(65))
 
 
-def test_new_leader_waits_for_a_pod_that_is_leaving():
+def test_new_leader_blocks_other_replicas_while_one_is_terminating():
     turn = WorkloadTurn("StatefulSet/db")
     turn.observe(ALL._replace(leaving="db-2"), START)
     assert turn.blocker("a", START) == "pod db-2 of StatefulSet/db goes first"
@@ -84,7 +84,7 @@ def test_pods_that_are_never_evicted_take_turns_without_overlap(seed):
 
 
 @pytest.mark.parametrize("seed", range(30))
-def test_each_pod_gets_a_turn_whatever_the_periods_of_the_callers(seed):
+def test_each_pod_gets_a_turn_whatever_the_retry_intervals_of_the_eviction_callers(seed):
     chance = random.Random(seed)
     periods = {uid: chance.choice([2, 6, 44, 46, 90, 300, 1200]) for uid in "abc"}
     seconds = 8 * max(*periods.values(), 60)
@@ -112,7 +112,7 @@ def test_pod_whose_probe_stops_passing_loses_its_place_in_line(turn):
     assert turn.blocker("c", at(45)) == ""
 
 
-def test_new_leader_keeps_a_pods_turn_for_one_retry_interval_of_other_callers(turn):
+def test_new_leader_keeps_a_pods_turn_until_another_pod_has_waited_one_retry_interval(turn):
     def renew(seconds, last_call_for_b):
         turn.note_yes("db-0", "a", START, at(seconds))
         turn.note_yes("db-1", "b", at(last_call_for_b), at(seconds))

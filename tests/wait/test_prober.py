@@ -12,7 +12,7 @@ from tests.controller.store import START
 
 
 @pytest.mark.parametrize("changes_during_read", [False, True])
-async def test_response_does_not_replace_a_newer_pod(changes_during_read):
+async def test_prober_discards_a_pod_read_if_the_pod_changed_during_the_read(changes_during_read):
     pod, document = _ProbedPod(Key("shop", "db-0"), "uid", ("shop", "db")), {"metadata": {}}
 
     async def get(*_):

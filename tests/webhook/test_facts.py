@@ -95,7 +95,7 @@ async def test_a_pod_is_found_by_its_uid_under_any_name() -> None:
     assert cluster.asked == ["ghost", "list db", "db-0"]
 
 
-async def test_name_and_uid_of_different_pods_return_both() -> None:
+async def test_lookup_returns_both_pods_if_the_name_and_the_uid_belong_to_different_pods() -> None:
     cluster = Cluster(ghost="another", db_0=POD_UID)
     pair = PodsByNameAndUid(LivePod("another"), NamedPod("db-0", LivePod(POD_UID)))
     assert await found(cluster, MISNAMED_TARGET) == pair

@@ -31,7 +31,7 @@ def world() -> World:
     return world
 
 
-def test_only_the_secret_path_writes(tmp_path, world):
+def test_gate_creates_a_request_only_if_the_url_path_has_the_correct_secret(tmp_path, world):
     with capture_logs() as logs, gated(tmp_path, world, gate_secret=SECRET) as site:
         for path in ("/gate", "/gate/wrong", f"/gate/{SECRET[:-1]}", f"/gate/{SECRET}0"):
             assert site.call(EVICTION, target=path).response["status"]["code"] == 429
@@ -50,7 +50,9 @@ def test_only_the_secret_path_writes(tmp_path, world):
 
 
 @pytest.mark.parametrize("path", ["/gate", f"/gate/{SECRET}"])
-def test_without_a_secret_it_warns_and_serves_both_paths(tmp_path, world, path):
+def test_gate_without_a_secret_logs_a_warning_and_creates_requests_on_either_path(
+    tmp_path, world, path
+):
     with capture_logs() as logs, gated(tmp_path, world) as site:
         assert site.call(EVICTION, target=path).response["status"]["code"] == 429
     assert len(world.requests()) == 1
@@ -102,7 +104,7 @@ def _eviction(labels):
         ({"usher.dev/fail-closed": "true"}, "/metadata/labels/usher.dev~1admitted", "true"),
     ],
 )
-def test_mutating_gate_labels_admitted_calls(tmp_path, labels, path, value):
+def test_mutating_gate_adds_a_label_to_admitted_evictions(tmp_path, labels, path, value):
     with gated(tmp_path, World(), gate_secret=SECRET, gate_mutating=True) as site:
         # Also with a wrong secret, or a rotation would make the policy deny admitted calls.
         for target in (f"/gate/{SECRET}", "/gate/wrong"):

@@ -197,7 +197,9 @@ def test_timestamp_that_go_rejects_is_a_400(site: Running, time: Any) -> None:
 
 
 @pytest.mark.parametrize("time", ["2026-07-01T12:00:00.999999999Z", "2026-07-01T14:00:00+02:00"])
-def test_fractions_and_zones_are_accepted(site: Running, time: str) -> None:
+def test_timestamps_with_fractional_seconds_or_zone_offsets_are_accepted(
+    site: Running, time: str
+) -> None:
     assert site.call(heartbeat(time)).response["allowed"] is True
 
 

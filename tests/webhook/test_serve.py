@@ -95,7 +95,9 @@ def test_missing_cluster_exits_2_and_suggests_offline(
         (["--tls-cert", "tls.crt", "--tls-key", "tls.key"], False),
     ],
 )
-def test_only_a_local_trial_falls_back_to_offline(monkeypatch, tmp_path, flags, is_offline):
+def test_serve_falls_back_to_offline_mode_only_if_self_signed_and_without_cluster_flags(
+    monkeypatch, tmp_path, flags, is_offline
+):
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
     monkeypatch.delenv("KUBECONFIG")
     monkeypatch.setenv("HOME", str(tmp_path))

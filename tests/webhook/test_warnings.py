@@ -67,7 +67,7 @@ def test_status_writes_and_audit_only_get_no_warning():
     assert response["auditAnnotations"]["rules"] == "effective-policy"
 
 
-def test_denied_policy_gets_only_the_name_of_its_rule():
+def test_denied_policy_gets_no_warning_except_the_name_of_the_violated_rule():
     response = respond(policy_review(wait={"atMost": "soon"}), gate="off")
     assert response["warnings"] == [
         "denied by rule well-formed-wait; see 'usher explain well-formed-wait'"

@@ -24,7 +24,7 @@ def findings(*objects, hours=0, nodes=()):
 
 
 @pytest.mark.parametrize(("hours", "problems"), [(1, ["autoscaler-delayed"]), (3, [])])
-def test_autoscaler_is_not_reported_as_delayed_after_hours_without_a_call(hours, problems):
+def test_autoscaler_is_not_reported_as_delayed_hours_after_its_last_eviction_call(hours, problems):
     assert findings(hours=hours) == problems
 
 

@@ -24,7 +24,7 @@ def test_catalog_lists_every_finding_under_a_name_of_its_own(module):
         assert FINDINGS[finding.name] is finding, f"two findings are named {finding.name}"
 
 
-def test_every_finding_is_a_preflight_check_or_has_a_finder():
+def test_every_finding_is_produced_by_a_preflight_check_or_its_own_function():
     assert {name for name, each in FINDINGS.items() if each.effects} == REASON_NAMES
     for name, finding in FINDINGS.items():
         assert finding.find or finding.effects, f"{name} has no function that finds it"

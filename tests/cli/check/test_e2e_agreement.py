@@ -95,7 +95,9 @@ def build(cluster):
 
 
 @pytest.mark.parametrize("is_paused", [False, True], ids=["running", "paused"])
-def test_check_preflight_status_and_gate_agree(usher, cluster, is_paused):
+def test_check_preflight_and_status_predict_what_the_gate_does_with_each_pod(
+    usher, cluster, is_paused
+):
     def command(*arguments, identity="admin"):
         return usher(*arguments, "--kubeconfig", cluster.plane.kubeconfig(identity))
 

@@ -117,7 +117,7 @@ def test_quota_that_rejects_holds_is_a_problem(bed, command):
     eventually(lambda: "at most" in denial(), "the limit runs")
 
 
-def test_drain_shows_the_limit_of_a_pod_that_goes_last(bed, command):
+def test_drain_shows_the_longer_time_limit_of_a_pod_that_is_evicted_last_on_its_node(bed, command):
     """This controller has no surge, so a single replica must go down."""
     workload = Workload(bed.cluster).deploy().policy(wait={"atMost": "5m", "keepAvailable": True})
     neighbor = Workload(bed.cluster)

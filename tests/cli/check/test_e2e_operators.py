@@ -98,7 +98,9 @@ def cluster(tmp_path):
         yield cluster
 
 
-def test_report_matches_the_drain_and_the_guide_empties_the_pool(cluster, tmp_path):
+def test_check_predicts_a_drain_of_operator_pods_and_the_upgrade_guide_empties_the_pool(
+    cluster, tmp_path
+):
     pool, guide = Pool(cluster), UpgradeGuide(cluster.plane, tmp_path)
     old = [pool.add_node(zone, pool="old") for zone in "abca"]
     pool.wait_for_scheduler()

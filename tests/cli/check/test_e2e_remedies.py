@@ -604,7 +604,9 @@ def test_drain_hangs_until_the_remedy_is_followed(usher, bed, tmp_path):
         list(threads.map(lambda each: follow(*each), found))
 
 
-def test_adding_a_matching_node_resolves_no_remaining_node(bed, tmp_path):
+def test_adding_a_matching_node_resolves_the_problem_that_a_pod_fits_no_remaining_node(
+    bed, tmp_path
+):
     pool = new_pool(bed, web(1, SSD))
     (problem,) = problems(bed, pool.nodes[0])
     assert (problem["name"], "disk=ssd" in problem["message"]) == ("no-remaining-node", True)
@@ -663,7 +665,7 @@ def test_pods_of_an_excluded_namespace_are_protected_in_another(bed, tmp_path):
     drain_first_pod(pool, tmp_path)
 
 
-def test_every_kind_of_problem_has_a_case():
+def test_every_problem_that_check_can_report_has_a_test_of_its_remedy():
     elsewhere = {"gate-not-answering", "gate-wrong-secret", "paused", "missing-permission"}
     elsewhere |= {"replacement-denied"}  # test_e2e_check.py
     elsewhere |= {"broken-registration", "admission-policy-missing"}  # in tests/chart
@@ -690,7 +692,9 @@ def test_status_quotes_the_scheduler_when_the_drain_hangs(bed, tool, tmp_path):
     drain.wait()
 
 
-def test_shorter_hold_fits_the_limit_of_the_platform(usher, bed, programs, tmp_path):
+def test_advised_wait_limit_lets_a_drain_finish_within_the_platforms_timeout(
+    usher, bed, programs, tmp_path
+):
     """Talos kills the pods that are left after five minutes.
 
     This test is the last one, because it leaves Usher with a lower ``controller.waitLimit``.

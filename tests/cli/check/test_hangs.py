@@ -75,7 +75,9 @@ def test_webhook_that_cannot_block_its_own_replacements_is_no_problem(objects, f
 
 
 @pytest.mark.parametrize(("desired", "problems"), [(1, ["self-blocking-webhook"]), (2, [])])
-def test_webhook_is_self_blocking_if_other_pods_satisfy_its_pdb(desired, problems):
+def test_webhook_is_reported_as_blocking_its_own_replacements_if_other_pods_satisfy_its_pdb(
+    desired, problems
+):
     labels = {"app": "guard", "part-of": "policy"}
     other = pod(WEB, node="node-2", labels={"part-of": "policy"})
     shared = pdb(GUARD, 2, desired, selector={"matchLabels": {"part-of": "policy"}})
@@ -128,7 +130,7 @@ def test_ordered_stateful_set_waits_for_an_unready_pod(number, on, is_ordered, e
 
 
 @pytest.mark.parametrize(("on", "outcome"), [("node-1", "may-block"), ("node-2", "blocked")])
-def test_pdb_may_open_if_the_drain_replaces_its_unready_pod(on, outcome):
+def test_exhausted_pdb_may_allow_evictions_again_if_the_drain_replaces_its_unready_pod(on, outcome):
     pods = (pod(WEB), unready(pod(WEB, 1, node=on)), pod(WEB, 2, node="node-2"))
     budget = with_unready_pod(pdb(WEB, 3, 2, maxUnavailable=1))
     assert verdict(*NODES, *pods, budget) == (outcome, ["spent-budget"])
@@ -213,7 +215,7 @@ FAILING = unschedulable(pod(WEB, 1, labels={"pod-template-hash": "5f7c"}))
         ([FAILING], {}, "scaling back down would delete it"),
     ],
 )
-def test_surge_unblocks_a_pdb_only_if_its_planner_would_start(others, facts, cause):
+def test_surge_is_predicted_to_unblock_a_pdb_only_if_the_surge_can_start(others, facts, cause):
     surged = pod(WEB, 0, SURGE_RESPONDER, spec=claim("data"))
     report = build_report(cluster(surged, *others, pdb(WEB, 1, 1), **facts))
     assert report.workloads[0].outcome == ("blocked" if cause else "held")
@@ -256,7 +258,7 @@ def test_second_replica_is_not_advised_for_a_workload_on_one_disk(facts, remedy)
 
 
 @pytest.mark.parametrize("is_back", [True, False])
-def test_eviction_that_a_pdb_still_counts_only_delays_the_drain(is_back):
+def test_recent_eviction_in_a_pdbs_disrupted_pods_only_delays_the_drain(is_back):
     evicted = pod(DB, 0, node="node-2")
     pods = (evicted if is_back else unready(evicted), pod(DB, 1))
     budget = with_unready_pod(pdb(DB, 2, 1, maxUnavailable=1))

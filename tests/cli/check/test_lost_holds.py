@@ -58,7 +58,7 @@ def test_pod_that_an_autoscaler_does_not_evict_is_a_note(labels, spec, is_skippe
     assert notes(*objects) == []
 
 
-def test_held_pod_that_shares_the_only_node_with_usher_is_a_note():
+def test_check_notes_a_held_pod_that_shares_the_clusters_only_node_with_usher():
     leadership = cluster().leadership
     name = leadership.leader.partition("_")[0]
     usher = pod(f"{leadership.lease.namespace}/Deployment/usher", name=name)

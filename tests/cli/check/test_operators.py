@@ -48,7 +48,7 @@ def last_line(report):
     ],
     ids=["CloudNativePG", "Zalando", "Longhorn", "Rook", "primary", "own pods and PDB"],
 )
-def test_closed_pdb_of_an_operator_may_block_and_is_a_note(objects, words):
+def test_operator_managed_pdb_that_allows_no_disruption_is_a_note_and_may_block(objects, words):
     state = cluster(node("node-1"), node("node-2"), *objects)
     report = build_report(state, ["node-1"])
     (workload,), (note,) = report.workloads, report.notes
@@ -76,7 +76,7 @@ def test_closed_pdb_of_an_operator_may_block_and_is_a_note(objects, words):
         ([pod(DB), owned(CLOSED, "v1", "Pod", "step")], "wait until Pod/step ends"),
     ],
 )
-def test_closed_pdb_that_no_operator_lifts_is_a_problem(objects, remedy):
+def test_pdb_that_allows_no_disruption_is_a_problem_if_no_operator_will_relax_it(objects, remedy):
     report = build_report(cluster(*objects))
     (problem,) = report.problems
     assert (report.workloads[0].outcome, problem.name) == ("blocked", "spent-budget")

@@ -58,7 +58,7 @@ BLUE_IS_ACTIVE = rollout(blueGreen={"activeSelector": "blue"})
         ([pod(WEB)], deployment(strategy={"type": "Recreate"})),
     ],
 )
-def test_pod_that_goes_last_is_shown_with_the_hold_limit_of_its_neighbor(pods, facts):
+def test_pod_evicted_last_is_shown_with_the_time_limit_of_the_held_pod_it_waits_for(pods, facts):
     state = cluster(*NODES, *pods, pod(JOB), HOLD, *KEPT, **facts)
     report = build_report(state)
     assert {(w.outcome, w.longest_hold) for w in report.workloads} == {("held", timedelta(hours=4))}
@@ -78,11 +78,11 @@ def test_pod_that_goes_last_is_shown_with_the_hold_limit_of_its_neighbor(pods, f
         pytest.param([pod(DB, spec=NEVER), pod(JOB), HOLD], id="runs to completion"),
     ],
 )
-def test_pod_does_not_go_last_unless_a_policy_holds_a_neighbor(objects):
+def test_pod_is_not_reported_as_evicted_last_unless_a_policy_holds_another_pod_on_its_node(objects):
     assert notes(cluster(*NODES, *objects, *KEPT, **deployment(paused=True)), "goes-last") == []
 
 
-def test_preflight_names_the_awaited_pod_only_if_the_drain_evicts_it():
+def test_preflight_says_a_pod_waits_for_another_only_if_the_drain_evicts_that_one_too():
     state = cluster(pod(DB), pod(JOB), HOLD, *KEPT)
     context = with_workload_sizes(state.context, state.pods)
     results = [check_pod(each, context) for each in state.pods]
@@ -91,14 +91,14 @@ def test_preflight_names_the_awaited_pod_only_if_the_drain_evicts_it():
     assert with_last_places(results[:1], context) == results[:1]
 
 
-def test_forecast_breaks_a_tie_between_holds_as_the_controller_does():
+def test_check_picks_the_same_pod_to_wait_for_as_the_controller_when_time_limits_tie():
     jobs = ("shop/Job/export", "shop-eu/Job/export")
     holds = [policy(each, wait={"atMost": "4h"}) for each in jobs]
     (note,) = notes(cluster(pod(DB), *map(pod, jobs), *holds, *KEPT), "goes-last")
     assert note.message == LAST
 
 
-def test_remedy_for_the_limit_names_the_awaited_pod():
+def test_remedy_for_an_overlong_hold_names_the_other_pod_that_is_waited_for():
     report = build_report(cluster(pod(DB), pod(JOB), HOLD, *KEPT), limit=timedelta(hours=1))
     (problem,) = (each for each in report.problems if DB in each.message)
     assert problem.remedy.startswith("lower the wait.atMost of pod shop/export-0,")
@@ -116,7 +116,9 @@ def test_remedy_for_the_limit_names_the_awaited_pod():
     ],
 )
 @pytest.mark.parametrize("nodes", [(), ("node-1",)])
-def test_node_bound_pod_that_cannot_go_last_gets_a_kept_down_note(objects, facts, cause, nodes):
+def test_check_notes_the_downtime_of_a_node_bound_pod_that_cannot_be_evicted_last(
+    objects, facts, cause, nodes
+):
     state = cluster(*NODES, *objects, pod(JOB), HOLD, **facts)
     (note,) = notes(state, "kept-down", nodes)
     assert f"stays down for up to 4h while Usher holds {JOB}" in note.message
@@ -134,11 +136,11 @@ def test_node_bound_pod_that_cannot_go_last_gets_a_kept_down_note(objects, facts
         [pod(DB, spec=PINNED), policy(DB, wait={"atMost": "4h"})],
     ],
 )
-def test_workload_that_moves_or_stays_up_gets_no_kept_down_note(objects):
+def test_check_notes_no_downtime_for_a_workload_that_can_move_or_stays_up(objects):
     assert notes(cluster(*NODES, *objects, pod(JOB), HOLD), "kept-down") == []
 
 
-def test_pod_that_karpenter_evicts_in_an_earlier_group_gets_a_kept_down_note():
+def test_check_notes_the_downtime_of_a_pod_that_karpenter_evicts_before_a_held_pod():
     nodes = node("node-1", KARPENTER["labels"]), node("node-2")
     state = cluster(*nodes, pod(DB, spec=PINNED), pod(JOB, spec=CRITICAL), HOLD, *KEPT)
     (note,) = notes(state, "kept-down")
@@ -147,7 +149,9 @@ def test_pod_that_karpenter_evicts_in_an_earlier_group_gets_a_kept_down_note():
 
 
 @pytest.mark.parametrize(("platform", "gives_up"), [(EKS, True), (GKE, False)])
-def test_note_warns_if_the_platform_times_out_before_at_most(platform, gives_up):
+def test_check_warns_if_the_platforms_drain_timeout_is_shorter_than_the_hold_time_limit(
+    platform, gives_up
+):
     (note,) = findings(platform, pod(WEB), policy(WEB, wait=KEEP | {"atMost": "2h"}))
     assert (note.name, "every attempt" in note.message) == ("platform-limit", gives_up)
     assert findings(platform, pod(WEB), policy(WEB, wait=KEEP)) == []

@@ -63,13 +63,15 @@ def remedies(state, nodes=POOL):
         ([pod("shop/Job/export"), pod("shop/DaemonSet/logs")], [], []),
     ],
 )
-def test_outage_has_the_remedy_that_would_save_the_workload(objects, without_policy, with_policy):
+def test_each_predicted_outage_comes_with_the_remedy_that_would_prevent_it(
+    objects, without_policy, with_policy
+):
     policies = [policy(each, wait=KEEP) for each in (WEB, DB, DNS)]
     assert remedies(cluster(*NODES, *objects)) == without_policy
     assert remedies(cluster(*NODES, *objects, *policies)) == with_policy
 
 
-def test_without_selected_nodes_only_replicas_on_one_node_are_an_outage():
+def test_check_of_all_nodes_predicts_an_outage_only_if_all_replicas_share_one_node():
     assert remedies(cluster(*NODES, *pair(WEB)), ()) == []
     assert remedies(cluster(*NODES, *pair(WEB, "node-1")), ()) == ["policy"]
 
@@ -91,7 +93,7 @@ def test_deployment_that_cannot_surge_needs_a_second_replica():
         ({"upstream": UpstreamState.ACTIVE}, "replica", "own eviction controller"),
     ],
 )
-def test_check_says_why_the_policy_cannot_save_single_replicas(settings, remedy, cause):
+def test_check_says_why_keep_available_cannot_protect_single_replicas(settings, remedy, cause):
     state = with_settings(cluster(*NODES, pod(WEB), policy(WEB, wait=KEEP)), **settings)
     assert remedies(state) == [remedy]
     (note,) = (n for n in build_report(state).notes if n.name == "single-replicas-unprotected")

@@ -64,7 +64,9 @@ def names(*arguments, **options):
         (KOPS, "kOps", "After 15m, the upgrade fails", "13m"),
     ],
 )
-def test_hold_that_outlasts_the_platform_is_a_note(platform, name, consequence, wait_limit):
+def test_check_notes_a_hold_that_is_longer_than_the_platforms_drain_timeout(
+    platform, name, consequence, wait_limit
+):
     job = pod(JOB, spec=GRACE)
     found = report(platform, job, holds(JOB, "4h"))
     (note,) = found.notes
@@ -172,7 +174,9 @@ def drain_label(value):
     ],
     ids=["skip", "wait", "Karpenter", "no label", "no platform", "a second platform evicts it"],
 )
-def test_no_hold_is_promised_for_a_pod_that_its_platform_skips(platform, fields, outcome, is_timed):
+def test_check_predicts_no_hold_for_a_pod_that_its_platform_does_not_evict(
+    platform, fields, outcome, is_timed
+):
     content = report_json(report(platform, pod(JOB, 0, FAILOVER, **fields), holds(JOB, "1h")))
     (workload,), (row,) = content["workloads"], content["nodes"]
     seconds = 4800 if is_timed else 0
@@ -189,7 +193,9 @@ def test_pdb_of_a_skipped_pod_still_blocks_kubectl():
 
 @pytest.mark.parametrize("replicas", [1, 2])
 @pytest.mark.parametrize(("value", "remedies"), [("skip", ["eviction"]), ("no", [])])
-def test_keep_available_saves_no_workload_that_its_platform_skips(replicas, value, remedies):
+def test_outage_is_predicted_despite_keep_available_if_the_platform_does_not_evict_the_pods(
+    replicas, value, remedies
+):
     service = "ci/Deployment/train"
     pods = [pod(service, n, **drain_label(value)) for n in range(replicas)]
     found = report(
@@ -217,7 +223,7 @@ def test_hold_limits_add_up_across_karpenters_eviction_groups(later, spec):
     assert names({}, *objects, limit=130) == []
 
 
-def test_limits_within_one_karpenter_group_do_not_add_up():
+def test_hold_time_limits_within_one_karpenter_eviction_group_do_not_add_up():
     objects = pod(JOB), holds(JOB, "70s"), pod(DNS), holds(DNS, "70s")
     assert names(KARPENTER, *objects, limit=130) == []
 

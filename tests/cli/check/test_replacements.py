@@ -216,7 +216,7 @@ def test_surges_that_race_for_one_node_may_block():
     assert outcome == "may-block"
 
 
-def test_drain_may_block_if_a_replacement_needs_a_siblings_zone():
+def test_drain_may_block_if_a_replacement_fits_only_the_zone_of_another_replica():
     """If the pod of zone b goes first, its replacement waits for the one that the PDB now holds."""
     nodes = [node(f"node-{n}", {ZONE: zone}) for n, zone in enumerate("aba")]
     pods = [pod(WEB, n, node=f"node-{n}", spec=apart("web", ZONE)) for n in range(2)]
@@ -274,7 +274,7 @@ def test_match_label_keys_leave_out_the_pods_of_another_revision():
         assert verdict(*objects, nodes=("old-0",)) == expected
 
 
-def test_two_zonal_pods_in_each_zone_spread_over_a_full_new_pool():
+def test_replacements_with_zonal_volumes_fit_only_if_the_new_pool_has_every_zone():
     volumes = {("shop", zone): volume(zone) for zone in "abc"}
     pods = [
         pod(DB, n, node=f"old-{n % 3}", spec=spread("db", ZONE) | claim(zone))

@@ -87,7 +87,7 @@ def test_gate_secret_is_valid_if_either_webhook_sends_it():
     assert read_gate_answer(['299 - "deprecated"']).probe is Probe.FAILED_OPEN
 
 
-def test_pod_without_its_policys_responders_gets_only_the_finding_for_the_cause():
+def test_pod_that_lacks_its_policys_responders_is_reported_once_with_the_root_cause():
     objects = (pod(DB, 0), pod(DB, 1), pod(DB, 2, FAILOVER), policy(DB, responders=RESPONDERS))
     assert names(cluster(*objects)) == ["missing-responders"]
     assert names(cluster(*objects, webhooks=WEBHOOKS[:1])) == ["pod-webhook-off"]
@@ -246,7 +246,7 @@ def test_pod_webhook_without_policies_is_shown_as_validating_only():
     assert build_report(state).installation["podWebhook"] == "validates only"
 
 
-def test_pods_that_need_a_drain_flag_are_notes():
+def test_check_notes_pods_that_need_a_kubectl_drain_flag():
     scratch = {"volumes": [{"emptyDir": {}}]}
     state = cluster(
         pod("a/Pod/bare", ownerReferences=[]),
@@ -273,7 +273,9 @@ def test_pods_that_need_a_drain_flag_are_notes():
     ],
     ids=["by pod", "unlabeled namespace", "labeled namespace", "everything fails closed"],
 )
-def test_pods_that_fail_closed_does_not_cover_are_notes(closed, failure_policy, subjects):
+def test_check_notes_protected_pods_that_the_fail_closed_webhook_does_not_cover(
+    closed, failure_policy, subjects
+):
     gate = Webhook("gate.usher.dev", failure_policy=failure_policy)
     webhooks = (gate, WEBHOOKS[1], Webhook("closed.gate.usher.dev", **closed))
     report = build_report(cluster(*PROTECTED, pod(WEB), webhooks=webhooks))

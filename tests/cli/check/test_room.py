@@ -130,7 +130,7 @@ def test_replacement_may_preempt_a_pod_with_a_lower_priority(spec, down):
     assert report.verdict.may_go_down == (down,)
 
 
-def test_preempted_pod_stays_down_while_the_drain_waits_for_another():
+def test_check_predicts_that_a_preempted_pod_stays_down_for_the_whole_drain():
     nodes = sized("node-1", "2"), sized("node-2", "1")
     pods = pod(API, spec=needs(priority=1000)), pod(WEB, spec=needs())
     other, keep = pod(OTHER, node="node-2", spec=needs()), KEEP | {"atMost": "90s"}

@@ -211,7 +211,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES)
-def test_usher_agrees_with_kubectl(cluster, case):
+def test_usher_drain_has_the_same_result_as_kubectl_drain(cluster, case):
     def check(scene, tool, expected):
         if case.setup:
             case.setup(scene)

@@ -55,7 +55,7 @@ def test_only_one_standby_of_a_blocked_primary_moves(protection):
     assert movable_standbys(state, protection) == [FIRST]
 
 
-def test_held_standby_is_requested_so_that_its_clock_starts():
+def test_standby_held_by_a_policy_is_evicted_early_only_if_no_other_standby_is_free():
     protection = BY_PDB._replace(held={PRIMARY.metadata.uid, FIRST.metadata.uid})
     assert movable_standbys(waiting_for(PRIMARY, later=[FIRST]), protection) == [FIRST]
     assert movable_standbys(waiting_for(PRIMARY, later=[FIRST, LAST]), protection) == [LAST]

@@ -323,7 +323,7 @@ def test_estimate_does_not_overflow_in_the_year_9999():
     ],
     ids=["just passed", "pod was not evicted", "passed before this run"],
 )
-def test_drain_gives_another_command_time_to_evict_after_its_deadline(started, now, reasons):
+def test_drain_lets_another_command_evict_a_pod_after_that_commands_deadline(started, now, reasons):
     uid = WEB.metadata.uid
     release = stored(WEB, DrainSpec(("node-1",), frozenset({uid}), deadline=NOW))
     requests = stored(WEB) | release

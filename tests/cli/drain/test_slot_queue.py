@@ -71,7 +71,9 @@ class Drain:
     ],
     ids=["old leader", "no Lease", "upstream controller", "no leader", "paused"],
 )
-async def test_command_counts_slots_itself_only_if_a_leader_does_not_answer(leadership, active):
+async def test_drain_assigns_slots_itself_only_if_the_controller_does_not_answer(
+    leadership, active
+):
     drain = Drain()
     await drain.step(leadership=leadership)
     await drain.step(leadership=leadership)

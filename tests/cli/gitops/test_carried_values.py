@@ -73,7 +73,7 @@ def test_embedded_policy_is_validated(usher, wrap, field):
         {"extraObjects": ["{{- if .Values.a }}\n" + POLICY]},
     ],
 )
-def test_embedded_template_is_a_note(usher, document):
+def test_template_embedded_in_a_manifest_gives_a_note_and_does_not_fail_validation(usher, document):
     code, found = rules(usher, document, "--fail-on-warnings")
     assert (code, bool(found)) == (0, True)
 
@@ -91,7 +91,7 @@ def test_chart_values_of_any_shape_are_validated(usher, no_kustomize, other, pat
 @pytest.mark.parametrize(
     ("text", "code"), [(INVALID_DEPLOYMENT, 1), (INCOMPLETE_POLICY, 1), (POLICY + "{% if a %}", 2)]
 )
-def test_template_that_a_generator_reads_fails_for_its_errors(usher, no_kustomize, text, code):
+def test_template_read_by_a_kustomize_generator_is_still_validated(usher, no_kustomize, text, code):
     write({"kustomization.yaml": GENERATOR, "input.yaml": text})
     assert validate(usher, "input.yaml")[0] == code
 

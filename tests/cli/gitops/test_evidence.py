@@ -149,17 +149,21 @@ def test_error_is_reported_if_an_overlay_only_renames_the_object(usher, correcte
     assert validate(usher, "apps/web/base/db.yaml")[:2] == IN_BASE
 
 
-def test_named_patch_fails_if_it_no_longer_corrects_the_base(usher, corrected_base):
+def test_validating_a_patch_file_fails_if_it_no_longer_corrects_its_base(usher, corrected_base):
     write({"apps/web/prod/patch.yaml": DEPLOYMENT})
     assert validate(usher, "apps/web/prod/patch.yaml")[:2] == IN_BASE
 
 
-def test_named_flux_object_fails_if_it_deploys_an_error(usher, corrected_base):
+def test_validating_a_flux_kustomization_fails_if_it_deploys_an_invalid_manifest(
+    usher, corrected_base
+):
     write({"c/a.yaml": flux("apps/web/base")})
     assert validate(usher, "c/a.yaml")[:2] == IN_BASE
 
 
-def test_named_source_of_a_replacement_fails_for_the_copied_value(usher):
+def test_validating_the_source_of_a_kustomize_replacement_fails_if_the_copied_value_is_invalid(
+    usher,
+):
     source = f"apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a}}\ndata: {{list: {INVALID}}}"
     target = "spec.template.metadata.annotations.[usher.dev/eviction-responders]"
     replacement = {
@@ -208,7 +212,9 @@ def test_namespace_flag_does_not_apply_to_an_unselected_overlay(usher):
     ],
     ids=["flux", "argo-cd"],
 )
-def test_own_patch_is_applied_after_the_added_component(usher, application):
+def test_kustomizations_own_patch_is_applied_after_a_component_that_the_application_adds(
+    usher, application
+):
     patches = "patches: [{path: patch.yaml}]\n"
     write({"app/db.yaml": DEPLOYMENT, "app/kustomization.yaml": "resources: [db.yaml]\n" + patches})
     write({"c/kustomization.yaml": COMPONENT + patches, "a.yaml": json.dumps(application)})

@@ -41,7 +41,7 @@ def result(usher, path="."):
 
 
 @pytest.mark.parametrize("text", [deployment(NAME), RELEASE.replace("LIST", NAME)])
-def test_variable_fails_if_only_another_object_substitutes_it(usher, text):
+def test_variable_is_an_error_if_flux_substitutes_it_only_in_another_kustomization(usher, text):
     write({"clusters/gotk-components.yaml": json.dumps(FLUX_CRD)})
     deploy(POLICY, FROM_CLUSTER, "other")
     deploy(text)
@@ -118,7 +118,7 @@ def test_placeholder_in_chart_values_is_a_note_and_hides_no_error(usher, placeho
     assert result(usher) == (1, ["error prefixed-keys", "note effective-responders"])
 
 
-def test_post_build_from_a_parent_in_a_subdirectory_artifact_is_honored(
+def test_flux_post_build_is_honored_if_the_parent_is_in_a_subdirectory_of_an_oci_artifact(
     usher, standalone_kustomize
 ):
     source = {"kind": "OCIRepository", "name": "cluster"}
@@ -132,7 +132,9 @@ def test_post_build_from_a_parent_in_a_subdirectory_artifact_is_honored(
 
 
 @pytest.mark.parametrize("path", [".", "app", "app/db.yaml"])
-def test_parent_adds_post_build_with_a_patch(usher, standalone_kustomize, path):
+def test_flux_post_build_that_a_parent_kustomization_adds_by_patch_is_honored(
+    usher, standalone_kustomize, path
+):
     deploy(deployment(NAME))
     patch = json.dumps([{"op": "add", "path": "/spec/postBuild", "value": FROM_CLUSTER}])
     root = objects.flux("root", "clusters", patches=[{"target": {"name": "app"}, "patch": patch}])
@@ -141,7 +143,9 @@ def test_parent_adds_post_build_with_a_patch(usher, standalone_kustomize, path):
 
 
 @pytest.mark.parametrize("post_build", [FROM_CLUSTER, {"substitute": {"WAIT": "1h"}}])
-def test_parent_substitutes_a_variable_in_its_childs_patch(usher, standalone_kustomize, post_build):
+def test_variable_in_a_flux_patch_passes_if_the_parent_kustomization_substitutes_it(
+    usher, standalone_kustomize, post_build
+):
     patch = "- {op: replace, path: /spec/wait/atMost, value: '${WAIT}'}"
     child = objects.flux("app", "app", patches=[{"target": {"name": "db"}, "patch": patch}])
     write({"app/db.yaml": POLICY, "clusters/app.yaml": json.dumps(child)})
@@ -151,7 +155,7 @@ def test_parent_substitutes_a_variable_in_its_childs_patch(usher, standalone_kus
 
 
 @pytest.mark.parametrize("path", [".", "base", "base/db.yaml"])
-def test_base_gets_the_substitutions_of_a_flux_path_that_has_a_variable(
+def test_flux_substitutions_reach_a_base_even_if_the_kustomization_path_has_a_variable(
     usher, standalone_kustomize, path
 ):
     write_base(deployment(NAME))

@@ -39,7 +39,9 @@ def checked(target, *objects, **changes):
         ({"atMost": "4h", "until": {"httpGet": {"port": 80}}}, 4, True),
     ],
 )
-def test_preflight_timeout_is_the_policys_capped_limit(wait, hours, holds_now):
+def test_preflight_timeout_is_the_policys_time_limit_capped_by_the_cluster_wide_limit(
+    wait, hours, holds_now
+):
     result = checked(pod(DB), policy(DB, wait=wait))
     assert (result.total_timeout, result.wait.holds_now) == (hours * HOUR, holds_now)
     assert result.responders == ((WAIT_RESPONDER,) if hours else ())
@@ -75,7 +77,7 @@ def test_controller_settings_limit_the_timeout(annotations, hours):
     assert result.total_timeout == hours * HOUR
 
 
-def test_single_replica_with_a_responder_needs_always_allow():
+def test_preflight_advises_always_allow_for_the_pdb_of_a_single_replica_with_a_responder():
     (finding,) = checked(pod(DB, 0, FAILOVER), pdb(DB, 1, 0)).remarks
     assert (finding.reason, finding.effect) == ("stranding-budget", "warn")
     assert finding.text.endswith("set unhealthyPodEvictionPolicy: AlwaysAllow on it")
@@ -85,7 +87,7 @@ def test_single_replica_with_a_responder_needs_always_allow():
     assert checked(pod(DB, 0, WAIT_RESPONDER), pdb(DB, 1, 0)).remarks == ()
 
 
-def test_closed_pdb_blocks_a_responder_unless_annotated_responders_unblock():
+def test_exhausted_pdb_blocks_a_responder_unless_it_has_the_responders_unblock_annotation():
     target, closed = pod(DB, 0, FAILOVER), pdb(DB, 1, 1)
     (finding,) = checked(target, closed).remarks
     assert finding.effect == "block"

@@ -190,7 +190,7 @@ def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
     assert remarks(check_pod(one, context)) == [("spent-budget", effect)]
 
 
-def test_start_time_alone_does_not_count_as_a_report() -> None:
+def test_responder_with_only_a_start_time_does_not_count_as_having_reported() -> None:
     instant = "2026-07-01T12:00:00Z"
     reports = [
         {"name": "a.io/started", "startTime": instant},

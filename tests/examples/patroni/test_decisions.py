@@ -34,7 +34,7 @@ def test_switchover_prefers_a_healthy_replica_that_is_not_being_evicted(
     assert choose_candidate([*members, REPLICA | {"name": "c"}], pods) == beside_another
 
 
-async def test_failures_never_release_the_pod(aiohttp_server):
+async def test_failed_switchover_or_patroni_error_never_releases_the_pod(aiohttp_server):
     members = [LEADER, REPLICA]
 
     async def handle(request):

@@ -8,7 +8,7 @@ from tests.controller import virtual_time
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
 
 
-def test_expiry_of_a_failed_write_does_not_drop_the_next_write():
+def test_cleanup_of_a_failed_background_write_does_not_drop_the_pods_next_write():
     async def fail():
         raise WriteError("denied")
 

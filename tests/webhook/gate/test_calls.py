@@ -498,7 +498,9 @@ def test_pending_pod_is_admitted(world: World, site: Running) -> None:
     assert hold_message(call(site)), "the cached phase must not admit a running pod"
 
 
-def test_blocked_call_names_the_cause_and_a_retry_claims_the_offer(world, site) -> None:
+def test_denial_of_a_queued_eviction_names_the_blocker_and_a_retry_claims_an_offered_slot(
+    world, site
+) -> None:
     world.put_pod(FAILOVER)
     assert hold_message(call(site))
     world.patch_request({BLOCKER_ANNOTATION: "pod web-1 is first"})
@@ -510,7 +512,9 @@ def test_blocked_call_names_the_cause_and_a_retry_claims_the_offer(world, site) 
     assert world.requests()[0]["spec"]["intent"] == "Withdrawn"
 
 
-def test_without_slots_the_webhook_activates_the_request(world: World, tmp_path: Path) -> None:
+def test_webhook_activates_the_eviction_request_itself_if_slots_are_disabled(
+    world: World, tmp_path: Path
+) -> None:
     world.put_pod(FAILOVER)
     with gated(tmp_path, world, gate_slots=False) as site:
         assert hold_message(call(site))
@@ -524,7 +528,9 @@ def test_without_slots_the_webhook_activates_the_request(world: World, tmp_path:
 
 @pytest.mark.parametrize("is_descheduler", [True, False])
 @pytest.mark.parametrize("is_annotated", [True, False])
-def test_background_protocol_needs_both_caller_and_pod(world, site, is_descheduler, is_annotated):
+def test_background_eviction_needs_both_the_descheduler_as_caller_and_the_pod_annotation(
+    world, site, is_descheduler, is_annotated
+):
     declared = {"usher.dev/eviction-responders": json.dumps([{"name": FAILOVER, "priority": 5000}])}
     marks = {EVICT_ONLY_ANNOTATION: ""} if is_annotated else {}
     world.put_pod(metadata={"annotations": declared | marks})
@@ -559,7 +565,9 @@ def test_retry_for_a_replaced_pod_gets_404_on_any_replica(
 
 
 @pytest.mark.parametrize("case", ["other user", "by UID", "much later", "cordoned", "tainted"])
-def test_call_that_means_the_successor_is_held(world: World, site: Running, case: str) -> None:
+def test_eviction_call_aimed_at_a_recreated_pod_with_the_same_name_is_held(
+    world: World, site: Running, case: str
+) -> None:
     replace_pod(world, site, FAILOVER)
     taints = [{"key": "ToBeDeletedByClusterAutoscaler"}] if case == "tainted" else []
     spec = {"unschedulable": case == "cordoned", "taints": taints}

@@ -64,14 +64,14 @@ def test_only_a_retry_for_a_replaced_pod_gets_404() -> None:
     assert not_found == replaced(GateMode.HOLD)
 
 
-def test_wait_holds_every_caller_but_break_glass() -> None:
+def test_wait_policy_holds_evictions_by_every_caller_except_break_glass_users() -> None:
     for pod, eviction, caller, mode in CELLS:
         expected = {GateMode.HOLD: Answer.HOLD, GateMode.WARN: Answer.WARN}.get(mode, Answer.ADMIT)
         expected = Answer.ADMIT if caller is CallerKind.BREAK_GLASS else expected
         assert decide(pod, eviction, caller, mode, WaitState.HOLDS).answer is expected
 
 
-def test_skipped_wait_changes_no_answer() -> None:
+def test_gate_decides_the_same_for_a_skipped_wait_as_for_no_wait() -> None:
     assert [cell for cell in CELLS if decide(*cell, WaitState.SKIPPED) != decide(*cell)] == []
 
 
@@ -89,7 +89,7 @@ def test_server_dry_run_gets_a_warning_in_place_of_each_denial() -> None:
         assert decide(*cell, wait, is_dry_run=True).answer is expected
 
 
-def test_reason_is_always_one_of_the_decisions_inputs() -> None:
+def test_reason_of_a_gate_decision_is_always_one_of_its_inputs() -> None:
     assert [cell for cell in CELLS if decide(*cell).reason not in cell] == []
 
 

@@ -149,7 +149,7 @@ def test_responders_start_at_the_wait_limit_and_the_pod_goes_when_they_finish(la
 
 
 @SLOW_API_SERVERS
-def test_passed_probe_admits_the_next_call(latency, timeout):
+def test_eviction_is_admitted_after_a_passed_http_probe_despite_a_slow_api_server(latency, timeout):
     world = SlowWorld(latency)
     world.add_policy(atMost="1h", until={"httpGet": {"port": 80}})
     world.add_pod("job", "node", "job")
@@ -176,7 +176,9 @@ def test_first_call_for_a_pod_on_a_reclaimed_node_is_admitted(latency, timeout):
 
 
 @pytest.mark.parametrize(("timeout", "is_admitted"), [(10, False), (15, True)])
-def test_denial_says_when_lookups_outlast_their_share_of_the_timeout(timeout, is_admitted):
+def test_denial_says_that_the_pod_stays_past_its_limit_if_api_lookups_are_too_slow(
+    timeout, is_admitted
+):
     world = SlowWorld(3.0)
     world.add_pod("web", "node", "web")
     answer = run(world, lambda replica: replica.evict("web"), timeout)
@@ -184,7 +186,7 @@ def test_denial_says_when_lookups_outlast_their_share_of_the_timeout(timeout, is
     assert ("the pod stays even past its limit" in answer) is not is_admitted
 
 
-def test_calls_queue_again_at_the_first_retry_after_an_overload():
+def test_evictions_shed_during_an_overload_are_admitted_at_their_first_retry():
     world = SlowWorld(0.5)
     names = [f"web-{number}" for number in range(5 * MAX_ACTIVE)]
     for name in names:

@@ -76,7 +76,7 @@ async def test_shed_and_cancelled_calls_do_not_leak_queue_capacity():
 
 
 @pytest.mark.parametrize(("timeout", "seconds"), [(2.5, 2.5), (9.5, 2.5), (28, 7)])
-def test_lookups_get_a_quarter_of_a_long_timeout(timeout, seconds):
+def test_api_lookups_get_a_quarter_of_a_long_webhook_timeout(timeout, seconds):
     assert lookup_seconds(timeout) == seconds
 
 

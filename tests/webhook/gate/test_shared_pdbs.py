@@ -34,7 +34,7 @@ def put_plain_pod(world):
     world.put_pod(metadata={"name": "db-1", "uid": "uid-db-1", "labels": {"app": "db"}})
 
 
-def test_cached_answer_is_dropped_when_a_new_pods_responder_starts(tmp_path, monkeypatch):
+def test_cached_pdb_members_are_refreshed_when_a_new_pods_responder_starts(tmp_path, monkeypatch):
     monkeypatch.setattr(_shared_pdbs, "_MEMBERS_SECONDS", math.inf)
     world = World()
     put_pdb(world, {"matchLabels": {"app": "db"}})

@@ -49,7 +49,7 @@ def test_pause_holds_the_upstream_evictor_for_any_pod(world, site, user, respond
     assert world.writes() == []
 
 
-def test_pod_that_only_the_gate_requested_is_left_to_the_callers_retry(world, site):
+def test_upstream_evictor_is_denied_if_only_the_gate_requested_the_eviction(world, site):
     begin(world, site)
     world.put(EVICTIONS, at_the_evictor(GATE_REQUESTER))
     eventually(lambda: not hold_message(call(site)))

@@ -117,7 +117,7 @@ def test_cached_copy_of_an_idle_pod_does_not_admit_it(world, site):
     assert not is_admitted(site)
 
 
-def test_pod_that_is_busy_again_is_held_on_the_same_clock(world, site):
+def test_pod_that_is_busy_again_is_held_with_its_original_time_limit(world, site):
     put_runner(world)
     first = denial(call(site))
     advance(world, hours=1)
@@ -128,7 +128,7 @@ def test_pod_that_is_busy_again_is_held_on_the_same_clock(world, site):
     eventually(lambda: is_marked(world))
 
 
-def test_limit_is_final_and_reported_once(world, site):
+def test_pod_stays_admitted_after_its_time_limit_and_the_expiry_is_counted_once(world, site):
     put_runner(world)
     retry_hourly(world, site, hours=4)
     assert is_admitted(site)
@@ -140,7 +140,7 @@ def test_limit_is_final_and_reported_once(world, site):
     assert site.metric("usher_webhook_gate_longest_wait_seconds") == 0
 
 
-def test_clock_starts_again_after_a_withdrawal(world, site):
+def test_hold_timer_restarts_after_the_hold_is_deleted(world, site):
     put_runner(world)
     retry_hourly(world, site, hours=3)
     world.delete(HOLDS, world.holds()[0])
@@ -150,7 +150,7 @@ def test_clock_starts_again_after_a_withdrawal(world, site):
 
 @pytest.mark.parametrize("user", [{"username": "jane"}, USHER], ids=["drain", "evictor"])
 @pytest.mark.parametrize(("minutes", "limit"), [(119, "16:00"), (120, "18:00")])
-def test_two_hours_reset_the_clock_of_a_cordoned_node_without_a_controller(
+def test_hold_timer_on_a_cordoned_node_resets_after_two_idle_hours_without_a_controller(
     world, tmp_path, user, minutes, limit
 ):
     put_runner(world)
@@ -186,7 +186,7 @@ def test_denial_message_names_the_wait_limit_that_caps_at_most(world, tmp_path):
         assert "(controller.waitLimit caps its atMost at 1h)" in denial(call(site))
 
 
-def test_window_that_has_closed_holds_again(world, tmp_path):
+def test_pod_is_held_again_after_its_maintenance_window_closes(world, tmp_path):
     put_policy(world, {"atMost": "24h", "windows": [{"from": "12:00", "for": "10m"}]})
     put_runner(world)
     with gated(tmp_path, world) as site:
@@ -206,7 +206,7 @@ def test_annotation_holds_the_pod_only_while_it_is_there(world, tmp_path):
         eventually(lambda: is_admitted(site))
 
 
-def test_responders_start_after_the_wait_and_lose_their_slot_to_a_new_one(world, site):
+def test_request_is_queued_when_the_pod_is_idle_and_withdrawn_when_it_is_busy_again(world, site):
     put_runner(world, FAILOVER)
     assert denial(call(site))
     put_runner(world, FAILOVER, busy=False)
@@ -240,7 +240,9 @@ def waiting_eviction(active, created):
 
 
 @pytest.mark.parametrize(("active", "user"), [(FAILOVER, {"username": "jane"}), (EVICTOR, USHER)])
-def test_gate_continues_the_clock_of_an_eviction(world, site, active, user):
+def test_gate_counts_the_hold_time_limit_from_the_start_of_an_existing_eviction(
+    world, site, active, user
+):
     put_runner(world, WAIT_RESPONDER)
     world.put(EVICTIONS, waiting_eviction(active, NOW - timedelta(hours=3)))
     eventually(lambda: "13:00:00Z at most" in denial(call(site, userInfo=user)))
@@ -293,7 +295,9 @@ def test_pending_pod_is_held_once_an_init_container_runs(world, site, state, is_
 
 
 @pytest.mark.parametrize("responders", [(), (FAILOVER,)])
-def test_override_passes_the_wait_and_the_responders(world, site, responders):
+def test_release_annotation_admits_the_pod_despite_its_wait_policy_and_responders(
+    world, site, responders
+):
     put_runner(world, *responders)
     assert denial(call(site))
     eventually(world.holds)
@@ -303,7 +307,7 @@ def test_override_passes_the_wait_and_the_responders(world, site, responders):
     assert world.requests() == []
 
 
-def test_override_passes_a_responder_that_is_active(world, site):
+def test_release_annotation_admits_the_pod_despite_an_active_responder(world, site):
     begin(world, site)
     world.patch_hold(metadata={"annotations": {RELEASE_ANNOTATION: "true"}})
     eventually(lambda: is_admitted(site))
@@ -362,7 +366,9 @@ def old_request(requester, start):
         ("tenant.acme.io/x", "2099-01-01T00:00:00Z", "16:00:00Z"),
     ],
 )
-def test_only_the_gates_own_old_request_sets_the_clock(world, tmp_path, requester, start, limit):
+def test_hold_start_is_taken_from_an_old_request_only_if_the_gate_created_it(
+    world, tmp_path, requester, start, limit
+):
     put_runner(world)
     world.put(EVICTION_REQUESTS, old_request(requester, start))
     with gated(tmp_path, world) as site:
@@ -381,13 +387,13 @@ def fail_eviction(world):
     world.put(EVICTION_REQUESTS, merged(request, {"status": status}))
 
 
-def test_failed_eviction_admits_the_pod_without_waiting_for_a_bookmark(world, site):
+def test_pod_is_admitted_after_its_eviction_fails_without_waiting_for_a_watch_bookmark(world, site):
     begin(world, site)
     fail_eviction(world)
     eventually(lambda: is_admitted(site))
 
 
-def test_failed_eviction_with_only_surge_does_not_end_the_wait(world, site):
+def test_busy_pod_with_only_the_surge_responder_stays_held_after_its_eviction_fails(world, site):
     begin(world, site)
     fail_eviction(world)
     eventually(lambda: is_admitted(site))
@@ -439,7 +445,9 @@ def test_policies_are_listed_if_they_cannot_be_watched(world, tmp_path, monkeypa
         eventually(lambda: not is_admitted(site))
 
 
-def test_unreadable_policies_warn_and_a_listed_wait_responder_still_holds(world, tmp_path):
+def test_gate_warns_if_policies_are_unreadable_but_holds_a_pod_with_the_wait_responder(
+    world, tmp_path
+):
     world.forbidden = {POLICIES}
     put_runner(world)
     with gated(tmp_path, world) as site:
@@ -477,7 +485,9 @@ def test_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
 
 
 @pytest.mark.parametrize(("age", "code"), [(10, 404), (100, 429)])
-def test_late_retry_gets_404_only_for_a_recently_created_successor(world, site, age, code):
+def test_late_eviction_retry_gets_404_only_if_the_pod_was_recreated_recently(
+    world, site, age, code
+):
     put_runner(world)
     assert denial(call(site))
     eventually(world.holds)
@@ -519,7 +529,7 @@ def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(tmp_path, r
 
 
 @pytest.mark.parametrize(("cordoned_seconds_ago", "code"), [(60, 404), (-30, 429)])
-def test_successor_on_the_same_node_gets_404_unless_it_was_cordoned_again(
+def test_retry_for_a_pod_recreated_on_its_node_gets_404_unless_the_node_was_cordoned_again(
     world, site, cordoned_seconds_ago, code
 ):
     begin(world, site)
@@ -533,7 +543,7 @@ def test_successor_on_the_same_node_gets_404_unless_it_was_cordoned_again(
     assert call(site).response["status"]["code"] == code
 
 
-def test_caller_that_was_held_for_the_successor_never_gets_404(world, site):
+def test_caller_that_was_already_denied_for_the_recreated_pod_never_gets_404(world, site):
     begin(world, site)
     world.put(EVICTIONS, under_way(EVICTOR))
     eventually(lambda: is_admitted(site))
