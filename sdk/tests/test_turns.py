@@ -172,7 +172,7 @@ async def test_new_turn_waits_until_the_previous_one_is_undone() -> None:
     assert told == ["work", "undone", "work"]
 
 
-async def test_restart_resumes_the_same_turn() -> None:
+async def test_restarted_responder_resumes_its_turn_with_the_same_start_time() -> None:
     starts = []
     begun = asyncio.Event()
 

@@ -105,7 +105,7 @@ async def test_autoscaler_taint_without_an_eviction_call_starts_no_hold(world):
 
 @pytest.mark.parametrize(("soft_taints", "seconds"), [([CANDIDATE], 11), ([], 62)])
 @in_virtual_time
-async def test_pause_ends_when_the_pod_has_left(world, soft_taints, seconds):
+async def test_scale_down_pause_ends_when_the_held_pod_is_deleted(world, soft_taints, seconds):
     """Usher's taint stays until the autoscaler's own is back, and for two minutes at most."""
     world.add_pod("job", [JOB])
     async with usher(world) as gate:
@@ -210,7 +210,7 @@ async def test_hold_by_a_busy_label_does_not_pause_the_scale_down_and_its_event_
 
 
 @in_virtual_time
-async def test_held_daemon_set_pod_pauses_no_scale_down(world):
+async def test_held_daemon_set_pod_does_not_pause_a_scale_down(world):
     owner = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "agent", "controller": True}
     world.add_pod("agent", [JOB], ownerReferences=[owner])
     async with usher(world) as gate:
@@ -228,7 +228,7 @@ async def test_held_daemon_set_pod_pauses_no_scale_down(world):
     ids=["control", "excluded namespace", "gate warns"],
 )
 @in_virtual_time
-async def test_next_leader_keeps_a_pause_only_if_the_gate_still_holds_the_pod(
+async def test_next_leader_keeps_a_scale_down_paused_only_if_the_gate_still_holds_the_pod(
     world, installation, is_paused
 ):
     uid = world.add_pod("job", [JOB])

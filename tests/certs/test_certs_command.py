@@ -79,7 +79,9 @@ def test_inspect_reports_expiring_and_expired_certificates(
     assert f"problem: {problem}" in run.stdout if problem else "problem" not in run.stdout
 
 
-def test_the_json_is_as_documented(usher: Usher, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_inspect_prints_the_documented_json_fields(
+    usher: Usher, monkeypatch: pytest.MonkeyPatch
+) -> None:
     _at(monkeypatch, 0)
     usher(*_ISSUE)
     report = json.loads(usher("certs", "inspect", "--dir", "d", "-o", "json").stdout)
@@ -224,7 +226,7 @@ def test_old_ca_is_removed_once_the_new_certificate_is_served(
         (("inspect", "--address", "[::1]:1", "--ca", "f"), 2, "must be certificates in PEM"),
     ],
 )
-def test_errors_say_what_to_do(
+def test_bad_certs_arguments_exit_with_a_message_that_says_what_to_do(
     usher: Usher, arguments: tuple[str, ...], code: int, message: str
 ) -> None:
     Path("f").write_bytes(b"x")

@@ -329,7 +329,7 @@ def _content(path: Path) -> bytes:
     return path.read_bytes() if path.exists() else b""
 
 
-def test_a_missing_permission_is_named(site: Site) -> None:
+def test_certs_commands_name_a_missing_rbac_permission(site: Site) -> None:
     kubeconfig = str(site.plane.kubeconfig("viewer"))
     names = ("--name", "localhost", "--kubeconfig", kubeconfig)
     agent: Program = site.run("certs", "agent", *PLACE, *names)

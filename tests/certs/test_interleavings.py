@@ -136,7 +136,7 @@ def test_certificates_are_renewed_before_expiry_over_years() -> None:
 
 @pytest.mark.parametrize("act", _DISTURBANCES)
 @pytest.mark.parametrize("in_rotation", [False, True])
-def test_every_disturbance_is_repaired_and_the_result_is_stable(
+def test_agents_repair_every_injected_certificate_fault_and_create_no_further_ca(
     act: Callable[[World], None], *, in_rotation: bool
 ) -> None:
     world = World()

@@ -108,7 +108,9 @@ def test_controller_that_runs_out_of_memory_restarts_no_container(release: Relea
     assert [each["restartCount"] for each in _statuses(cluster.pods()[0])] == [0, 0, 0]
 
 
-def test_a_second_release_is_refused(cluster: Cluster, release: Release) -> None:
+def test_second_helm_release_in_the_same_cluster_is_refused(
+    cluster: Cluster, release: Release
+) -> None:
     release.install({"replicas": 1}, "--wait")
     refused = cluster.helm(
         *("install", "second", "charts/usher", "--namespace", "other", "--create-namespace"),

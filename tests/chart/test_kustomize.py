@@ -139,7 +139,9 @@ def test_the_gate_secret_component_matches_the_chart(kubectl: str, tmp_path: Pat
 
 @pytest.mark.parametrize("program", ["kubectl-1.30", "kubectl-1.34"])
 @pytest.mark.parametrize(("folder", "field"), [(BASE, "namePrefix"), ("audit", "nameSuffix")])
-def test_renaming_fails_with_the_reason(tmp_path: Path, program, folder, field) -> None:
+def test_kustomize_name_prefix_or_suffix_fails_with_an_explanation(
+    tmp_path: Path, program, folder, field
+) -> None:
     shutil.copytree(FOLDER, tmp_path / "usher")
     overlay = {"resources": [f"usher/{folder}"], field: "team"}
     (tmp_path / "kustomization.yaml").write_text(json.dumps(overlay))

@@ -332,7 +332,7 @@ def test_audit_sets_all_guards_to_audit_and_all_webhooks_to_fail_open() -> None:
         assert policies == {"Ignore"}
 
 
-def test_a_guard_that_is_off_stays_off_in_an_audit() -> None:
+def test_disabled_guard_stays_off_in_audit_mode() -> None:
     found = render({"audit": True, "enforce": {"target-truth": "off"}})
     assert "--enforce=target-truth=off" in _flags(found.objects, "webhook")
 

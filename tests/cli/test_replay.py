@@ -120,7 +120,7 @@ def test_replay_uses_the_timestamp_of_each_line_or_else_the_now_flag(usher: Ushe
     assert allowed("--now", NOW, line={"now": None, "review": review})
 
 
-def test_other_kinds_are_admitted(usher: Usher) -> None:
+def test_replay_admits_kinds_that_usher_does_not_validate(usher: Usher) -> None:
     review = _review("Eviction", "CREATE", {"metadata": {}}, uid="x")
     review["request"]["kind"]["group"] = "policy"
     run = usher("replay", "-", stdin=_lines(review))

@@ -256,7 +256,7 @@ def test_remote_files_are_not_fetched(usher, kustomize, tmp_path, reference):
     assert f"it needs {url} from the network" in report["notices"][0]
 
 
-def test_plugins_are_not_run(usher, kustomize):
+def test_kustomize_plugins_are_not_run(usher, kustomize):
     write({"kustomization.yaml": "resources: [db.yaml]\ngenerators: [g.yaml]", "db.yaml": POLICY})
     write({"g.yaml": "apiVersion: viaduct.ai/v1\nkind: ksops\nmetadata: {name: a}\n"})
     assert "it needs the plugin ksops" in validate(usher, ".")[2]["notices"][0]

@@ -297,7 +297,7 @@ def test_unserved_api_exits_3_with_a_message(usher: Usher, exported: str, comman
         (("export", "new"), "Name a file with --kubeconfig"),
     ],
 )
-def test_errors_say_what_to_do(
+def test_bad_export_and_restore_arguments_exit_2_and_say_what_to_do(
     usher: Usher, exported: str, arguments: tuple[str, ...], text: str
 ) -> None:
     run = usher(*arguments)

@@ -236,7 +236,7 @@ def test_json_has_the_same_keys_for_every_pod() -> None:
         (DEFERRED_MESSAGE.format(count=1, words="busy"), "evicting", 'another webhook: "busy"'),
     ],
 )
-def test_stuck_causes_are_named(message, state, text) -> None:
+def test_status_names_the_cause_of_a_stuck_eviction(message, state, text) -> None:
     stuck = eviction("db-0", {EVICTOR: "Active"}, message=message)
     shown = overview(leadership=None, evictions=pod_evictions(PODS, [stuck], [request("db-0")]))
     assert text in next(overview_lines(shown))

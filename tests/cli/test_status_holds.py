@@ -261,7 +261,7 @@ def test_waiting_pod_has_its_last_call_time_in_json():
 
 
 @pytest.mark.parametrize(("value", "is_held"), [("true", False), ("false", True)])
-def test_overridden_hold_is_not_shown_as_held(value, is_held):
+def test_status_does_not_show_a_manually_released_pod_as_held(value, is_held):
     hold = record()
     hold["metadata"]["annotations"] = {"usher.dev/release": value}
     assert ("held by a policy" in table(shown([], [], hold))) == is_held

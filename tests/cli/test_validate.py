@@ -83,7 +83,7 @@ def test_all_violations_are_reported_with_their_lines(usher: Usher) -> None:
     ]
 
 
-def test_text_output_reads_like_a_compiler(usher: Usher) -> None:
+def test_text_output_has_file_line_and_column_like_compiler_errors(usher: Usher) -> None:
     run = usher("validate", _write(REQUEST.replace("  intent: Eviction\n", "")))
     finding, summary = run.stdout.splitlines()
     assert finding == (

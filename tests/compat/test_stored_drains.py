@@ -196,7 +196,9 @@ async def test_abandoned_drain_that_resumes_after_an_upgrade_keeps_its_time_limi
 
 
 @in_virtual_time
-async def test_probe_that_keeps_failing_ends_at_the_recorded_limit(snapshot):
+async def test_pod_with_a_failing_http_probe_is_admitted_at_its_stored_time_limit_after_an_upgrade(
+    snapshot,
+):
     async with taken_over(snapshot, "probed") as drain:
         limit = parse_time(drain.recorded["limitTime"])
         for seconds in range(-1510, 0, 300):

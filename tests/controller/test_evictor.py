@@ -105,13 +105,13 @@ def test_evictor_does_nothing_unless_it_is_active_and_requested() -> None:
         assert scene.plan(timedelta()) == EvictorPlan()
 
 
-def test_an_accepted_call_is_not_repeated_at_once() -> None:
+def test_evictor_backs_off_after_an_accepted_eviction_call() -> None:
     scene = Scene()
     attempts = EvictionAttempts().with_attempt(START, AttemptResult.ACCEPTED)
     assert scene.plan(SECOND, attempts) == EvictorPlan(requeue_after=FIRST_BACKOFF - SECOND)
 
 
-def test_a_refusal_is_reported_and_tried_again_with_backoff() -> None:
+def test_refused_eviction_is_reported_and_retried_with_backoff() -> None:
     scene = Scene()
     attempts = EvictionAttempts().with_attempt(START, AttemptResult.REFUSED, REFUSAL)
     plan = scene.plan(timedelta(), attempts)

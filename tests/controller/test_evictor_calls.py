@@ -264,7 +264,9 @@ async def test_pod_no_longer_selected_by_its_pdb_is_evicted_once_that_pdb_has_a_
     assert await seconds_until_evicted(trial, 70) == 0
 
 
-async def test_pod_that_left_its_pdb_waits_for_two_minutes_at_most() -> None:
+async def test_eviction_of_a_pod_no_longer_selected_by_its_pdb_is_delayed_two_minutes_at_most() -> (
+    None
+):
     assert await seconds_until_evicted(await switching_over(), 600) == 120
 
 
@@ -275,7 +277,7 @@ async def test_new_leader_also_delays_the_eviction_until_the_pods_former_pdb_is_
     assert await seconds_until_evicted(trial, 600) == 120
 
 
-async def test_pod_whose_pdb_was_deleted_does_not_wait() -> None:
+async def test_eviction_is_not_delayed_if_the_pods_pdb_was_deleted() -> None:
     trial = await switching_over()
     (pdb,) = trial.view.budgets
     trial.view.budgets.delete(pdb.key, pdb.uid, 10)

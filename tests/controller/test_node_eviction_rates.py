@@ -190,7 +190,7 @@ def test_unhealthy_zone_threshold_is_configurable() -> None:
 
 @sentence("stopped in a cluster of at most 50 nodes")
 @pytest.mark.parametrize("others", [0, 1, 30])
-def test_a_partially_disrupted_zone_of_a_small_cluster_is_left_alone(others: int) -> None:
+def test_partially_disrupted_zone_of_a_small_cluster_gets_no_evictions(others: int) -> None:
     assert DEFAULTS.large_cluster_size_threshold == 50
     assert state_and_rate((20, 12), (others, 0)) == (PARTIAL, 0)
     assert seconds(simulate_nodes(cluster((20, 12), (others, 0)))) == []
@@ -216,7 +216,7 @@ def test_large_cluster_threshold_counts_the_cluster_not_the_zone() -> None:
 
 
 @sentence("else one node in a hundred seconds")
-def test_size_and_secondary_rate_can_be_set() -> None:
+def test_large_cluster_threshold_and_secondary_rate_are_configurable() -> None:
     limits = ZoneRateLimits(secondary_eviction_rate=1, large_cluster_size_threshold=4)
     rates = [
         [zone.rate for zone in assess_zones(cluster((3, 2), (others, 0)), limits).zones.values()]
@@ -286,7 +286,7 @@ def test_nothing_is_evicted_while_no_node_is_healthy() -> None:
 
 
 @sentence("then it is the connection, and nothing is evicted")
-def test_evictions_end_when_the_last_node_fails() -> None:
+def test_evictions_stop_and_are_withdrawn_when_the_last_healthy_node_fails() -> None:
     lost = NodeChange(
         START + 25 * SECOND, tuple(node.name for node in nodes(B, 20)), Health.NOT_READY
     )

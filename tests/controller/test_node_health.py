@@ -307,11 +307,11 @@ def test_node_keeps_its_queue_position_when_it_changes_zone() -> None:
     assert [item.node for item in plan.queues[B]] == ["b-000", "b-001"]
 
 
-def test_a_new_zone_has_no_burst() -> None:
+def test_first_failed_node_of_a_new_zone_waits_for_the_rate_limit() -> None:
     plan = plan_node_health(snapshot([*nodes(A, 9), *nodes(B, 9, 1)], budgets={}), START)
     assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
 
 
-def test_a_zone_that_is_gone_is_forgotten() -> None:
+def test_rate_limit_state_of_a_zone_without_nodes_is_dropped() -> None:
     seen = snapshot(nodes(A, 9), budgets={B: ZoneBucket(START)})
     assert set(plan_node_health(seen, START).budgets) == {A}

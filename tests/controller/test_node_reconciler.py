@@ -289,7 +289,7 @@ def test_refused_request_blocks_no_other_and_is_retried_after_five_minutes(
     assert len(world.requests) == 2 * PODS_OF_A_NODE
 
 
-def test_throttled_request_is_retried_without_a_new_token() -> None:
+def test_throttled_request_is_retried_without_spending_another_rate_limit_token() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     fates = iter([None] * 2 + [TooManyRequests("later")] * 4)
@@ -353,7 +353,7 @@ def test_foreign_request_with_the_same_name_is_kept_and_blocks_nothing() -> None
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 2
 
 
-def test_a_node_that_recovers_while_requests_wait_is_left_alone() -> None:
+def test_queued_requests_are_not_sent_if_their_node_has_recovered() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual_clocks(world):
@@ -372,7 +372,7 @@ def test_a_node_that_recovers_while_requests_wait_is_left_alone() -> None:
     assert world.arrivals == []
 
 
-def test_zone_earns_no_tokens_while_requests_wait_to_be_sent() -> None:
+def test_zone_earns_no_rate_limit_tokens_while_requests_wait_to_be_sent() -> None:
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
     with virtual_clocks(world):
@@ -404,7 +404,7 @@ def test_rate_limiter_starts_without_tokens_if_its_stored_state_is_corrupt() -> 
     assert world.arrivals == []
 
 
-def test_new_leader_continues_with_the_stored_tokens() -> None:
+def test_new_leader_continues_with_the_stored_rate_limit_tokens() -> None:
     """It does not restart the wait, which matters if leaders change often."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0")
@@ -413,7 +413,7 @@ def test_new_leader_continues_with_the_stored_tokens() -> None:
     assert {each.node for each in world.arrivals} == {"n0"}
 
 
-def test_token_spent_by_a_killed_leader_stays_spent() -> None:
+def test_rate_limit_token_spent_by_a_killed_leader_stays_spent() -> None:
     """The leader dies at the first response. The next one must not start another node at once."""
     world = World()
     world.turn(Health.UNREACHABLE, "n0", "n2")

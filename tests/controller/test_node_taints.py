@@ -183,7 +183,7 @@ def test_simulation_includes_tainted_nodes() -> None:
 # --- the reconciler -----------------------------------------------------------------------------
 
 
-def test_tainted_nodes_are_evicted_at_once_without_spending_tokens() -> None:
+def test_tainted_nodes_are_evicted_at_once_without_spending_rate_limit_tokens() -> None:
     world = World()
     for name in ("n0", "n2", "n4"):
         world.nodes[name] = tainted(TAINT, of=world.nodes[name])

@@ -111,7 +111,7 @@ def overdue(
     return bool(plan([only], after, DEADLINE, requests=[own], **more).overdue)
 
 
-def test_a_pod_that_has_not_gone_in_time_is_overdue() -> None:
+def test_pod_that_is_still_there_at_the_deadline_is_overdue() -> None:
     early = plan([POD], HOUR - SECOND, DEADLINE, requests=[asked()])
     assert (early.overdue, early.requeue_after) == ((), SECOND)
     assert overdue(asked())

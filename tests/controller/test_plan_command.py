@@ -203,7 +203,7 @@ def test_plan_accepts_a_kubectl_dump_and_gives_the_same_plan_as_for_a_snapshot_l
     assert _answers(run) == [{"sync": "request", "key": "default/drain"} | answer]
 
 
-def test_a_dump_shows_when_the_evictor_tries_again(usher: Usher) -> None:
+def test_plan_of_a_dump_shows_when_the_evictor_retries(usher: Usher) -> None:
     dump = _dump()
     refused = _turn(message="Attempt 3 to evict the pod was refused: no", heartbeatTime=NOW)
     dump["items"].append({**dump["items"][1], "kind": "Eviction", **refused})

@@ -60,7 +60,7 @@ def test_pod_with_an_explicit_request_shares_its_slot_with_the_gates_request():
     assert plan(*pods, requested="a") == {"a": "GRANT", "b": "BLOCK"}
 
 
-def test_nothing_starts_while_pdbs_are_unknown():
+def test_no_slot_is_granted_while_pdbs_are_unknown():
     assert plan(held("a", queued=0), budgets=None) == {"a": "BLOCK"}
 
 

@@ -50,7 +50,7 @@ def inherited(budgets: ZoneRateLimiter, clocks: Clocks) -> ZoneRateLimiter:
     return made
 
 
-def test_tokens_accumulate_over_time(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_zone_earns_rate_limit_tokens_over_time(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
     clocks.pass_by(5)
     assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
 

@@ -30,7 +30,7 @@ def test_the_defaults_are_those_of_the_node_controller() -> None:
     assert ZoneRateLimits(0.1, 0.01, 0.55, 50) == DEFAULTS
 
 
-def test_every_limit_can_be_set() -> None:
+def test_zone_rates_and_thresholds_are_configurable() -> None:
     limits = ZoneRateLimits(2, 1, 0.3, 4)
     small = assess_zones([*nodes(A, 3, 1), *nodes(B, 1)], limits)
     large = assess_zones([*nodes(A, 3, 1), *nodes(B, 2)], limits)
@@ -69,7 +69,7 @@ def test_healthy_excluded_nodes_do_not_prevent_a_total_outage() -> None:
     assert {zone.rate for zone in status.zones.values()} == {0}
 
 
-def test_an_excluded_node_counts_for_no_threshold() -> None:
+def test_excluded_nodes_do_not_count_toward_zone_thresholds() -> None:
     status = assess_zones([*nodes(A, 20, 11), *map(excluded, nodes(A, 40))]).zones[A]
     assert (status.nodes, status.unhealthy, status.rate) == (20, 11, 0)
 

@@ -48,7 +48,7 @@ def test_cached_binary_is_not_rebuilt(calls: Path, capsys: pytest.CaptureFixture
     assert capsys.readouterr().err == ""
 
 
-def test_default_run_refuses_a_compiled_binary_even_from_the_cache(calls, monkeypatch):
+def test_prebuilt_only_run_refuses_a_compiled_binary_even_from_the_cache(calls, monkeypatch):
     binary_path("kubectl")
     monkeypatch.setenv("USHER_TEST_PREBUILT_ONLY", "1")
     with pytest.raises(BuildError, match="mark the test needs_go"):
@@ -121,14 +121,14 @@ def test_without_go_the_message_says_what_to_do(
         binary_path("etcd")
 
 
-def test_a_skip_is_a_failure_under_ci(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_test_tool_fails_instead_of_skipping_in_ci(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CI", "true")
     with pytest.raises(pytest.fail.Exception, match="no Go"):
         skip_or_fail("no Go")
 
 
 @pytest.mark.slow
-def test_a_skip_is_explained_once(tmp_path: Path) -> None:
+def test_tests_skipped_for_missing_go_are_explained_once(tmp_path: Path) -> None:
     root = Path(__file__).parents[2]
     result = subprocess.run(
         [

@@ -132,7 +132,7 @@ def test_the_navigation_names_every_page_once() -> None:
     assert yaml.safe_load(config)["theme"]["font"] is False
 
 
-def test_the_picture_is_drawn_for_light_and_dark_and_described() -> None:
+def test_architecture_diagram_supports_dark_mode_and_has_a_description() -> None:
     text = (ROOT / "docs" / "architecture.svg").read_text(encoding="utf-8")
     root = ET.fromstring(text)
     assert root.find("{*}title") is not None

@@ -181,7 +181,7 @@ def test_request_without_a_uid_for_a_missing_pod_is_denied(
 
 
 @pytest.mark.parametrize(("wanting", "ok"), [(100, True), (101, False)])
-def test_requesters_are_trimmed(
+def test_withdrawn_requesters_are_dropped_to_fit_the_list_limit(
     mutating: Cluster, namespace: str, wanting: int, *, ok: bool
 ) -> None:
     stored = mutating.create(namespace, eviction()).body

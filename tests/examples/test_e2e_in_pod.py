@@ -115,7 +115,9 @@ def test_responder_is_unready_until_its_missing_rbac_permission_is_granted(datab
 
 
 @pytest.mark.parametrize("ending", ["withdrawn", "deleted"])
-def test_completed_responder_learns_that_its_pod_stays(database, ending):
+def test_responder_that_has_completed_runs_its_undo_hook_if_the_eviction_is_canceled(
+    database, ending
+):
     program = database.folder / "with_hook.py"
     program.write_text(WITH_HOOK)
     pod = database.create_pod("db-0", NAME, "acme.io/slow", labels={"app": "postgres"})

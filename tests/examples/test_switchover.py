@@ -31,12 +31,14 @@ def primary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return role
 
 
-async def test_the_primary_hands_its_role_over(primary: Path) -> None:
+async def test_primary_switches_over_to_another_replica_before_its_turn_completes(
+    primary: Path,
+) -> None:
     assert await _outcome_and_message("db-0") == ("completed", "another replica is the primary now")
     assert _content(primary) == "db-1"
 
 
-async def test_a_replica_leaves_at_once(primary: Path) -> None:
+async def test_turn_of_a_replica_completes_at_once_without_a_switchover(primary: Path) -> None:
     assert await _outcome_and_message("db-2") == (
         "completed",
         "a replica: the primary runs elsewhere",

@@ -102,7 +102,7 @@ def test_pdb_allows_one_responder_at_a_time_across_three_replicas(cluster, webho
         assert compare(cluster, scenario) == 3
 
 
-def test_primary_alone_under_a_closed_pdb_is_evicted_after_its_switchover(cluster, tmp_path):
+def test_primary_that_its_pdb_blocks_is_evicted_after_its_switchover(cluster, tmp_path):
     def scenario(db):
         def label(pod, role):
             db.patch(db.path("pods", pod), {"metadata": {"labels": {"role": role}}})

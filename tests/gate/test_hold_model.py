@@ -98,18 +98,18 @@ def test_model_check_fails_if_the_hold_timer_runs_while_the_workload_can_spare_a
     assert availability_model_reports(hold_availability_judges.SKIPPED_TURN, seeds=seeds)
 
 
-def test_model_notices_if_a_broken_pod_blocks_its_siblings_too_long(monkeypatch):
+def test_model_check_fails_if_a_broken_pod_blocks_other_replicas_too_long(monkeypatch):
     monkeypatch.setattr(_availability_plan.Applicant, "has_waited_half", lambda *_: False)
     assert availability_model_reports(hold_availability_judges.BLOCKED_BY_BROKEN_POD)
 
 
-def test_model_notices_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
+def test_model_check_fails_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
     monkeypatch.setattr(_availability_plan, "_stuck_pods", lambda *_: set())
     monkeypatch.setattr(_availability_plan.Workload, "desired", None)
     assert availability_model_reports(hold_availability_judges.BLOCKED_BY_ROLLOUT)
 
 
-def test_model_notices_if_every_limit_is_doubled(monkeypatch):
+def test_model_check_fails_if_every_hold_time_limit_is_doubled(monkeypatch):
     at_most = PolicyWait.at_most.fget
     monkeypatch.setattr(PolicyWait, "at_most", property(lambda wait: 2 * at_most(wait)))
     assert any(map(hold_clock_model.violations, CLOCK_SEEDS))
@@ -121,6 +121,6 @@ def test_model_notices_if_every_limit_is_doubled(monkeypatch):
     [("met_policies", lambda _: {}), ("LONGEST_SILENCE", timedelta(days=365))],
     ids=["met", "silent"],
 )
-def test_model_notices_if_a_clock_is_never_reset(monkeypatch, name, value):
+def test_model_check_fails_if_a_hold_timer_is_never_reset(monkeypatch, name, value):
     monkeypatch.setattr(product_clock, name, value)
     assert any(map(hold_clock_model.violations, CLOCK_SEEDS))

@@ -104,7 +104,7 @@ def controller_requests(kinds):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("budget", [0, 1], ids=["no PDB", "PDB"])
-def test_ten_minutes_of_waiting_cost_only_retries_and_renewals(budget):
+def test_ten_minutes_of_holding_pods_cause_api_requests_only_for_retries_and_renewals(budget):
     surged = [single(f"web{number}", startup=700, budget=budget) for number in range(3)]
     requests = drain(*surged, single("db", "StatefulSet"))
     kinds = Counter(each.kind for each in requests if 60 <= each.seconds < 660)

@@ -179,7 +179,7 @@ def test_at_most_a_quarter_of_a_workload_is_unavailable(upgrade):
         assert unavailable <= allowance * quarter, app
 
 
-def test_last_pod_of_a_broken_workload_waits_until_its_limit_and_no_longer(upgrade):
+def test_last_pod_of_a_broken_workload_is_held_until_its_time_limit_and_no_longer(upgrade):
     """It goes last, so its wait can also last until the node's healthy workloads have left."""
     history = upgrade.history
     for app in BROKEN:

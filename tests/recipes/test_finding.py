@@ -36,7 +36,7 @@ def run_pod(cluster, name, grace_seconds):
     assert cluster.api("PUT", f"{pods}/{name}/status", running).ok
 
 
-def test_new_finding_passes_the_recipes_tests_and_is_explained(tree):
+def test_finding_added_by_the_contributor_guide_passes_lint_and_is_explained(tree):
     tree.lint()
     assert "A pod may take more than an hour to stop." in tree.run("usher", "explain", NAME)
 

@@ -34,7 +34,7 @@ def test_rule_added_by_the_contributor_guide_passes_type_import_and_test_checks(
 
 
 @pytest.mark.exhaustive
-def test_unedited_scaffold_passes_the_checks(tmp_path):
+def test_generated_rule_template_passes_the_checks_without_edits(tmp_path):
     tree = Tree(tmp_path)
     tree.run("make", "rule", "NAME=my-rule", "docs")
     tree.lint()

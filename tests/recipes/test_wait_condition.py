@@ -10,7 +10,7 @@ RECIPE = "Add a wait condition"
 VERIFY = "tests/recipes/verify_wait_condition.py"
 
 
-def test_new_condition_works_everywhere_after_at_most_three_edited_files(tmp_path):
+def test_wait_condition_added_by_the_contributor_guide_needs_at_most_three_changed_files(tmp_path):
     tree = Tree(tmp_path)
     tree.follow(RECIPE, skipped_targets=SLOW_TARGETS)
     assert 1 <= len(tree.changed_product_files()) <= 3

@@ -221,7 +221,7 @@ def test_abandoned_drain_clears_the_pods_turn_and_its_keep_available_timer():
 
 
 @pytest.mark.parametrize(("is_paused", "limit"), [(True, 15), (False, 10)])
-def test_limit_does_not_run_out_while_usher_is_paused(is_paused, limit):
+def test_keep_available_time_limit_is_extended_while_usher_is_paused(is_paused, limit):
     seen = Observation(serving(), is_usher_paused=is_paused)
     hold = review_hold(called(serving(), answered(NO_ROOM), 5), seen, PATIENCE, at(5)).hold
     assert called(serving(), hold, 5).status.limit_time == at(limit)
@@ -271,7 +271,7 @@ def test_hold_of_an_evicted_pod_is_kept_until_its_replacement_is_ready():
     assert review_hold(record_replacement(starting), leaving, PATIENCE, at(30)).hold is None
 
 
-def test_keep_available_limit_ignores_other_policies_and_respects_the_cap():
+def test_keep_available_time_limit_ignores_other_policies_but_not_the_cluster_wide_limit():
     assert availability_limit(serving("job")) == 10 * MINUTE
     assert availability_limit(serving(cap=MINUTE)) == MINUTE
 

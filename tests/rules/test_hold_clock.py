@@ -194,7 +194,7 @@ def test_timer_of_a_satisfied_policy_is_reset_although_another_policy_still_hold
     assert limit(hold, inputs("busy", "job", busy=False), 10) == 60
 
 
-def test_policy_is_met_only_when_all_its_conditions_are():
+def test_hold_timer_is_not_reset_while_one_of_the_policys_conditions_is_unmet():
     both = policy("busy", minAge="1h")
     hold = review(call(NEW, inputs(both)), 1, inputs(both, busy=False))
     assert limit(review(hold, 5, inputs(both)), inputs(both), 10) == 240

@@ -90,6 +90,6 @@ def test_stored_responders_are_not_restored_for_other_kinds_of_pod_writes(write)
     assert keep_stored_responders(write, Policy()) == UNCHANGED
 
 
-def test_audit_only_changes_nothing():
+def test_stored_responders_are_not_restored_in_audit_only_mode():
     write = update(pod(TEXT), pod())
     assert keep_stored_responders(write, Policy(audit_only=True)) == UNCHANGED

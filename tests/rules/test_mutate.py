@@ -346,7 +346,7 @@ def test_pods_that_cannot_be_evicted_are_left_alone(changes: Json) -> None:
 
 @pytest.mark.parametrize("text", ["", "x", "null", "{}", "[7]", '[{"name": 7}]'])
 @pytest.mark.parametrize("how", [NATIVE, CRD])
-def test_an_annotation_that_cannot_be_read_is_left_to_validation(
+def test_pod_with_an_unparsable_responder_annotation_is_not_mutated(
     text: str, how: MutationPolicy
 ) -> None:
     pod = change(POD, {"metadata.annotations": {ANNOTATION: text}})

@@ -137,7 +137,7 @@ def test_eviction_of_an_unready_pod_follows_the_unhealthy_pod_policy(
     assert reason(POD._replace(is_ready=False), budget(policy=policy, **status)) == expected
 
 
-def test_api_server_counts_are_replaced_only_if_they_mislead() -> None:
+def test_pod_counts_in_a_pdb_denial_are_reworded_only_if_they_mislead() -> None:
     cause = "The disruption budget db needs {} healthy pods and has {} currently".format
     assert clarify_counts(cause(2, 2)) == cause(2, 2)
     assert clarify_counts(cause(0, 0)) == f"The disruption budget db blocks it: {NONE_HEALTHY}"

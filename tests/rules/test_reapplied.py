@@ -69,7 +69,9 @@ def test_reapplied_pod_manifest_keeps_its_stored_responders_although_policies_ha
 
 
 @pytest.mark.parametrize(("manifest", "mode"), MANIFESTS)
-def test_pod_from_an_older_release_is_compared_with_the_current_policies(manifest, mode):
+def test_reapplied_pod_of_an_older_release_keeps_responders_only_if_current_policies_match(
+    manifest, mode
+):
     stored = created(manifest, mode, has_count=False)
     assert restored("Pod", manifest, stored, MESH) == stored
     assert restored("Pod", manifest, stored, facts()) == manifest
@@ -120,12 +122,12 @@ def test_pod_that_no_policy_selects_gets_no_own_responders_count_annotation():
     assert created(annotated(FIRST), CRD, facts()) == annotated(FIRST)
 
 
-def test_status_update_is_left_to_validation():
+def test_responders_are_not_restored_on_a_pod_status_update():
     update = request("Pod", annotated(), created(annotated(), CRD), subresource="status")
     assert Reapplication(update, annotated(), CRD).build_patch(MESH) == UNCHANGED
 
 
-def test_request_without_a_uid_gets_the_stored_one():
+def test_reapplied_request_without_a_pod_uid_gets_the_stored_uid():
     assert not evaluate(request("EvictionRequest", request_without_uid(), REQUEST)).allowed
     assert restored("EvictionRequest", request_without_uid(), REQUEST) == REQUEST
     off = MutationPolicy(on=frozenset())
@@ -136,7 +138,7 @@ def test_request_without_a_uid_gets_the_stored_one():
 
 
 @pytest.mark.parametrize("target", [{"name": "other-0"}, {"name": "web-0", "uid": "other"}])
-def test_request_for_another_pod_is_left_to_validation(target):
+def test_reapplied_request_for_another_pod_does_not_get_the_stored_uid(target):
     other = change(REQUEST, {"spec.target.pod": target}, [])
     assert restored("EvictionRequest", other, REQUEST) == other
 

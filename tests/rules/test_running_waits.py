@@ -48,6 +48,6 @@ def test_drain_counts_as_inactive_after_two_hours_without_an_eviction_call():
     assert is_silent(record(), START + timedelta(hours=2))
 
 
-def test_released_and_overridden_pods_do_not_wait():
+def test_released_and_manually_released_holds_do_not_count_as_running():
     overridden = replace(record(), metadata=ObjectMeta(annotations={RELEASE_ANNOTATION: "true"}))
     assert list(running_waits([record(phase=Phase.RELEASED), overridden], START)) == []

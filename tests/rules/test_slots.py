@@ -117,7 +117,9 @@ def test_only_related_pods_compete_for_a_slot_and_the_pod_that_has_it_is_named(b
         (pod(is_primary=True), [pod("db-1", ())], 3, False),
     ],
 )
-def test_pods_without_responders_share_the_slots(candidate, started, healthy, is_blocked):
+def test_pods_without_responders_compete_for_the_same_pdb_slots(
+    candidate, started, healthy, is_blocked
+):
     assert (find_blocker(candidate, started, [budget(healthy, 3)]) is not None) is is_blocked
 
 

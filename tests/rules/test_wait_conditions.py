@@ -74,7 +74,7 @@ def test_pod_is_held_until_the_next_window_if_its_annotation_expires_outside_a_w
     assert decide(pod(wait, annotations={DO_NOT_DISRUPT: "30m"})).until == START + 120 * MINUTE
 
 
-def test_probe_holds_the_pod_until_it_passes_or_the_limit():
+def test_http_probe_holds_the_pod_until_it_passes_or_the_time_limit_is_reached():
     held = pod(UNTIL, probe_problem="it answered 503")
     assert "until GET /safe on port admin answers 200 (it answered 503)" in decide(held).message
     assert decide(held, START + 240 * MINUTE).is_expired
@@ -88,7 +88,7 @@ def test_pod_is_probed_only_when_nothing_else_holds_it():
     assert decide(pod(UNTIL | {"minAge": "2h"})).probes == ()
 
 
-def test_pod_is_still_probed_after_its_limit():
+def test_pod_is_still_probed_after_its_hold_time_limit():
     """A probe that passes for a minute also resets a clock that has expired."""
     assert decide(pod(UNTIL), START + 240 * MINUTE).probes == (HttpGet("admin", "/safe"),)
 

@@ -121,7 +121,9 @@ def test_wait_responder_sends_heartbeats_rarely_but_within_the_heartbeat_deadlin
         pytest.param("Sun", "02:30", "2026-10-25T00:30:00Z", id="repeated local time"),
     ],
 )
-def test_window_opens_once_for_its_duration(day, start, opens):
+def test_maintenance_window_opens_once_for_its_duration_across_midnight_and_dst_changes(
+    day, start, opens
+):
     windows = [MaintenanceWindow((day,), start, "3h", "Europe/Berlin")]
     opens = parse_time(opens)
     assert next_open_time(windows, opens - timedelta(days=6)) == opens

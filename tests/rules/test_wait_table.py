@@ -57,7 +57,7 @@ def test_every_wait_condition_has_a_field_a_description_and_a_check(condition):
 
 
 @pytest.mark.parametrize("field", list(text_fields(WaitSpec)))
-def test_field_is_listed_as_a_duration_if_it_is_validated_as_one(field):
+def test_wait_field_is_listed_as_a_duration_only_if_it_is_validated_as_one(field):
     path = WAIT_FIELD.child(field.replace("[]", "[0]"))
     errors = (each for each in validate_wait(with_marker(WaitSpec, field)) if each.field == path)
     is_validated = any("must be a duration" in each.detail for each in errors)

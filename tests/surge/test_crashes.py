@@ -115,7 +115,7 @@ async def test_api_failure_is_reported_in_the_responders_message(
     task.cancel()
 
 
-async def test_new_leader_counts_the_stored_surges():
+async def test_surge_metric_of_a_new_leader_includes_the_stored_surges():
     world = World(web=1)
     world.crash_at = 2, True
     with pytest.raises(CrashError):

@@ -59,7 +59,7 @@ def test_unready_replacement_whose_eviction_is_requested_is_replaced_too():
     assert (set(world.pods), world.surge) == ({"web-3"}, None)
 
 
-def test_unready_sibling_causes_a_handover_without_scaling():
+def test_surge_gives_up_without_scaling_if_another_replica_is_unready():
     world = World(4)
     break_pod(world, "web-4")
     world.ask("web-1")
@@ -120,7 +120,9 @@ def test_quota_for_one_of_two_replacements_gives_up_only_the_second():
     ("zone", "max_skew", "survivor"),
     [("a", 1, "web-3"), ("c", 1, "web-3"), ("b", 2, "web-3"), ("b", 1, "web-1")],
 )
-def test_misplaced_replacement_is_deleted_before_the_handover(zone, max_skew, survivor):
+def test_surge_deletes_a_replacement_that_violates_topology_spread_before_giving_up(
+    zone, max_skew, survivor
+):
     world = surging(2, "web-1")
     world.make_ready()
     world.spreads = (TopologySpread("zone", max_skew, {"web-1": "a", "web-2": "b", "web-3": zone}),)

@@ -47,7 +47,7 @@ def test_surge_renews_its_do_not_disrupt_annotation_only_when_it_is_about_to_exp
     assert end_of(plan_mark(mark, START, Need.RENEWED, later)) == later + LIFETIME
 
 
-def test_pod_without_a_start_time_is_not_marked():
+def test_pod_without_a_start_time_gets_no_do_not_disrupt_annotation():
     assert plan_mark({}, None, Need.RENEWED, NOW) is None
 
 
@@ -116,14 +116,14 @@ class KarpenterWorld(World):
         return await super().apply(resource, key, merged)
 
 
-async def test_pod_is_marked_before_its_replacement_exists():
+async def test_pod_gets_the_do_not_disrupt_annotation_before_its_replacement_exists():
     world = KarpenterWorld()
     await Leader(world).lead([POD.name])
     assert world.marks_at_scaling == [True, True]
     assert (world.least["web"], world.left()) == (1, [])
 
 
-async def test_pod_on_another_kind_of_node_is_not_marked():
+async def test_pod_on_a_node_without_karpenter_gets_no_do_not_disrupt_annotation():
     world = KarpenterWorld(labels={})
     await Leader(world).lead([POD.name])
     assert world.marks_at_scaling == [False, False]
@@ -139,7 +139,9 @@ async def test_surge_continues_if_its_do_not_disrupt_annotation_is_rejected():
 
 @pytest.mark.parametrize("is_made", [False, True])
 @pytest.mark.parametrize("crash_at", range(1, 5))
-async def test_next_leader_restores_a_pod_whose_eviction_was_withdrawn(crash_at, is_made):
+async def test_next_leader_restores_the_annotations_of_a_pod_whose_eviction_was_withdrawn(
+    crash_at, is_made
+):
     world = KarpenterWorld()
     world.annotations[DO_NOT_DISRUPT] = "30m"
     before = deepcopy(world.annotations)

@@ -227,7 +227,7 @@ async def handover_message(world):
     return problem.message
 
 
-async def test_surge_hands_over_at_max_replica_count():
+async def test_surge_gives_up_at_max_replica_count():
     world = KedaWorld(maxReplicaCount=1)
     assert "no more than 1 replicas" in await handover_message(world)
     assert world.writes == 0
@@ -251,7 +251,7 @@ async def test_minimum_stays_within_a_maximum_that_keda_has_not_copied_to_its_hp
         ("patch", Rejected("denied"), "cannot set minReplicaCount of ScaledObject web: denied"),
     ],
 )
-async def test_surge_hands_over_if_it_cannot_change_the_scaled_object(verb, error, words):
+async def test_surge_gives_up_if_it_cannot_change_the_scaled_object(verb, error, words):
     world = KedaWorld()
     world.denials[verb] = error
     assert words in await handover_message(world)
@@ -261,7 +261,7 @@ async def test_surge_hands_over_if_it_cannot_change_the_scaled_object(verb, erro
 @pytest.mark.parametrize(
     "owner", [{"kind": "Rollout"}, {"apiVersion": "acme.io/v1"}], ids=["kind", "group"]
 )
-async def test_surge_hands_over_if_another_controller_owns_the_hpa(owner):
+async def test_surge_gives_up_if_another_controller_owns_the_hpa(owner):
     world = KedaWorld()
     world.is_keda_running = False
     world.hpa["metadata"]["ownerReferences"][0] |= owner

@@ -114,7 +114,7 @@ async def test_surge_does_not_scale_down_on_a_retry_while_pdbs_cannot_be_read(wo
     assert world.replicas("web") == 2
 
 
-async def test_turn_continues_while_its_pod_is_not_yet_in_the_cache():
+async def test_surge_keeps_waiting_while_its_pod_is_not_yet_in_the_cache():
     world = CountingWorld(web=1)
     leader = await starting_replacement(world)
     world._make_pod("web")

@@ -29,7 +29,7 @@ async def start_turn(leader, pod="web-rs-1"):
     return leader.turns[pod]
 
 
-async def test_long_hold_sends_heartbeats():
+async def test_surge_sends_heartbeats_while_a_policy_holds_the_pod():
     async def find_hold(_pod, _uid):
         return "busy"
 

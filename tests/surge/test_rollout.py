@@ -58,7 +58,7 @@ def test_old_pod_goes_when_its_replacement_is_ready(world, obstacle):
 
 
 @pytest.mark.parametrize("cause", ["atMost", "timeout", "paused", "stalled"])
-def test_handover_keeps_the_replacement_until_the_old_pod_is_evicted(world, cause):
+def test_surge_that_gives_up_keeps_the_replacement_until_the_old_pod_is_evicted(world, cause):
     if cause != "atMost":
         world.now += PATIENCE
         world.obstacle = {"paused": PAUSED, "stalled": STALLED}.get(cause)
@@ -85,7 +85,7 @@ def test_nothing_is_left_if_someone_deletes_the_old_pod(world):
     assert_ends_with(world, REPLACEMENT)
 
 
-def test_wait_ends_if_the_scale_down_has_removed_another_pod(world):
+def test_surge_gives_up_if_its_scale_down_has_removed_another_pod(world):
     world.set_ready(REPLACEMENT)
     world.settle()
     assert world.replicas == 1

@@ -70,7 +70,7 @@ def test_canceled_surge_keeps_its_replacement_and_raised_hpa_minimum_while_a_pol
     assert (set(world.pods), world.autoscaler, world.surge) == ({"web-1"}, Autoscaler(1, 3), None)
 
 
-def test_next_drain_uses_the_kept_replacement():
+def test_next_drain_reuses_the_replacement_left_by_a_canceled_surge():
     world = surging(1, "web-1")
     world.held = {"web-2"}
     world.turns.clear()

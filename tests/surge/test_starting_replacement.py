@@ -45,7 +45,7 @@ def test_starting_replacement_stays_until_the_eviction_ends(cause, is_evicted):
     assert not any(pod.cost for pod in world.pods.values())
 
 
-def test_surge_does_not_remove_a_pod_that_it_has_handed_over():
+def test_surge_does_not_remove_the_old_pod_after_it_has_given_up():
     world = handed_over("atMost")
     converge(world, ready=True)
     assert set(world.pods) == {"web-1", "web-2", "web-3"}
@@ -79,7 +79,7 @@ def test_replacement_that_violates_topology_spread_is_removed_when_surge_gives_u
 
 
 @pytest.mark.parametrize(("facts", "unready"), [(HELD, "web-1"), (REFUSED, "web-2")])
-def test_replacement_keeps_starting_while_the_turn_is_interrupted(facts, unready):
+def test_surge_keeps_its_starting_replacement_while_a_policy_or_pdb_blocks_the_pod(facts, unready):
     world = surging(2, "web-1")
     world.turn_facts["web-1"] = facts
     break_pod(world, unready)
@@ -91,7 +91,7 @@ def test_replacement_keeps_starting_while_the_turn_is_interrupted(facts, unready
 
 
 @pytest.mark.parametrize("seed", range(200))
-def test_every_handover_ends_and_leaves_nothing_behind(seed):
+def test_surges_with_random_failures_all_end_and_leave_nothing_behind(seed):
     chance = random.Random(seed)
     replicas = chance.randint(1, 4)
     world = World(replicas, chance.randint(1, 3))

@@ -61,7 +61,9 @@ def switch(cluster, controller, *, has_upstream):
 
 @pytest.mark.parametrize("is_paused", [False, True], ids=["running", "paused"])
 @pytest.mark.parametrize("has_upstream", [False, True], ids=["alone", "beside-upstream"])
-def test_commands_predict_what_happens(cluster, controller, has_upstream, is_paused):
+def test_commands_predict_the_outcome_with_and_without_the_upstream_controller(
+    cluster, controller, has_upstream, is_paused
+):
     switch(cluster, controller, has_upstream=has_upstream)
     play(cluster, controller, has_upstream=has_upstream, is_paused=is_paused)
 
@@ -155,7 +157,7 @@ def test_request_that_probes_for_the_upstream_controller_passes_usher_audit(
     assert run.code == 0, run.output
 
 
-def test_commands_do_not_claim_a_stand_down_that_is_turned_off(cluster, tmp_path):
+def test_commands_do_not_claim_that_usher_yields_to_upstream_if_that_is_disabled(cluster, tmp_path):
     restart_controller_manager(cluster, has_upstream=False)
     with controlled(cluster, tmp_path, "--no-stand-down"):
         wait_for_state(cluster, "unchecked")

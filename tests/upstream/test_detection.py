@@ -77,7 +77,7 @@ async def working_upstream():
     return server
 
 
-async def test_upstream_role_alone_does_not_make_usher_stand_down():
+async def test_rbac_role_of_the_upstream_controller_alone_does_not_make_usher_yield():
     server = Server()
     states = await server.states(3600)
     assert (ACTIVE in states, set(states[7:])) == (False, {ABSENT})
@@ -101,7 +101,7 @@ async def test_stopped_upstream_controller_is_detected_within_a_minute(stops_aft
     assert (await server.states(50))[-1] is ABSENT
 
 
-async def test_usher_waits_for_a_leader_change_of_the_controller_manager():
+async def test_upstream_controller_still_counts_as_active_during_its_leader_change():
     server = await working_upstream()
     server.is_upstream_working = False
     states = await server.states(25)
@@ -154,7 +154,9 @@ async def test_standby_replica_sees_the_upstream_controller_as_absent_despite_re
 @pytest.mark.parametrize(
     "metadata", [{}, {"annotations": {"probe.usher.dev/unanswered-since": "x"}}]
 )
-async def test_probe_without_a_valid_annotation_counts_from_its_creation(metadata):
+async def test_probe_request_without_a_valid_annotation_counts_as_unanswered_since_its_creation(
+    metadata,
+):
     """Usher 0.5 wrote no annotation."""
     server = Server(is_upstream_working=True)
     await server.create(document={"metadata": metadata})
@@ -163,7 +165,7 @@ async def test_probe_without_a_valid_annotation_counts_from_its_creation(metadat
     assert await server.states(2 * TICK) == [ABSENT, ACTIVE]
 
 
-async def test_standby_reads_the_probe_and_writes_nothing():
+async def test_standby_replica_reads_the_upstream_probe_request_and_writes_nothing():
     server = Server(is_upstream_working=True, leads=False)
     assert (set(await server.states(60)), server.writes) == ({UNKNOWN}, 0)
     await server.create()
@@ -203,7 +205,7 @@ def test_upstream_write_without_a_valid_timestamp_does_not_make_usher_yield(time
     assert detector.stand_down_reason() is None
 
 
-async def test_detector_without_a_probe_relies_on_upstream_writes():
+async def test_upstream_controller_is_detected_by_its_writes_if_there_is_no_probe_request():
     server = Server()
     server.detector = UpstreamDetector(server, server.time.now)
     await server.detector.wait_until_gone()

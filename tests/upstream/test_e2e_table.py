@@ -30,7 +30,9 @@ def test_upstream_role_alone_changes_no_prediction_or_outcome(cluster, tmp_path)
         assert "usher-upstream-probe" not in usher(cluster, "export", "-").output
 
 
-def test_commands_read_the_stand_down_from_the_lease(cluster, tmp_path):
+def test_commands_read_from_the_lease_that_usher_has_yielded_to_the_upstream_controller(
+    cluster, tmp_path
+):
     def findings(subject):
         report = usher(cluster, "check", "-n", subject.namespace, "-o", "json").document
         return {each["name"] for each in (*report["problems"], *report["notes"])}

@@ -131,7 +131,7 @@ def test_controllers_deadline_is_shown_only_where_it_applies(has_upstream):
 
 
 @pytest.mark.parametrize("state", ["active", "absent", "unknown", "unchecked", "later", ""])
-def test_leader_is_shown_as_standing_down_only_if_upstream_is_active(state):
+def test_leader_is_shown_as_standing_down_only_if_the_upstream_controller_is_active(state):
     assert ("standing down" in describe_leader(leadership(state), NOW)) == (state == "active")
 
 
@@ -166,7 +166,7 @@ class Server:
         (None, Server(is_native=False), ""),
     ],
 )
-async def test_commands_say_why_the_state_is_unknown(leader, server, cause):
+async def test_commands_say_why_the_upstream_controllers_state_is_unknown(leader, server, cause):
     found = await why_upstream_is_unknown(server, leader)
     assert (cause in found, bool(found)) == (True, bool(cause))
     report = build_report(check_scene.cluster(upstream_doubt=found))
@@ -197,7 +197,7 @@ def test_status_does_not_repeat_an_old_denial_of_the_gate(webhook, answer, state
 
 
 @pytest.mark.parametrize(("first", "warnings"), [("absent", 1), ("active", 0)])
-def test_drain_warns_once_if_usher_stands_down_meanwhile(first, warnings, capsys):
+def test_drain_warns_once_if_the_upstream_controller_takes_over_meanwhile(first, warnings, capsys):
     printer, spec = DrainPrinter(as_json=False), DrainSpec(("node-1",), deadline=NOW)
     for state in (first, "active", "active"):
         printer.warn_of_stand_down(spec, overview(leadership=leadership(state)))

@@ -230,7 +230,9 @@ class TestWithOneController:
         )
 
 
-def test_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(bed, tmp_path):
+def test_hold_time_limit_survives_a_restart_and_a_leader_change_and_ends_with_a_warning(
+    bed, tmp_path
+):
     cluster, webhook = bed
     wait = BUSY | {"atMost": "25s"}
     (called, pod), (requested, other) = (busy_runner(cluster, wait) for _ in range(2))

@@ -50,13 +50,13 @@ def test_url_has_the_pods_ip_and_a_declared_port(ip, probe, url):
         *("169.254.1.1", "::ffff:169.254.1.1", "fe80::1", "fe80::1%eth0"),
     ],
 )
-def test_local_address_is_refused(ip):
+def test_http_probe_refuses_a_loopback_or_link_local_address(ip):
     with pytest.raises(UnreachableEndpointError, match="local address"):
         probe_url(pod(ip), HttpGet("admin"))
 
 
 @pytest.mark.parametrize("ip", ["", "example.com", "0x7f.1", "2130706433"])
-def test_anything_but_an_ip_is_refused(ip):
+def test_http_probe_refuses_a_pod_address_that_is_not_an_ip(ip):
     with pytest.raises(UnreachableEndpointError, match="no IP"):
         probe_url(pod(ip), HttpGet("admin"))
 
@@ -67,7 +67,7 @@ def test_undeclared_port_is_refused(port):
         probe_url(pod(), HttpGet(port))
 
 
-def test_host_network_is_refused():
+def test_http_probe_refuses_a_host_network_pod():
     with pytest.raises(UnreachableEndpointError, match="hostNetwork"):
         probe_url(pod(hostNetwork=True), HttpGet("admin"))
 

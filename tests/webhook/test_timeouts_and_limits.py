@@ -73,7 +73,7 @@ def send_without_reading(connection: socket.socket, most: int) -> int:
     return most
 
 
-def test_a_body_may_come_in_pieces(site: Running) -> None:
+def test_request_sent_in_small_pieces_is_answered(site: Running) -> None:
     with site.connect() as connection:
         for position in range(len(HEAD)):
             connection.sendall(HEAD[position : position + 1])
@@ -228,7 +228,9 @@ def test_an_idle_connection_is_closed_after_a_long_while(
         assert closed(never_used)
 
 
-def test_an_unfinished_handshake_is_ended(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unfinished_tls_handshake_is_closed_after_the_timeout(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("webhook.accepting.HEADER_SECONDS", 0.2)
     with (
         running(tmp_path) as site,

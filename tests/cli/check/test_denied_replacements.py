@@ -149,7 +149,7 @@ def test_stateful_set_keeps_its_old_template_below_the_partition(strategy, start
     assert summary(read(owned(DB, 1, *TWO), statefulsets=[fixed])) == ((), (DB,) if is_kept else ())
 
 
-def test_denial_is_uncertain_during_a_rollout_and_for_an_unknown_controller():
+def test_denial_of_a_replacement_is_uncertain_during_a_rollout_or_for_an_unknown_controller():
     revisions = [owner(WEB, *TWO), owner("shop/Deployment/new")]
     assert summary(read(owned(WEB, 0, *TWO), replicasets=revisions)) == ((), (WEB,))
     assert summary(read(owned("shop/Cluster/pg", 0, *TWO))) == ((), ("shop/Cluster/pg",))

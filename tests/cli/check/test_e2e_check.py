@@ -192,7 +192,7 @@ def test_healthy_cluster_exits_with_0(scene):
     assert max(map(len, lines)) <= 80
 
 
-def test_each_planted_problem_is_reported_once_with_its_remedy(scene):
+def test_check_reports_each_injected_problem_once_with_its_remedy(scene):
     assert scene.planted.returncode == 1, scene.planted.stderr
     report = json.loads(scene.planted.stdout)
     found = report["problems"] + report["notes"]
@@ -206,7 +206,7 @@ def test_each_planted_problem_is_reported_once_with_its_remedy(scene):
         assert case.remedy in problem["remedy"]
 
 
-def test_kubectl_drain_does_what_was_predicted(scene, tmp_path):
+def test_kubectl_drain_does_what_check_predicted(scene, tmp_path):
     report = json.loads(scene.planted.stdout)
     predicted = {each["namespace"]: each["outcome"] for each in report["workloads"]}
     predicted = {name: predicted[each.namespace] for name, each in scene.workloads.items()}
@@ -304,7 +304,7 @@ def test_faulty_registration_is_reported(bed, check, change, expected, outcome):
         _wait_for_report(check, workload, [expected], outcome)
 
 
-def test_gate_may_be_a_validating_webhook(bed, check, tmp_path):
+def test_check_accepts_a_gate_that_is_registered_as_a_validating_webhook(bed, check, tmp_path):
     def as_in_older_charts(kind, hook):
         url = f"https://localhost:{webhook.port}/gate/{SECRET}"
         older = hook | {"clientConfig": hook["clientConfig"] | {"url": url}}

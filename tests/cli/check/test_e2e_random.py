@@ -376,7 +376,9 @@ def cluster():
 
 
 @pytest.mark.parametrize("has_usher", [False, True], ids=["without Usher", "with Usher"])
-def test_kubectl_drain_does_what_was_predicted(usher, cluster, has_usher, tmp_path):
+def test_kubectl_drain_does_what_check_predicted_for_random_clusters(
+    usher, cluster, has_usher, tmp_path
+):
     kubeconfig, tested = ("--kubeconfig", cluster.plane.kubeconfig()), Counter()
     with ExitStack() as stack, ThreadPoolExecutor(AT_ONCE) as threads:
         if has_usher:

@@ -24,5 +24,5 @@ def test_invalid_policy_is_the_only_problem(spec, words):
     assert words in problem.message
 
 
-def test_valid_policy_is_no_problem():
+def test_check_reports_no_problem_for_a_valid_policy():
     assert not build_report(cluster(pod(JOB), policy(JOB, wait={"atMost": "30m"}))).problems

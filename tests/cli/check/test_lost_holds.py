@@ -32,7 +32,7 @@ def notes(*objects, other_nodes=("spare",)):
         ("kubernetes.azure.com/scalesetpriority", "spot", "regular"),
     ],
 )
-def test_protected_pod_on_a_spot_node_is_a_note(key, spot, other):
+def test_check_notes_a_protected_pod_on_a_spot_node(key, spot, other):
     assert notes(node("node-1", {key: spot}), pod(JOB), HOLDS_JOB) == ["spot-node"]
     assert notes(node("node-1", {key: spot}), pod(JOB, 0, FAILOVER)) == ["spot-node"]
     assert notes(node("node-1", {key: spot}), pod(JOB)) == []
@@ -52,7 +52,7 @@ def test_protected_pod_on_a_spot_node_is_a_note(key, spot, other):
         (KARPENTER, {"priority": -11}, False),
     ],
 )
-def test_pod_that_an_autoscaler_does_not_evict_is_a_note(labels, spec, is_skipped):
+def test_check_notes_a_protected_pod_that_an_autoscaler_would_not_evict(labels, spec, is_skipped):
     objects = node("node-1", labels), pod(JOB, spec=spec)
     assert notes(*objects, HOLDS_JOB) == (["never-evicted"] if is_skipped else [])
     assert notes(*objects) == []

@@ -104,7 +104,7 @@ def pinned(host):
     return {"nodeSelector": {HOSTNAME: host}}
 
 
-def test_rook_swaps_its_pdb_so_that_the_osds_of_one_host_can_go():
+def test_check_reports_no_problem_for_ceph_osds_whose_pdb_rook_manages():
     state = osds(lambda budget: owned(budget, "ceph.rook.io/v1", "CephCluster", "ceph"))
     report = build_report(state)
     assert (report.problems, len(report.verdict.operator_moves)) == ((), 6)
@@ -289,7 +289,7 @@ def test_remedy_for_several_pdbs_deletes_only_one_without_an_owner():
         assert problem.remedy.startswith(start)
 
 
-def test_remedy_that_adds_replicas_mentions_an_hpa_if_they_are_unknown():
+def test_remedy_that_adds_replicas_also_says_to_raise_the_minimum_of_any_hpa():
     (problem,) = build_report(cluster(pod(WEB), pdb(WEB, 1, 1))).problems
     assert "run 2 replicas (with an HPA, raise its minimum)" in problem.remedy
 

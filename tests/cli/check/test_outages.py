@@ -81,7 +81,7 @@ def test_outage_is_reported_despite_a_policy_if_the_gate_only_warns():
     assert remedies(cluster(*objects, gate=GateAnswer(Probe.ANSWERED, "warn"))) == ["policy"] * 2
 
 
-def test_deployment_that_cannot_surge_needs_a_second_replica():
+def test_check_advises_a_second_replica_for_a_deployment_that_cannot_surge():
     state = cluster(*NODES, pod(WEB), policy(WEB, wait=KEEP), **deployment(paused=True))
     assert remedies(state) == ["replica"]
 

@@ -86,12 +86,12 @@ def test_node_without_a_default_limit_gets_no_note(platform):
     assert names(platform, pod(JOB), holds(JOB, "4h")) == []
 
 
-def test_hold_is_a_note_unless_it_ends_a_minute_before_the_platform_limit():
+def test_check_notes_a_hold_unless_it_ends_a_minute_before_the_platforms_drain_timeout():
     assert names(EKS, pod(JOB, spec=GRACE), holds(JOB, "13m30s")) == []
     assert names(EKS, pod(JOB, spec=GRACE), holds(JOB, "13m31s")) == ["platform-limit"]
 
 
-def test_limit_flag_replaces_the_platforms_default_limit():
+def test_limit_flag_replaces_the_platforms_default_drain_timeout():
     objects = pod(JOB), holds(JOB, "1h")
     assert names(AKS, *objects, limit=7200) == []
     assert names(AKS, *objects, limit=1800) == ["over-limit"]

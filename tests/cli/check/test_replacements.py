@@ -191,7 +191,9 @@ def test_bare_pods_are_never_replaced():
 
 
 @pytest.mark.parametrize(("zone", "outcome"), [("a", "blocked"), ("b", "held")])
-def test_surge_needs_room_beside_the_old_pod(zone, outcome):
+def test_surge_is_predicted_to_block_unless_the_replacement_fits_while_the_old_pod_runs(
+    zone, outcome
+):
     nodes, spec = (OLD, node("node-2", {ZONE: zone})), apart("web", ZONE)
     surged = pod(WEB, 0, SURGE_RESPONDER, spec=spec)
     report = build_report(cluster(*nodes, surged, pdb(WEB, 1, 1)))

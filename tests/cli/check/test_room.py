@@ -67,7 +67,7 @@ def test_requests_are_compared_with_what_other_pods_leave_free(wanted, allocatab
     assert not missing or f"which lack {missing}." in found[WEB]
 
 
-def test_missing_room_is_a_problem_only_if_the_drain_waits_for_the_replacement():
+def test_lack_of_capacity_is_a_problem_only_if_the_drain_waits_for_the_replacement():
     nodes = sized("node-1"), sized("node-2", "1")
     pods = pod(WEB, spec=needs("2")), pod(API, spec=needs("2"))
     report = build_report(cluster(*nodes, *pods, policy(WEB, wait=KEEP)))

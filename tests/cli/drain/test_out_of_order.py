@@ -49,7 +49,7 @@ BY_PDB = Protection([primary_pdb()], held=())
 
 
 @pytest.mark.parametrize("protection", [BY_PDB, Protection([], held={PRIMARY.metadata.uid})])
-def test_only_one_standby_of_a_blocked_primary_moves(protection):
+def test_only_one_standby_of_a_blocked_primary_is_evicted_early(protection):
     other = placed("cache", "node-2", ownerReferences=[owner("StatefulSet")])
     state = waiting_for(PRIMARY, later=[other, FIRST, LAST])
     assert movable_standbys(state, protection) == [FIRST]
@@ -61,7 +61,7 @@ def test_standby_held_by_a_policy_is_evicted_early_only_if_no_other_standby_is_f
     assert movable_standbys(waiting_for(PRIMARY, later=[FIRST, LAST]), protection) == [LAST]
 
 
-def test_unready_standby_moves_first():
+def test_unready_standby_is_chosen_first_for_early_eviction():
     assert movable_standbys(waiting_for(PRIMARY, later=[FIRST, UNREADY]), BY_PDB) == [UNREADY]
 
 
@@ -88,7 +88,7 @@ def test_standby_is_not_moved_early_if_that_would_not_unblock_the_drain(started,
 
 
 @pytest.mark.parametrize("owners", [[], [owner("Job", "batch/v1")]], ids=["bare pods", "Job"])
-def test_jobs_and_bare_pods_have_no_standby_to_move(owners):
+def test_jobs_and_bare_pods_are_never_evicted_early_as_standbys(owners):
     held, other = (placed(node, node, ownerReferences=owners) for node in NODES[:2])
     protection = Protection([], held={held.metadata.uid})
     assert movable_standbys(waiting_for(held, later=[other]), protection) == []
@@ -100,7 +100,7 @@ def test_workload_with_the_same_name_in_another_namespace_is_not_moved():
 
 
 @pytest.mark.parametrize(("allowed", "expected"), [(0, [UNREADY]), (1, [])])
-def test_unready_pod_moves_early_only_if_its_pdb_blocks_the_drain(allowed, expected):
+def test_unready_pod_is_evicted_early_only_if_its_pdb_blocks_the_drain(allowed, expected):
     unrelated = placed("cache", "node-2", is_ready=False, labels={})
     state = waiting_for(PRIMARY, later=[FIRST, unrelated, UNREADY])
     protection = Protection([budget(allowed=allowed)], held=())

@@ -118,7 +118,7 @@ def test_preflight_shows_a_pods_responders_pdb_timeout_and_remarks() -> None:
         assert expected in shown
 
 
-def test_pods_with_the_same_remark_share_a_line() -> None:
+def test_pods_with_the_same_preflight_finding_share_a_line() -> None:
     bare = [check_pod(pod(f"p-{n}", ownerReferences=[]), PreflightContext(NOW)) for n in range(7)]
     console = Console(width=200)
     with console.capture() as capture:
@@ -146,7 +146,7 @@ def preflight_lines(*pods, is_dry_run):
         ({"volumes": [{"emptyDir": {}}]}, "--delete-emptydir-data"),
     ],
 )
-def test_refusal_comes_first_and_names_the_flag(fields, flag):
+def test_refused_drain_prints_the_cause_first_and_names_the_flag_that_allows_it(fields, flag):
     refused = pod("debug", labels={}, **fields)
     heading, cause, *rest = preflight_lines(refused, is_dry_run=False)
     assert (heading, rest) == ("Cannot drain:", ["", "Nothing was changed."])
@@ -159,7 +159,7 @@ def test_refusal_comes_first_and_names_the_flag(fields, flag):
     assert dry_run[-1] == "The drain would not start; see 'Cannot drain' above."
 
 
-def test_dry_run_without_a_refusal_begins_with_the_pods():
+def test_dry_run_of_an_allowed_drain_begins_with_the_number_of_pods():
     lines = preflight_lines(is_dry_run=True)
     assert lines[0] == "135 pods to evict on node-1."
     assert "[spent-budget]" in lines[-1]

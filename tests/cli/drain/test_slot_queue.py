@@ -96,7 +96,7 @@ async def test_drain_renews_its_queued_requests_and_claims_offered_slots():
     assert [BLOCKER_ANNOTATION in drain.annotations(each) for each in PODS] == [False, True]
 
 
-async def test_no_slot_is_needed_after_the_deadline():
+async def test_then_evict_requests_all_pods_after_the_deadline_without_waiting_for_slots():
     drain = Drain(deadline=START + timedelta(seconds=5), then_evict=True)
     await drain.step()
     await drain.step(timedelta(seconds=5))

@@ -292,7 +292,7 @@ REPLICAS = inline_patch("Deployment", "- {op: add, path: /spec/replicas, value: 
         (HELM.replace("db.yaml", "db.yaml, gone.yaml"), 1),
     ],
 )
-def test_missing_build_is_a_warning_only_for_usher_patches_or_broken_files(
+def test_unbuilt_kustomization_warns_only_if_it_patches_usher_fields_or_has_broken_files(
     usher, kustomization, code
 ):
     write({"kustomization.yaml": kustomization, "db.yaml": f"{POLICY}---\n{VALID_DEPLOYMENT}"})
@@ -300,7 +300,7 @@ def test_missing_build_is_a_warning_only_for_usher_patches_or_broken_files(
     assert (run.exit_code, "not built" in run.stderr) == (code, True)
 
 
-def test_missing_program_is_a_note_if_nothing_patches_usher_fields(usher, monkeypatch):
+def test_missing_kustomize_is_only_a_note_if_nothing_patches_usher_fields(usher, monkeypatch):
     monkeypatch.setenv("PATH", "")
     write({"kustomization.yaml": "resources: [db.yaml]\n" + REPLICAS, "db.yaml": VALID_DEPLOYMENT})
     run = usher("validate", "--fail-on-warnings", ".")

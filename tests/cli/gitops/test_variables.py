@@ -76,7 +76,7 @@ def test_variable_in_a_key_is_a_warning(usher):
     assert result(usher) == (0, ["warning well-formed-selectors"])
 
 
-def test_substituted_number_is_a_number(usher):
+def test_variable_substituted_with_digits_is_validated_as_a_number(usher):
     responders = "  responders: [{name: acme.io/drain, priority: '${P}'}]\n"
     deploy(POLICY + responders, {"substitute": {"P": "10000"}})
     assert result(usher) == (0, [])

@@ -109,7 +109,7 @@ def test_finished_pod_does_not_keep_surge_from_unblocking_a_pdb():
     assert finding.effect == "warn"
 
 
-def test_disabled_surge_unblocks_nothing():
+def test_pdb_still_blocks_a_surge_pod_if_surge_is_disabled():
     settings = ControllerSettings(has_surge=False)
     spent, unheard = checked(
         pod(WEB, 0, SURGE_RESPONDER), pdb(WEB, 1, 1), settings=settings

@@ -181,7 +181,9 @@ def test_built_in_responders_get_no_warning() -> None:
         ("StatefulSet", 1, "block"),
     ],
 )
-def test_surge_unblocks_a_pdb(kind: str, desired: int, effect: str) -> None:
+def test_preflight_expects_surge_to_unblock_a_pdb_only_for_a_deployment_that_can_satisfy_it(
+    kind: str, desired: int, effect: str
+) -> None:
     label = {"Deployment": "pod-template-hash", "Rollout": "rollouts-pod-template-hash"}.get(kind)
     reference = owner("ReplicaSet" if label else kind) | {"name": "web-5f7c"}
     labels = {"app": "web", label or "other": "5f7c"}

@@ -85,7 +85,7 @@ def test_drain_loses_no_write(patroni, positions, switchovers):
     assert (members(patroni)[0] != before[0]) == bool(switchovers)
 
 
-def test_drain_waits_for_a_fit_replica(patroni):
+def test_drain_waits_until_a_replica_is_eligible_for_the_switchover(patroni):
     primary, *replicas = members(patroni)
     for replica in replicas:
         patroni.configure(replica, nofailover=True)

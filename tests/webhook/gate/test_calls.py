@@ -609,7 +609,7 @@ def test_pause_is_read_from_the_lease_that_was_renewed_last(world, tmp_path, pau
 
 
 @pytest.mark.parametrize("dry_run", [False, True])
-def test_overload_holds_the_pod(world: World, tmp_path: Path, dry_run) -> None:
+def test_overloaded_gate_denies_the_eviction(world: World, tmp_path: Path, dry_run) -> None:
     world.put_pod(FAILOVER)
     with gated(tmp_path, world, concurrency=0) as site:
         assert "overloaded" in denial(call(site, dryRun=dry_run))

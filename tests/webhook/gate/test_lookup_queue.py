@@ -32,7 +32,7 @@ async def is_waiting(task):
     return not task.done()
 
 
-async def test_call_queues_until_a_place_is_free():
+async def test_lookup_is_queued_until_it_fits_within_the_concurrency_limit():
     queue = LookupQueue(ShedError)
     async with AsyncExitStack() as stack:
         await fill(queue, stack)

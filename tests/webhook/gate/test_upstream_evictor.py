@@ -35,7 +35,9 @@ def at_the_evictor(*requesters):
 
 @pytest.mark.parametrize("user", sorted(EVICTORS))
 @pytest.mark.parametrize("responders", [(), (FAILOVER,)])
-def test_pause_holds_the_upstream_evictor_for_any_pod(world, site, user, responders):
+def test_paused_usher_denies_the_upstream_evictor_for_any_existing_pod(
+    world, site, user, responders
+):
     evictor = {"username": user}
     world.put_pod(*responders)
     assert not hold_message(call(site, userInfo=evictor))

@@ -180,7 +180,7 @@ def test_retries_are_recorded_once_in_five_minutes(world, site):
     assert len([each for each in world.writes() if "evictionholds" in each]) == 3
 
 
-def test_denial_message_names_the_wait_limit_that_caps_at_most(world, tmp_path):
+def test_denial_says_when_the_cluster_wide_wait_limit_shortens_the_policys_limit(world, tmp_path):
     put_runner(world)
     with gated(tmp_path, world, wait_limit=timedelta(hours=1)) as site:
         assert "(controller.waitLimit caps its atMost at 1h)" in denial(call(site))
@@ -258,7 +258,7 @@ def test_evictor_is_held_when_the_pod_cannot_be_read(world, site):
     assert "connection refused" in denial(call(site, userInfo=USHER))
 
 
-def test_break_glass_warn_mode_and_dry_run_start_no_clock(world, site, tmp_path):
+def test_break_glass_warn_mode_and_dry_run_start_no_hold_timer(world, site, tmp_path):
     put_runner(world)
     assert is_admitted(site, userInfo={"username": "jane", "groups": ["on-call"]})
     (warning,) = call(site, {"dryRun": ["All"]}).response["warnings"]
@@ -336,7 +336,7 @@ def test_denial_shows_no_limit_while_the_hold_cannot_be_stored(world, tmp_path, 
         world.is_slow = False
 
 
-def test_expired_clock_in_a_stale_cache_releases_no_pod(world, site):
+def test_expired_hold_in_a_stale_cache_does_not_release_the_pod(world, site):
     put_runner(world)
     retry_hourly(world, site, hours=4)
     world.stalled.add(HOLDS)
@@ -468,7 +468,7 @@ def test_policy_holds_until_its_limit_without_the_lifecycle_api(world, tmp_path,
     assert world.requests() == []
 
 
-def test_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
+def test_passed_http_probe_releases_the_pod_for_a_few_seconds(world, tmp_path):
     put_policy(world, {"until": {"httpGet": {"port": "admin", "path": "/safe"}}})
     put_runner(world)
     with gated(tmp_path, world) as site:
