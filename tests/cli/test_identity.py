@@ -393,7 +393,9 @@ def test_broken_file_given_as_both_rbac_and_input_is_reported_once(usher: Usher)
         (["--as", "x", "--rbac", "-", "--old", "-"], "can be read only once"),
     ],
 )
-def test_bad_usage_says_what_to_do(usher: Usher, arguments: list[str], message: str) -> None:
+def test_invalid_identity_flags_exit_2_with_a_message(
+    usher: Usher, arguments: list[str], message: str
+) -> None:
     run = usher("validate", *arguments, _write(REQUEST, "request.yaml"))
     assert run.exit_code == 2
     assert message in run.stderr

@@ -208,7 +208,9 @@ def test_documented_command_works_on_a_live_cluster(bed: Bed, tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("missing", USER_WITHOUT)
-def test_a_missing_permission_is_named(usher: Usher, bed: Bed, missing: str) -> None:
+def test_nodes_command_names_a_missing_rbac_permission(
+    usher: Usher, bed: Bed, missing: str
+) -> None:
     rules = {
         "nodes": {"apiGroups": [""], "resources": ["nodes"], "verbs": ["list"]},
         "pods": {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]},

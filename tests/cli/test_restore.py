@@ -233,7 +233,7 @@ def test_restore_prints_a_result_for_every_input_line(usher: Usher, exported: st
     assert "1 created, 0 exists, 2 left out, 0 differs, 1 refused" in run.stderr
 
 
-def test_the_json_is_as_documented(usher: Usher, exported: str) -> None:
+def test_restore_prints_the_documented_json_fields(usher: Usher, exported: str) -> None:
     with api(201, 201):
         run = usher("restore", exported, "-o", "json", *_K)
     assert run.exit_code == 0

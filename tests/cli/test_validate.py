@@ -250,7 +250,9 @@ def test_an_unreadable_file_does_not_stop_the_others(usher: Usher, monkeypatch: 
         (["--strickt", "."], "--strict"),
     ],
 )
-def test_bad_usage_says_what_to_do(usher: Usher, arguments: list[str], message: str) -> None:
+def test_invalid_validate_arguments_exit_2_with_a_message(
+    usher: Usher, arguments: list[str], message: str
+) -> None:
     _write(REQUEST)
     Path("empty").mkdir()
     run = usher("validate", *arguments)

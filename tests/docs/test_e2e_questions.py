@@ -178,7 +178,7 @@ def test_commands_of_the_runbooks_work(terminal):
         terminal.run("usher check -n default" if command == "usher check" else command)
 
 
-def test_answer_explains_a_node_that_stays(scene, terminal):
+def test_docs_explain_a_node_that_stays(scene, terminal):
     answer = Answer("drain-tools.md", "Why does cluster-autoscaler not remove this node?")
     show_status, show_annotations, check = answer.blocks("sh")
     node = scene.namespace
@@ -212,7 +212,7 @@ def test_answer_explains_a_node_that_stays(scene, terminal):
     )
 
 
-def test_answer_explains_an_early_eviction(scene, terminal):
+def test_docs_explain_an_early_eviction(scene, terminal):
     answer = Answer("troubleshooting.md", "Why was my Job evicted at once, despite `atMost`?")
     show_events, show_policies, check = answer.blocks("sh")
     namespace = node = scene.namespace
@@ -251,7 +251,7 @@ def test_answer_explains_an_early_eviction(scene, terminal):
     answer.assert_explains(terminal.run(check, namespace=namespace), "spot-node")
 
 
-def test_answer_shows_limit_of_two_policies(scene, terminal):
+def test_docs_show_limit_of_two_policies(scene, terminal):
     answer = Answer("policies.md", "With two policies, when does the pod go?")
     show_holds, simulate_drain = answer.blocks("sh")
     opens = (now() + timedelta(hours=4)).replace(second=0, microsecond=0)
@@ -276,7 +276,7 @@ def test_answer_shows_limit_of_two_policies(scene, terminal):
     assert reason == example.replace("2026-07-02T06:00:00Z", limit).split()
 
 
-def test_answer_shows_an_operators_pdb(scene, terminal):
+def test_docs_explain_an_operators_pdb(scene, terminal):
     answer = Answer("policies.md", "My database has an operator: what does Usher change?")
     (check,) = answer.blocks("sh")
     for name, roles in {"pair": ("primary", "replica"), "single": ("primary",)}.items():
@@ -303,7 +303,7 @@ def webhook_metric(cluster, name):
     return float(re.search(rf"^{name} (\S+)$", metrics, re.MULTILINE)[1])
 
 
-def test_answer_sets_up_a_long_hold_alert(cluster, scene, terminal):
+def test_docs_set_up_a_long_hold_alert(cluster, scene, terminal):
     answer = Answer("alerts.md", "How do I get an alert when a node has been held for hours?")
     apply_values, show_rule, show_status = answer.blocks("sh")
     (terminal.files["alerts.yaml"],) = answer.blocks("yaml")
@@ -339,7 +339,7 @@ def test_answer_sets_up_a_long_hold_alert(cluster, scene, terminal):
     assert re.search(r"ResponderPolicy jobs .* waiting until \S+ at most", line)
 
 
-def test_answer_switches_off_all_waits(cluster, scene, terminal):
+def test_docs_show_how_to_end_holds(cluster, scene, terminal):
     answer = Answer("incidents.md", "How do I switch off all waits now?")
     show_limit, switch_off, release_all, show_status, switch_on, undo_release = answer.blocks("sh")
     answer.assert_explains(terminal.run(show_limit), "CHART", "waitLimit: 86400")

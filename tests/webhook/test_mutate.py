@@ -200,7 +200,9 @@ def test_mutations_are_idempotent(site: Running, cluster: FakeCluster) -> None:
         assert mutate(site, call).response == {"uid": "another", "allowed": True}
 
 
-def test_requesters_are_trimmed(site: Running, cluster: FakeCluster) -> None:
+def test_requester_list_over_the_limit_is_trimmed_without_a_lookup(
+    site: Running, cluster: FakeCluster
+) -> None:
     call = too_many_requesters()
     document = changed(site, call)
     assert document["status"]["requesters"] == call["request"]["object"]["status"]["requesters"][1:]

@@ -70,7 +70,9 @@ def test_a_certificate_is_needed(flags: list[str]) -> None:
         ),
     ],
 )
-def test_wrong_flags_are_explained(flags: list[str], text: str) -> None:
+def test_invalid_serve_flags_give_an_error_that_names_the_cause(
+    flags: list[str], text: str
+) -> None:
     result = attempt(*flags)
     assert result.exit_code == 2
     assert text in result.output
