@@ -119,7 +119,7 @@ class SpreadConstraint(ApiType):
         if self.label_selector is None:
             return ""
         same = [f"{key}={labels[key]}" for key in self.match_label_keys if key in labels]
-        return ",".join(filter(None, (selector_query(self.label_selector), *same)))
+        return ",".join(filter(None, (format_selector(self.label_selector), *same)))
 
 
 class _ClaimReference(ApiType):
@@ -309,8 +309,3 @@ def _container_errors(status: ReplicaPodStatus) -> Iterator[str]:
 
 def _find_condition(conditions: Sequence[Condition], type_: str) -> Condition:
     return condition_of(conditions, type_) or Condition()
-
-
-def selector_query(selector: LabelSelector) -> str:
-    """Format ``selector`` as a ``labelSelector`` query parameter."""
-    return format_selector(selector)

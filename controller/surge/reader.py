@@ -31,12 +31,12 @@ from controller.surge.deployments import (
     ReplicaPod,
     TopologyNode,
     controller_of,
-    selector_query,
     summarize_deployment,
     unsupported_owner_problem,
 )
 from controller.surge.model import ReplacementProblem
 from rules._disruption.surge import Claim, is_exclusive
+from rules._selector_text import format_selector
 from rules.api import OwnerReference
 from rules.decode import decode
 from rules.node_drain import NodeDrainState, node_drain_state
@@ -204,14 +204,14 @@ class Reader:
         return True
 
     async def _list_selected_pods(self, pdb: DisruptionBudget) -> list[ReplicaPod]:
-        query = selector_query(pdb.spec.selector) if pdb.spec.selector else ""
+        query = format_selector(pdb.spec.selector) if pdb.spec.selector else ""
         return await self._list_pods(pdb.metadata.namespace, query)
 
     async def _list_owned_pods(
         self, namespace: str, deployment: DeploymentObject
     ) -> list[ReplicaPod]:
         pods = []
-        for pod in await self._list_pods(namespace, selector_query(deployment.spec.selector)):
+        for pod in await self._list_pods(namespace, format_selector(deployment.spec.selector)):
             owner = await self._replica_set_owner(namespace, controller_of(pod.metadata))
             if owner.uid == deployment.metadata.uid:
                 pods.append(pod)

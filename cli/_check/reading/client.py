@@ -102,7 +102,7 @@ class CheckClient(RegistrationClient):
             evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace, minor))
             is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
         leadership = await attempt(self._read_leadership(leases))
-        budgets = await attempt(self._list(DISRUPTION_BUDGETS, DisruptionBudget, namespace))
+        budgets = await attempt(list_decoded(self, DISRUPTION_BUDGETS, DisruptionBudget, namespace))
         policies = await list_policies(self, namespace, denials)
         context = PreflightContext(
             self.time.now(),
@@ -157,7 +157,7 @@ class CheckClient(RegistrationClient):
         state = await self._with_releases(state, denials)
         state = await self._with_replacements(state, denials)
         if any(map(deadline_failure_time, evictions)):
-            read = self._list(EVICTION_REQUESTS, EvictionRequest, state.namespace)
+            read = list_decoded(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
         state = await self._with_hold_storage(state)
         unreported = (each for each in denials if each.permission not in state.missing_permissions)
@@ -177,8 +177,9 @@ class CheckClient(RegistrationClient):
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
         if not has_release_in_progress(own):
             return state
+        read = list_decoded(self, ROLLOUTS, Rollout, state.namespace)
         try:
-            rollouts = await if_permitted(self._list(ROLLOUTS, Rollout, state.namespace), denials)
+            rollouts = await if_permitted(read, denials)
         except NotFound:
             return state
         return replace(state, active_revisions=active_revisions(rollouts or ()))
@@ -198,7 +199,7 @@ class CheckClient(RegistrationClient):
 
     async def _with_room(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what decides whether replacements can start, and whether a node ends its holds."""
-        nodes = await if_permitted(self._list(NODES, ObjectWithSpec), denials)
+        nodes = await if_permitted(list_decoded(self, NODES, ObjectWithSpec), denials)
         if nodes is None:
             state, nodes = replace(state, room_doubt=denials[-1].permission), ()
         else:
@@ -212,7 +213,7 @@ class CheckClient(RegistrationClient):
     async def _with_workloads(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
         """Add what decides whether a workload can get a replacement or a further replica."""
         found = await list_workloads(self, state.namespace, denials)
-        read_quotas = self._list(QUOTAS, ResourceQuota, state.namespace)
+        read_quotas = list_decoded(self, QUOTAS, ResourceQuota, state.namespace)
         quotas = await if_permitted(read_quotas, denials) or ()
         state = replace(
             state, deployments=found.deployments, autoscalers=found.autoscalers, quotas=quotas
@@ -228,7 +229,7 @@ class CheckClient(RegistrationClient):
         has_unready = any(pod.is_unready for pod in stateful)
         if not (has_unready or (stateful and state.context.budgets)):
             return state
-        read = self._list(_STATEFUL_SETS, _StatefulSet, state.namespace)
+        read = list_decoded(self, _STATEFUL_SETS, _StatefulSet, state.namespace)
         sets = {
             Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
             for each in await if_permitted(read, denials) or ()
@@ -248,7 +249,7 @@ class CheckClient(RegistrationClient):
             if each.service and state.is_reported(each.service.namespace)
         ):
             return state
-        read = self._list(SERVICES, ObjectWithSpec, state.namespace)
+        read = list_decoded(self, SERVICES, ObjectWithSpec, state.namespace)
         selectors = {
             Key(each.metadata.namespace, each.metadata.name): each.spec.get("selector", {})
             for each in await if_permitted(read, denials) or ()
@@ -266,28 +267,23 @@ class CheckClient(RegistrationClient):
 
     async def _serves_holds(self, namespace: str) -> bool:
         try:
-            await if_permitted(self._list(HOLDS, ApiType, namespace), [])
+            await if_permitted(list_decoded(self, HOLDS, ApiType, namespace), [])
         except NotFound:
             return False
         return True
-
-    async def _list(
-        self, resource: Resource, model: type[_ModelT], namespace: str = ""
-    ) -> tuple[_ModelT, ...]:
-        return await list_decoded(self, resource, model, namespace)
 
     async def _list_widely(
         self, resource: Resource, model: type[_ModelT], namespace: str, denials: list[Forbidden]
     ) -> tuple[_ModelT, ...]:
         """List all namespaces if permitted: responders and host ports are shared among them."""
-        found = await if_permitted(self._list(resource, model), denials)
-        return await self._list(resource, model, namespace) if found is None else found
+        found = await if_permitted(list_decoded(self, resource, model), denials)
+        return await list_decoded(self, resource, model, namespace) if found is None else found
 
     async def _list_configurations(self) -> _Configurations:
         return {
             ConfigurationKey(resource, each.metadata.name): each.webhooks
             for resource in KINDS
-            for each in await self._list(resource, WebhookConfiguration)
+            for each in await list_decoded(self, resource, WebhookConfiguration)
         }
 
     async def _read_leadership(self, leases: Sequence[Key]) -> Leadership:

@@ -75,12 +75,9 @@ class Variables:
             return {key: self._in_value(item) for key, item in value.items()}
         if isinstance(value, list):
             return list(map(self._in_value, value))
-        if not isinstance(value, str) or (text := self._in_text(value)) == value:
+        if not isinstance(value, str) or (text := _REFERENCE.sub(self._value_of, value)) == value:
             return value
         return _parse_value(text) if _is_unquoted(value) else text
-
-    def _in_text(self, text: str) -> str:
-        return _REFERENCE.sub(self._value_of, text)
 
     def _value_of(self, reference: re.Match[str]) -> str:
         values = dict(self.values)
