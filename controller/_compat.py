@@ -321,7 +321,7 @@ ALIASES |= {
     "controller.surge.deployments:COST": "controller.surge.deployments:DELETION_COST",
     "controller.surge.plan:Scale": "controller.surge.model:SetReplicas",
     "controller.eviction.planning.restoration:read_exported": "controller.eviction.planning.restoration:decode_backup_object",
-    "controller.wait.add_on:WaitSettings": "controller._hold.settings:WaitSettings",
+    "controller.wait.add_on:WaitSettings": "controller._hold.checker:WaitSettings",
     "controller.wait.planning:WaitDecision": "controller.wait._legacy:WaitDecision",
     "controller.wait.planning:WaitingPod": "controller.wait._legacy:WaitingPod",
     "controller.wait.planning:decide_wait": "controller.wait._legacy:decide_wait",

@@ -10,7 +10,7 @@ from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
 from controller._autoscaler.add_on import AutoscalerAddOn
 from controller._autoscaler.warning import AutoscalerWarningAddOn
-from controller._hold.settings import WaitSettings
+from controller._hold.checker import WaitSettings
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.gate._absent import AbsentResponderAddOn

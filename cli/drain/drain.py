@@ -10,7 +10,6 @@ from typing import Final
 
 from cli._preflight_inputs import list_decoded
 from cli.drain import _out_of_order
-from cli.drain._expiry import has_only_expired_request
 from cli.drain._slot_queue import SlotQueue
 from cli.drain._volumes import DetachWait
 from cli.drain.pdb_limits import list_pdbs
@@ -22,7 +21,7 @@ from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cli.preflight.results import PreflightResult, check_pod
 from cli.status.live import StatusCache
-from cli.status.overview import Phase, PodFilter
+from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._hold.store import HoldStore
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
@@ -38,7 +37,9 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
+from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
 from rules._hold.waiting import running_waits
+from rules.request_metadata import deadline_of
 from rules.texts import printable
 from rules.times import ZERO
 
@@ -221,7 +222,7 @@ class Drain:
         if not progress.standing.left:
             return
         evictions = self._cache.overview(PodFilter()).evictions
-        expired = {each.uid for each in evictions if has_only_expired_request(each, self._spec)}
+        expired = {each.uid for each in evictions if _has_only_expired_request(each, self._spec)}
         for left in progress.standing.left:
             pod = self._history.seen.get(left.uid)
             if pod and (left.uid in expired or self._queue.has_queued(pod)):
@@ -311,3 +312,14 @@ def _ignoring_terminating_namespace() -> Iterator[None]:
     except Forbidden as denied:
         if not denied.is_terminating:
             raise
+
+
+def _has_only_expired_request(eviction: PodEviction, spec: DrainSpec) -> bool:
+    """Whether the pod's only request has this command's deadline, and its Eviction has expired.
+
+    Beside other requests, a withdrawal could restart the eviction, so the leader decides.
+    """
+    if eviction.failure is None or eviction.failure.reason != DEADLINE_EXCEEDED:
+        return False
+    requests = [(each.spec.requester, deadline_of(each)) for each in eviction.requests]
+    return requests == [(spec.requester, spec.deadline)]

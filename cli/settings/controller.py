@@ -19,7 +19,7 @@ from cli.settings.values import HealthBind, HealthPort, Labels
 from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
-from controller._hold.settings import WaitSettings
+from controller._hold.checker import WaitSettings
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.gate.planning import MIN_IDLE_TIMEOUT
 from controller.node_health.planning.plan import EvictionTiming

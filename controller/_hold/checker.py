@@ -1,7 +1,8 @@
 """Tells the controller's reconcilers whether a policy holds a pod, and records that they asked."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
@@ -18,17 +19,15 @@ from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._hold.pod_cache import HeldPodCache
-from controller._hold.policies import only_keep_available
-from controller._hold.settings import WaitSettings
 from controller.eviction.caches import InformerCaches
 from controller.eviction.planning._policy_responders import policy_responders
 from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.planning.events import involved_objects
 from controller.eviction.planning.request import is_done
 from rules._hold.clock import reset_clocks
-from rules._hold.conditions import waiting_pod
-from rules._hold.limits import NOT_HELD, WaitDecision, hold_to_limit
-from rules._hold.node import NodeState
+from rules._hold.conditions import policy_waits, waiting_pod
+from rules._hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
+from rules._hold.node import RECLAIM_TAINTS, NodeState
 from rules._hold.phases import (
     Attempt,
     HoldInputs,
@@ -38,7 +37,7 @@ from rules._hold.phases import (
     record_attempt,
     record_interval,
 )
-from rules._hold.record import Clocks, EvictionHold, is_recent, new_hold
+from rules._hold.record import Clocks, ConditionKind, EvictionHold, is_recent, new_hold
 from rules._hold.requests import first_hold, is_open
 from rules._hold.responders import has_disruption_started, has_surge_ended
 from rules.api import Eviction, EvictionRequest, EvictionResponder, PodReference
@@ -51,6 +50,18 @@ from rules.request_metadata import GATE_REQUESTER, is_descheduler_request
 _CONTROLLER: Final = "usher-controller"
 _RETRY_TIME: Final = timedelta(seconds=10)
 """How long after a record is due the gate gets the retry to write it with."""
+
+
+@dataclass(frozen=True)
+class WaitSettings:
+    """The administrator's settings for the ``wait`` of policies."""
+
+    limit: timedelta = DEFAULT_WAIT_LIMIT
+    """Caps every policy's ``atMost``, so that a tenant cannot hold a node indefinitely."""
+    probes: bool = False
+    """Whether to call the endpoints of ``until.httpGet``."""
+    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
+    """No policy holds the pods of a node with one of these taints."""
 
 
 def expired_waits_counter(registry: CollectorRegistry) -> Counter:
@@ -292,3 +303,8 @@ def _is_worth_a_write(hold: EvictionHold, attempt: Attempt, now: datetime) -> bo
 def needs_no_retry(request: EvictionRequest) -> bool:
     """Whether the controller evicts the pod for this request, and not a caller's retry."""
     return request.spec.requester != GATE_REQUESTER or is_descheduler_request(request)
+
+
+def only_keep_available(policies: Iterable[AnyPolicy]) -> bool:
+    """Whether the policies have no condition but ``keepAvailable``, which a replacement meets."""
+    return all(each.kinds == [ConditionKind.AVAILABILITY] for each in policy_waits(policies))

@@ -11,7 +11,7 @@ from cachetools import LRUCache
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
-from controller._hold.policies import only_keep_available
+from controller._hold.checker import only_keep_available
 from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
 from controller.gate.queue_inputs import to_eviction_candidate

@@ -12,6 +12,10 @@ from controller.surge.model import (
 )
 from rules.states import HEARTBEAT_DEADLINE
 
+REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
+"""It is written with the turn's completion."""
+INTERIM_MESSAGES: Final = ("started", REPLACED_MESSAGE)
+"""Not worth a write of their own, because another follows at once. The first is the SDK's own."""
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
 
 ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]

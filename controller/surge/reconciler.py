@@ -29,12 +29,11 @@ from controller.surge import model
 from controller.surge._causes import find_expired_limit, time_to_limit
 from controller.surge._field_owners import field_owners
 from controller.surge._karpenter.marker import KarpenterMarker
-from controller.surge._messages import REPLACED_MESSAGE
 from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
 from controller.surge._pod_states import PodStates
 from controller.surge._protection import ProtectionReader
 from controller.surge._scaler import Scaler, WorkloadWrite, deployment_reference
-from controller.surge._turn import ReportProgress, WaitingTurn
+from controller.surge._turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
 from controller.surge.deployments import MetadataOnlyObject
 from controller.surge.events import (
     no_replacement_event,

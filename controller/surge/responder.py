@@ -12,7 +12,7 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS
-from controller.surge._messages import INTERIM_MESSAGES
+from controller.surge._turn import INTERIM_MESSAGES
 from controller.surge.reconciler import SurgeReconciler
 from controller.surge.registration import NAME
 from rules.decode import decode

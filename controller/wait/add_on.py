@@ -7,7 +7,7 @@ from prometheus_client import CollectorRegistry, Gauge
 
 from cluster.key import Key
 from cluster.store import Change, Entry, decode_metadata
-from controller._hold.settings import WaitSettings
+from controller._hold.checker import WaitSettings
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import WorkItem, target_uid
