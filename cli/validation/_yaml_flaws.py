@@ -12,7 +12,7 @@ from rules.api import Pod
 from rules.decode import KIND_SCHEMAS
 from rules.request_metadata import ANNOTATION_PREFIX
 
-_OWN_KINDS = tuple(kind for (_, _, kind), schema in KIND_SCHEMAS.items() if schema.model is not Pod)
+OWN_KINDS = tuple(kind for (_, _, kind), schema in KIND_SCHEMAS.items() if schema.model is not Pod)
 
 
 def yaml_flaw_findings(manifest: Manifest) -> Iterator[Finding]:
@@ -35,7 +35,7 @@ def _concerns_usher(manifest: Manifest) -> bool:
     if manifest.kind_schema is not None and manifest.kind_schema.model is not Pod:
         return True
     for problem in manifest.problems:
-        if problem.duplicate_key == "kind" and problem.overwritten in _OWN_KINDS:
+        if problem.duplicate_key == "kind" and problem.overwritten in OWN_KINDS:
             return True
         if _has_usher_key({problem.duplicate_key: problem.overwritten}):
             return True

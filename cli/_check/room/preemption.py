@@ -12,7 +12,6 @@ from cli._check.room.capacity import Amounts, Capacity, fits, total
 from cli._check.scheduling.constraints import NodeRules
 from cli._check.scheduling.placement import Placement
 from cli.preflight.pods import DrainedPod
-from rules.api import MIRROR_ANNOTATION
 
 
 class Candidate(NamedTuple):
@@ -59,7 +58,7 @@ class Preemption:
 
 
 def _yields_to(pod: DrainedPod, priority: int) -> bool:
-    return pod.spec.priority < priority and MIRROR_ANNOTATION not in pod.metadata.annotations
+    return pod.spec.priority < priority and not pod.is_static
 
 
 def has_room_for_all(candidates: Iterable[Candidate], requests: Sequence[Amounts]) -> bool:

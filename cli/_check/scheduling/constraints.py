@@ -5,6 +5,7 @@ from typing import Any, Final, NamedTuple
 
 from cli._check.reading.state import ClusterState
 from cli.preflight.pods import DrainedPod
+from controller.surge.deployments import SpreadConstraint
 from rules._disruption.selector_index import SelectorIndex
 from rules._selector_text import format_selector
 from rules.api import ApiType
@@ -106,15 +107,9 @@ class _AntiAffinityTerm(ApiType):
     namespace_selector: LabelSelector | None = None
 
 
-class _SpreadConstraint(ApiType):
-    topology_key: str = ""
-    when_unsatisfiable: str = ""
-    max_skew: int = 1
+class _SpreadConstraint(SpreadConstraint):
     min_domains: int = 1
-    label_selector: LabelSelector | None = None
-    match_label_keys: tuple[str, ...] = ()
     node_affinity_policy: str = "Honor"
-    node_taints_policy: str = "Ignore"
 
 
 class _Repulsion(NamedTuple):

@@ -2,16 +2,12 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from typing import Final
 
 from cli.validation._embedded import mentions_usher
 from cli.validation._repository.kustomizations import Kustomization, Patch
+from cli.validation._yaml_flaws import OWN_KINDS
 from cli.validation.findings import Notice
-from rules.api import Pod
-from rules.decode import KIND_SCHEMAS
 from rules.texts import printable
-
-_OWN_KINDS: Final = [kind for (_, _, kind), each in KIND_SCHEMAS.items() if each.model is not Pod]
 
 
 class Unbuilt:
@@ -41,6 +37,6 @@ def leaves_usher_unjudged(found: Kustomization, texts: Iterable[str]) -> bool:
 
 
 def _changes_usher(patch: Patch, whole: str) -> bool:
-    if mentions_usher(patch.text) or patch.kind in _OWN_KINDS:
+    if mentions_usher(patch.text) or patch.kind in OWN_KINDS:
         return True
-    return any(patch.may_change(kind) and kind in whole for kind in _OWN_KINDS)
+    return any(patch.may_change(kind) and kind in whole for kind in OWN_KINDS)
