@@ -28,14 +28,11 @@ class HoldStorage(NamedTuple):
     def fault_in(self, namespace: str) -> StorageFault | None:
         """Return why a new EvictionHold in ``namespace`` would be rejected, or None."""
         if not self.is_served:
-            cause = "the CRD evictionholds.usher.dev is not installed"
-            remedy = APPLY_CRDS
-        elif quota := self.full_quotas.get(namespace):
+            return StorageFault("the CRD evictionholds.usher.dev is not installed", APPLY_CRDS)
+        if quota := self.full_quotas.get(namespace):
             cause = f"the ResourceQuota {quota} admits no further EvictionHold"
-            remedy = f"raise or remove its {_HOLD_COUNT}"
-        else:
-            return None
-        return StorageFault(cause, remedy)
+            return StorageFault(cause, f"raise or remove its {_HOLD_COUNT}")
+        return None
 
 
 def is_schema_outdated(openapi: Mapping[str, Any]) -> bool:

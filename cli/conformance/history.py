@@ -60,7 +60,6 @@ class EvictionHistory:
             await asyncio.wait([self._watch_task])
 
     def _raise_if_watch_failed(self) -> None:
-        """Raise the error of the Eviction watch, if it has failed."""
         if self._informer.failure is not None:
             raise self._informer.failure
         if self._watch_task is not None and self._watch_task.done():

@@ -66,10 +66,8 @@ class DrainPrinter:
         """Warn if Usher begins to stand down during the drain, after the preflight has passed."""
         if overview.leadership is None:
             return
-        before, self._was_standing_down = (
-            self._was_standing_down,
-            bool(overview.leadership.stood_down),
-        )
+        before = self._was_standing_down
+        self._was_standing_down = bool(overview.leadership.stood_down)
         if self._was_standing_down and before is False:
             ignored = "".join(f" It ignores {flag}." for flag in spec.flags_that_upstream_ignores)
             warning = (

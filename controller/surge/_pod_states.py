@@ -99,10 +99,8 @@ class PodStates:
 
     def _lists_surge(self, namespace: str, uid: str) -> bool:
         """Whether surge is among the pod's own responders. In doubt, it is."""
-        now, pods = (
-            self._core.cluster.time.now(),
-            self._core.view.pods.find("uid", (namespace, uid)),
-        )
+        now = self._core.cluster.time.now()
+        pods = self._core.view.pods.find("uid", (namespace, uid))
         return all(SURGE_RESPONDER in to_eviction_candidate(pod, now).responders for pod in pods)
 
     def is_requested(self, namespace: str, uid: str) -> bool:

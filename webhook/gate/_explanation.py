@@ -38,10 +38,8 @@ def _hold_message(call: EvictionCall, findings: Findings) -> str:
             f"{messages.MESSAGE_PREFIX}: the pod has {_responders(findings)}, "
             f"but {call.read_only_cause}"
         )
-    message, turn = (
-        messages.hold_message(findings.found, findings.progress, call.now),
-        findings.progress.turn,
-    )
+    message = messages.hold_message(findings.found, findings.progress, call.now)
+    turn = findings.progress.turn
     if not (turn and turn.message):  # surge's own messages name the limit
         message += findings.wait.surge_limit_text
     absent = absent_responder_message(turn, call.now) if turn else ""

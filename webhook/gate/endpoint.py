@@ -161,10 +161,8 @@ class Gate:
         A ``read_only`` call gets the same answer, but is not recorded.
         """
         call = self._read_call(review, read_only=read_only)
-        conclude, respond = (
-            partial(self._conclude, call),
-            partial(self._respond, review, began, call),
-        )
+        conclude = partial(self._conclude, call)
+        respond = partial(self._respond, review, began, call)
         if (findings := self._gatherer.from_caches(call)) is not None:
             return PendingReview({}, lambda _: respond(conclude(findings)))
         lookup = _PodLookup(call, self._gatherer, conclude)
