@@ -7,6 +7,7 @@ from cli._check.forecast import Forecast
 from cli._check.platforms import KARPENTER, find_skips
 from cli._check.pods import PodForecast
 from cli._check.reading.state import ClusterState
+from cli._check.room.pools import EXPENDABLE_BELOW
 from cli._finding import Findings, Occurrence
 from cli.preflight._objects import ObjectWithSpec
 
@@ -18,8 +19,6 @@ _SPOT_LABELS: Final = {
     "kubernetes.azure.com/priority": "spot",
     "kubernetes.azure.com/scalesetpriority": "spot",
 }
-_EXPENDABLE_CUTOFF: Final = -10
-"""The default of cluster-autoscaler's ``--expendable-pods-priority-cutoff``."""
 WITHOUT_USHER: Final = "app.kubernetes.io/part-of!=usher"
 """A pod selector for all pods but those of the chart."""
 FINDINGS: Final = Findings()
@@ -57,11 +56,11 @@ def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
                 yield Occurrence(each.subject, message, skip.remedy)
             elif skip.waits_for_pod:
                 yield Occurrence(each.subject, skip.message, skip.remedy)
-        is_expendable = KARPENTER not in platforms and each.pod.spec.priority < _EXPENDABLE_CUTOFF
+        is_expendable = KARPENTER not in platforms and each.pod.spec.priority < EXPENDABLE_BELOW
         if is_protected and is_expendable:
             yield Occurrence(
                 each.subject,
-                f"has a priority below {_EXPENDABLE_CUTOFF}, so cluster-autoscaler would remove "
+                f"has a priority below {EXPENDABLE_BELOW}, so cluster-autoscaler would remove "
                 "its node without evicting it, and Usher could not hold it",
                 "raise its priority, or lower the autoscaler's --expendable-pods-priority-cutoff",
             )

@@ -20,7 +20,7 @@ _TEMPORARY_TAINTS: Final = (
     "ToBeDeletedByClusterAutoscaler",
 )
 _NEW_NAME: Final = "(a new node)"
-_EXPENDABLE_BELOW: Final = -10
+EXPENDABLE_BELOW: Final = -10
 """The default of cluster-autoscaler's ``--expendable-pods-priority-cutoff``."""
 
 Quantities = Mapping[str, Decimal]
@@ -148,7 +148,7 @@ def _node_group(
     headroom = {name: spare * amount for name, amount in _smallest(members).items()}
     new_nodes = [NewNode(_copy(each), _parse(each.status.allocatable)) for each in members]
     source = ", ".join(sorted({each.source for each in groups}))
-    return Pool(subject, new_nodes, headroom, _EXPENDABLE_BELOW, source=source)
+    return Pool(subject, new_nodes, headroom, EXPENDABLE_BELOW, source=source)
 
 
 def _smallest(nodes: Iterable[ObjectWithSpec]) -> Quantities:
