@@ -49,11 +49,14 @@ def moments(start, end):
         start += 1
 
 
+UNANSWERED = "the tool stopped before the answer"
+
+
 class Call(NamedTuple):
     began: float
     answered: float
     denial: str
-    """The gate's message, or "" if it has admitted the call."""
+    """The gate's message, ``UNANSWERED``, or "" if it has admitted the call."""
 
 
 @dataclass(eq=False)

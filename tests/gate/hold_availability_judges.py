@@ -6,7 +6,7 @@ and a denial by the latest.
 
 from itertools import pairwise
 
-from tests.gate.hold_availability_history import INSTANT, moments
+from tests.gate.hold_availability_history import INSTANT, UNANSWERED, moments
 from tests.gate.hold_availability_schedules import ALL_AT_ONCE, NEVER
 from tests.gate.hold_judge import RESTART, SLACK, Judge
 from tests.gate.hold_world import BEGIN
@@ -41,7 +41,7 @@ class PodJudge(Judge):
         pod = self.pod
         for call in pod.calls:
             self.check(call.answered - call.began < GATE_TIMEOUT, call.began, "got a late answer")
-            if call.denial and not self.spec.has_responder:
+            if call.denial not in ("", UNANSWERED) and not self.spec.has_responder:
                 self._check_denial(call.began)
         for span in pod.prepared:
             self._check_disruption(span.start - INSTANT)

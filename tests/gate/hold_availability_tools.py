@@ -4,7 +4,7 @@ import asyncio
 import random
 
 from tests.gate.hold_availability_autoscaler import PERIOD, Autoscaler
-from tests.gate.hold_availability_history import Call
+from tests.gate.hold_availability_history import UNANSWERED, Call
 from tests.gate.hold_availability_schedules import IN_GROUPS, NEVER, Ending, OnTimeout
 from tests.gate.hold_callers import Tool
 
@@ -106,7 +106,7 @@ class Upgrade:
             return True
         if began < pod.do_not_disrupt_until:  # only the autoscaler's nodes have such pods
             return False
-        denial = "the tool stopped before the answer"
+        denial = UNANSWERED
         try:
             denial = await self._ask_gate(pod)
         finally:
