@@ -47,12 +47,12 @@ def python(request, tmp_path):
     """The tests' Python, or that of the example's Dockerfile with nothing but the SDK."""
     if request.param == "current":
         return sys.executable
-    create = ["python3.13", "-m", "venv", "--without-pip", tmp_path / "venv"]
+    create = ["python3.13", "-m", "venv", tmp_path / "venv"]
     pyenv = os.environ | {"PYENV_VERSION": "3.13"}
     if not shutil.which(create[0]) or subprocess.run(create, env=pyenv, check=False).returncode:
         pytest.skip("python3.13 is not installed")
     python = tmp_path / "venv/bin/python"
-    pip = [sys.executable, "-m", "pip", "--python", python]
+    pip = [python, "-m", "pip"]
     subprocess.run(
         [*pip, "install", "--quiet", "--no-compile", EXAMPLES.parent / "sdk"], check=True
     )

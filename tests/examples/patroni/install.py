@@ -2,7 +2,6 @@
 
 import asyncio
 import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -21,7 +20,8 @@ def install(prefix: Path) -> None:
     except (GatewayError, InstallerError) as error:
         skip_or_fail(f"PostgreSQL cannot be installed from conda-forge: {error}")
     requirements = Path(__file__).with_name("requirements.txt")
-    pip = [sys.executable, "-m", "pip", "--python", prefix / "bin/python"]
+    subprocess.run([prefix / "bin/python", "-m", "ensurepip"], check=True)
+    pip = [prefix / "bin/python", "-m", "pip"]
     subprocess.run([*pip, "install", "--quiet", "--no-deps", "-r", requirements], check=True)
 
 
