@@ -103,7 +103,7 @@ class TestEnabled:
         (event,) = eventually(lambda: pool.events("EvictionWaitExpired"), "the expiry is reported")
         assert f"The clock was started at {start} by admin." in event["message"]
 
-    def test_canceled_scale_down_without_an_eviction_call_starts_no_hold_timer(self, cluster):
+    def test_canceled_scale_down_without_an_eviction_call_starts_no_clock(self, cluster):
         """The control's attempt shows that the controller has seen the earlier taint."""
         pool = held_pool(cluster, "needed", "control")
         pool.taint("needed", CANDIDATE)

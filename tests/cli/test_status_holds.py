@@ -314,7 +314,7 @@ def test_status_of_an_old_dump_omits_its_holds_and_suggests_the_now_flag(usher):
     assert "--now" not in in_time.stderr
 
 
-def test_status_shows_no_time_limit_for_a_request_whose_hold_timer_was_reset():
+def test_status_shows_no_time_limit_for_a_request_whose_clock_was_reset():
     stored = stored_record(timedelta(hours=3), Source.REQUEST)
     times = {"startTime": before(hours=3), "heartbeatTime": before(hours=3)}
     held = eviction("db-0", {WAIT_RESPONDER: "Active"}, message=REASON, **times)

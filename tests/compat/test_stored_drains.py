@@ -177,7 +177,7 @@ def test_hold_decodes_in_full(snapshot, pod):
 
 @pytest.mark.parametrize("pod", ["waiting", "young", "probed", "scaled-down", "requested"])
 @in_virtual_time
-async def test_held_pod_keeps_its_hold_timers_and_time_limit_after_an_upgrade(snapshot, pod):
+async def test_held_pod_keeps_its_clocks_and_time_limit_after_an_upgrade(snapshot, pod):
     async with taken_over(snapshot, pod) as drain:
         for _ in range(3):
             await asyncio.sleep(90)
@@ -217,7 +217,7 @@ async def test_pod_that_nothing_holds_any_more_is_admitted_after_an_upgrade(snap
 
 
 @in_virtual_time
-async def test_met_condition_resets_only_its_own_hold_timer_after_an_upgrade(snapshot):
+async def test_met_condition_resets_only_its_own_clock_after_an_upgrade(snapshot):
     async with taken_over(snapshot, "met") as drain:
         await asyncio.sleep(90)
         unmet = [each for each in drain.recorded["clocks"]["policies"] if "metTime" not in each]

@@ -44,7 +44,7 @@ def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
 
 
 @pytest.mark.parametrize("seed", CLOCK_SEEDS)
-def test_holds_end_at_the_time_that_the_documented_timer_rules_predict(seed):
+def test_holds_end_at_the_time_that_the_documented_clock_rules_predict(seed):
     assert hold_clock_model.violations(seed) == []
 
 
@@ -92,7 +92,7 @@ def test_model_check_fails_if_no_pod_is_held_to_be_evicted_last(monkeypatch, mes
     assert availability_model_reports(message)
 
 
-def test_model_check_fails_if_the_hold_timer_runs_while_the_workload_can_spare_a_pod(monkeypatch):
+def test_model_check_fails_if_the_clock_runs_while_the_workload_can_spare_a_pod(monkeypatch):
     monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
     seeds = (75, *AVAILABILITY_SEEDS)  # few scenes resume a drain at the right moment
     assert availability_model_reports(hold_availability_judges.SKIPPED_TURN, seeds=seeds)
@@ -121,6 +121,6 @@ def test_model_check_fails_if_every_hold_time_limit_is_doubled(monkeypatch):
     [("met_policies", lambda _: {}), ("LONGEST_SILENCE", timedelta(days=365))],
     ids=["met", "silent"],
 )
-def test_model_check_fails_if_a_hold_timer_is_never_reset(monkeypatch, name, value):
+def test_model_check_fails_if_a_clock_is_never_reset(monkeypatch, name, value):
     monkeypatch.setattr(product_clock, name, value)
     assert any(map(hold_clock_model.violations, CLOCK_SEEDS))

@@ -146,7 +146,7 @@ def test_hold_forgets_the_workload_size_when_the_workload_has_shrunk_to_one_pod(
 
 
 @pytest.mark.parametrize("protection", [Protection.PDB, Protection.NONE])
-def test_pod_that_keep_available_does_not_protect_is_not_held_and_has_no_hold_timer(protection):
+def test_pod_that_keep_available_does_not_protect_is_not_held_and_has_no_clock(protection):
     hold = answered(WorkloadAnswer(WEB, protection))
     assert hold.status.clocks.policies == ()
     assert not decide_hold(hold, serving(), at(5)).holds
@@ -211,7 +211,7 @@ def test_hold_of_an_evicted_pod_is_kept_until_the_pod_is_replaced():
     assert review(gone, 120) is None
 
 
-def test_abandoned_drain_clears_the_pods_turn_and_its_keep_available_timer():
+def test_abandoned_drain_clears_the_pods_turn_and_its_keep_available_clock():
     hold = review_hold(answered(TURN), Observation(serving(node=OPEN)), PATIENCE, at(0)).hold
     assert hold is None
     seen = serving("job", node=OPEN)
@@ -245,19 +245,19 @@ def with_room(hold, since, minutes):
     return record_answer(hold, answer, serving(), at(minutes))
 
 
-def test_resumed_drain_restarts_the_hold_timer_if_the_workload_could_spare_a_pod_meanwhile():
+def test_resumed_drain_restarts_the_clock_if_the_workload_could_spare_a_pod_meanwhile():
     assert called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15).status.limit_time == at(25)
     assert called(serving(), answered(NO_ROOM), 15).status.expired
 
 
-def test_hold_timer_is_not_reset_if_the_workload_could_spare_a_pod_only_briefly():
+def test_clock_is_not_reset_if_the_workload_could_spare_a_pod_only_briefly():
     brief = with_room(answered(NO_ROOM), 1, 1)
     assert with_room(brief, 1, 1.2) is brief
     lost = record_answer(with_room(brief, 1, 1.5), NO_ROOM, serving(), at(1.75))
     assert called(serving(), lost, 15).status.expired
 
 
-def test_stale_note_that_the_workload_can_spare_a_pod_resets_the_hold_timer_only_once():
+def test_stale_note_that_the_workload_can_spare_a_pod_resets_the_clock_only_once():
     hold = called(serving(), with_room(answered(NO_ROOM), 1, 1.5), 15)
     assert called(serving(), hold, 30).status.expired
 

@@ -151,7 +151,7 @@ def test_scale_down_is_not_paused_while_a_held_pod_has_an_active_request_for_the
     assert is_node_paused([pod("job"), surged], at(2)) is expected
 
 
-def test_daemon_set_pod_does_not_pause_a_scale_down_but_its_hold_timer_runs_during_a_pause():
+def test_daemon_set_pod_does_not_pause_a_scale_down_but_its_clock_runs_during_a_pause():
     hold, seen, *_ = agent = pod("job")._replace(is_node_bound=True)
     assert not is_node_paused([agent], at(1))
     for minute in range(0, 300, 5):
@@ -183,7 +183,7 @@ def test_hold_stays_waiting_without_eviction_calls_while_the_scale_down_is_pause
     assert record_pause(hold, LONG_JOB, at(304)) is hold
 
 
-def test_hold_timer_is_reset_two_hours_after_the_scale_down_pause_ends():
+def test_clock_is_reset_two_hours_after_the_scale_down_pause_ends():
     hold = paused(LONG_JOB, 540)
     assert (limit(hold, LONG_JOB, 659), limit(hold, LONG_JOB, 660)) == (None, 1200)
 
@@ -237,7 +237,7 @@ def test_http_probe_gets_its_full_time_limit_after_a_scale_down_pause():
     assert limit(hold, seen, 310) == 850
 
 
-def test_scale_down_pause_expires_unless_renewed_and_the_hold_timer_is_later_reset():
+def test_scale_down_pause_expires_unless_renewed_and_the_clock_is_later_reset():
     hold = paused(LONG_JOB, 0)
     assert review(hold, 6, LONG_JOB).status.deferred
     assert not review(hold, 7, LONG_JOB).status.deferred

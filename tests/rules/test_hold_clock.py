@@ -37,13 +37,13 @@ REFUSAL = "it answered 503"
 # --- what starts it -----------------------------------------------------------------------------
 
 
-def test_admitted_eviction_call_does_not_start_the_hold_timer():
+def test_admitted_eviction_call_does_not_start_the_clock():
     hold = call(call(NEW, inputs(), step=Step.AWAIT), IDLE, 1)
     assert (hold.status.phase, hold.status.clocks.policies) == ("Released", ())
     assert limit(call(hold, BUSY, 1.5), BUSY, 10) == 241.5
 
 
-def test_hold_timer_keeps_running_during_eviction_retries_even_while_the_pod_is_idle():
+def test_clock_keeps_running_during_eviction_retries_even_while_the_pod_is_idle():
     hold = call(NEW, BUSY)
     for half_minutes in range(1, 11):
         hold = call(hold, IDLE, half_minutes / 2)
@@ -53,7 +53,7 @@ def test_hold_timer_keeps_running_during_eviction_retries_even_while_the_pod_is_
 
 
 @pytest.mark.parametrize(("cap", "start", "caller"), [(DAY, 10, "joe"), (50, 0, "jane")])
-def test_expired_hold_reports_when_and_by_whom_the_expired_timer_was_started(cap, start, caller):
+def test_expired_hold_reports_when_and_by_whom_the_expired_clock_was_started(cap, start, caller):
     seen = inputs(policy("job", atMost="5m"), policy("busy", atMost="1h"), cap=cap * MINUTE)
     hold = call(NEW, seen._replace(pod=seen.pod._replace(policies=seen.pod.policies[:1])))
     hold = call(call(hold, seen, 10, caller="joe"), seen, 20, caller="jim")
@@ -67,7 +67,7 @@ def test_expired_hold_reports_when_and_by_whom_the_expired_timer_was_started(cap
 @pytest.mark.parametrize("node", [CORDONED, OPEN], ids=["cordoned", "uncordoned"])
 @pytest.mark.parametrize("has_controller", [True, False])
 @pytest.mark.parametrize(("minutes", "start"), [(119, 0), (120, 120), (30 * DAY, 30 * DAY)])
-def test_two_hours_without_an_eviction_call_reset_the_hold_timer_and_a_manual_release(
+def test_two_hours_without_an_eviction_call_reset_the_clock_and_a_manual_release(
     node, has_controller, minutes, start
 ):
     seen = inputs("busy", node=node)
@@ -90,7 +90,7 @@ def test_hold_is_deleted_two_hours_after_the_last_eviction_call_despite_a_later_
     assert review(hold, 120, BUSY) is None
 
 
-def test_open_eviction_request_keeps_the_hold_timer_running_without_eviction_calls():
+def test_open_eviction_request_keeps_the_clock_running_without_eviction_calls():
     hold = request(NEW, BUSY)
     for minutes in range(5, 200, 5):
         hold = review(hold, minutes, requests=REQUESTED)
@@ -99,13 +99,13 @@ def test_open_eviction_request_keeps_the_hold_timer_running_without_eviction_cal
     assert limit(hold, BUSY, 319) == 319 + 240
 
 
-def test_hold_timer_started_by_a_request_is_reset_unless_the_controller_renews_it():
+def test_clock_started_by_a_request_is_reset_unless_the_controller_renews_it():
     hold = request(NEW, BUSY)
     assert limit(hold, BUSY, DAY) == DAY + 240
     assert limit(review(hold, DAY, requests=REQUESTED), BUSY, DAY) == DAY + 240
 
 
-def test_eviction_retries_recorded_on_the_gates_request_keep_the_hold_timer_running():
+def test_eviction_retries_recorded_on_the_gates_request_keep_the_clock_running():
     hold = call(NEW, IDLE, step=Step.AWAIT)
     for half_minutes in range(1, 400):
         time = half_minutes / 2
@@ -122,7 +122,7 @@ def test_eviction_retries_recorded_on_the_gates_request_keep_the_hold_timer_runn
     ("last_call", "idle_from", "idle_until", "is_reset"),
     [(0, 2, 3, True), (0, 2, 2.9, False), (2.5, 2, 3.4, False), (2.5, 2, 3.5, True)],
 )
-def test_hold_timer_is_reset_after_the_pod_is_idle_for_a_minute_without_an_eviction_call(
+def test_clock_is_reset_after_the_pod_is_idle_for_a_minute_without_an_eviction_call(
     last_call, idle_from, idle_until, is_reset
 ):
     hold = review(call(NEW, BUSY), idle_from, IDLE)
@@ -132,19 +132,19 @@ def test_hold_timer_is_reset_after_the_pod_is_idle_for_a_minute_without_an_evict
     assert limit(hold, BUSY, 10) == (250 if is_reset else 240)
 
 
-def test_two_idle_periods_of_under_a_minute_each_do_not_reset_the_hold_timer():
+def test_two_idle_periods_of_under_a_minute_each_do_not_reset_the_clock():
     hold = call(NEW, BUSY)
     for minutes, seen in ((1, IDLE), (1.9, BUSY), (2, IDLE), (2.9, BUSY)):
         hold = review(hold, minutes, seen)
     assert limit(hold, BUSY, 10) == 240
 
 
-def test_gate_resets_the_hold_timer_a_minute_after_it_last_saw_the_pod_idle():
+def test_gate_resets_the_clock_a_minute_after_it_last_saw_the_pod_idle():
     hold = call(call(NEW, BUSY), IDLE, 1)
     assert (limit(hold, BUSY, 1.9), limit(hold, BUSY, 2)) == (240, 242)
 
 
-def test_hold_timer_is_reset_after_the_maintenance_window_has_been_open_for_a_minute():
+def test_clock_is_reset_after_the_maintenance_window_has_been_open_for_a_minute():
     seen = inputs(policy("window", atMost="1h", windows=[{"from": "12:10", "for": "5m"}]))
     hold = review(call(NEW, seen), 10, seen)
     assert review(hold, 10.9, seen).status.clocks.policies
@@ -152,7 +152,7 @@ def test_hold_timer_is_reset_after_the_maintenance_window_has_been_open_for_a_mi
 
 
 @pytest.mark.parametrize("period", [1.1, 5, 20])
-def test_hold_is_kept_after_its_timer_is_reset_so_a_slow_retry_sees_the_passed_http_probe(period):
+def test_hold_is_kept_after_its_clock_is_reset_so_a_slow_retry_sees_the_passed_http_probe(period):
     seen = inputs("probe")
     hold = call(NEW, seen)
     for seconds in range(2, int(period * 60), 2):
@@ -164,7 +164,7 @@ def test_hold_is_kept_after_its_timer_is_reset_so_a_slow_retry_sees_the_passed_h
 
 
 @pytest.mark.parametrize(("seen", "minutes"), [(IDLE, 2), (BUSY, 120)], ids=["met", "silent"])
-def test_resetting_the_hold_timer_removes_the_time_limit_from_status_and_reason(seen, minutes):
+def test_resetting_the_clock_removes_the_time_limit_from_status_and_reason(seen, minutes):
     hold = review(call(NEW, BUSY), 1, seen)
     assert "waiting until" in hold.status.reason
     status = reset_clocks(hold, at(minutes)).status
@@ -180,7 +180,7 @@ def test_hold_shows_the_time_limit_of_the_remaining_policy_after_another_one_is_
     assert review(hold, 2, inputs("busy", "job")).status.limit_time is None, "it is busy again"
 
 
-def test_minute_before_a_timer_reset_counts_from_when_the_policys_last_condition_was_met():
+def test_minute_before_a_clock_reset_counts_from_when_the_policys_last_condition_was_met():
     both = policy("busy", minAge="1h")
     hold = review(call(NEW, inputs(both)), 1, inputs(both, busy=False))
     hold = review(hold, 60, inputs(both, busy=False))
@@ -194,13 +194,13 @@ def test_timer_of_a_satisfied_policy_is_reset_although_another_policy_still_hold
     assert limit(hold, inputs("busy", "job", busy=False), 10) == 60
 
 
-def test_hold_timer_is_not_reset_while_one_of_the_policys_conditions_is_unmet():
+def test_clock_is_not_reset_while_one_of_the_policys_conditions_is_unmet():
     both = policy("busy", minAge="1h")
     hold = review(call(NEW, inputs(both)), 1, inputs(both, busy=False))
     assert limit(review(hold, 5, inputs(both)), inputs(both), 10) == 240
 
 
-def test_newly_added_policy_starts_its_own_timer_if_the_earlier_hold_timer_was_reset():
+def test_newly_added_policy_starts_its_own_clock_if_the_earlier_clock_was_reset():
     hold = review(call(NEW, BUSY), 1, IDLE)
     assert limit(hold, inputs("job"), 30) == 90
 
@@ -208,9 +208,7 @@ def test_newly_added_policy_starts_its_own_timer_if_the_earlier_hold_timer_was_r
 @pytest.mark.parametrize(
     ("yes_from", "yes_until", "is_reset"), [(1, 2, True), (1, 1.9, False), (31, 32, True)]
 )
-def test_hold_timer_is_reset_after_the_http_probe_has_passed_for_a_minute(
-    yes_from, yes_until, is_reset
-):
+def test_clock_is_reset_after_the_http_probe_has_passed_for_a_minute(yes_from, yes_until, is_reset):
     seen = inputs("probe")
     hold = probe(probe(call(NEW, seen), 0.1, REFUSAL), yes_from)
     hold = probe(hold, yes_until, REFUSAL)
@@ -218,7 +216,7 @@ def test_hold_timer_is_reset_after_the_http_probe_has_passed_for_a_minute(
 
 
 @pytest.mark.parametrize(("answer", "is_reset"), [(None, True), ("", True), (REFUSAL, False)])
-def test_last_http_probe_result_decides_if_the_timer_resets_while_the_pod_awaits_its_turn(
+def test_last_http_probe_result_decides_if_the_clock_resets_while_the_pod_awaits_its_turn(
     answer, is_reset
 ):
     hold = call(NEW, inputs("probe"))
@@ -232,13 +230,13 @@ def test_last_http_probe_result_decides_if_the_timer_resets_while_the_pod_awaits
     ("is_paused", "has_probes", "is_reset"),
     [(True, True, True), (False, True, False), (True, False, False)],
 )
-def test_http_probe_timer_is_reset_while_usher_is_paused(is_paused, has_probes, is_reset):
+def test_http_probe_clock_is_reset_while_usher_is_paused(is_paused, has_probes, is_reset):
     seen = inputs("probe", has_probes=has_probes)
     hold = review(probe(call(NEW, seen), 0.1, REFUSAL), 1, seen, is_usher_paused=is_paused)
     assert limit(hold, seen, 10) == (40 if is_reset else 30)
 
 
-def test_http_probe_timer_restarts_after_the_drain_is_abandoned():
+def test_http_probe_clock_restarts_after_the_drain_is_abandoned():
     seen = inputs("job", "probe")
     hold = call(probe(retry(NEW, seen, 0, 60), 60, REFUSAL), seen, 61)
     assert limit(review(hold, 60 + GIVEN_UP, seen), seen, 85) == 90
@@ -247,7 +245,7 @@ def test_http_probe_timer_restarts_after_the_drain_is_abandoned():
     assert review(probe(call(NEW, alone), 0, REFUSAL), GIVEN_UP, alone) is None
 
 
-def test_http_probe_timer_keeps_running_when_the_timer_of_another_policy_is_reset():
+def test_http_probe_clock_keeps_running_when_the_clock_of_another_policy_is_reset():
     seen = inputs("busy", "probe", busy=False)
     hold = review(probe(call(NEW, seen), 0, REFUSAL), 5, seen)
     assert (hold.is_open, hold.status.clocks.start_time) == (True, None)
@@ -267,7 +265,7 @@ def test_http_probe_timer_keeps_running_when_the_timer_of_another_policy_is_rese
     ],
     ids=["busy", "deferred probe", "responders", "idle", "one met", "probe", "released"],
 )
-def test_eviction_retries_are_recorded_often_only_while_the_hold_timer_could_soon_be_reset(
+def test_eviction_retries_are_recorded_often_only_while_the_clock_could_soon_be_reset(
     seen, step, seconds
 ):
     hold = call(call(NEW, seen, step=Step.AWAIT), seen, step=step)
@@ -303,9 +301,7 @@ def of_format_5(hold, **status):
         ({"deferred": True, "last_call_time": at(-DAY)}, 1, 1),
     ],
 )
-def test_hold_timer_from_an_older_release_is_kept_if_an_eviction_call_started_it(
-    status, minutes, start
-):
+def test_clock_from_an_older_release_is_kept_if_an_eviction_call_started_it(status, minutes, start):
     old = of_format_5(call(NEW, BUSY), **status)
     hold = decode_hold(msgspec.json.encode(old), at(minutes))
     assert call(hold, BUSY, minutes).status.clocks.start_time == at(start)

@@ -55,7 +55,7 @@ def first(*requests, eviction=None):
         (request(STARTED | QUEUED, "Eviction", "tenant.acme.io/x"), "", 240),
     ],
 )
-def test_hold_timer_of_an_old_release_is_taken_over_only_from_ushers_own_open_requests(
+def test_clock_of_an_old_release_is_taken_over_only_from_ushers_own_open_requests(
     old, phase, minutes
 ):
     hold = first(old)
@@ -64,7 +64,7 @@ def test_hold_timer_of_an_old_release_is_taken_over_only_from_ushers_own_open_re
     assert limit(hold, inputs("busy"), 0) == minutes
 
 
-def test_hold_timer_taken_over_from_an_old_request_is_kept_only_while_the_pod_is_busy():
+def test_clock_taken_over_from_an_old_request_is_kept_only_while_the_pod_is_busy():
     hold = first(request(WAITING, labels=[HELD_LABEL]))
     assert review(hold, 3, inputs("busy")).status.clocks.start_time == at(-60)
     idle = inputs("busy", busy=False)
@@ -78,13 +78,13 @@ def held_eviction(created, heartbeat=START):
     return Eviction(metadata=ObjectMeta(creation_timestamp=at(created)), status=status)
 
 
-def test_hold_timer_starts_at_the_earlier_of_the_old_request_and_the_eviction():
+def test_clock_starts_at_the_earlier_of_the_old_request_and_the_eviction():
     old = request(WAITING)
     for created, expected in ((-30, 180), (-90, 150)):
         assert limit(first(old, eviction=held_eviction(created)), inputs("busy"), 0) == expected
 
 
-def test_eviction_that_no_policy_has_held_does_not_backdate_the_hold_timer():
+def test_eviction_that_no_policy_has_held_does_not_backdate_the_clock():
     eviction = held_eviction(-90, heartbeat=None)
     assert limit(first(eviction=eviction), inputs("busy"), 0) == 240
 

@@ -283,7 +283,7 @@ def test_hold_message_names_the_current_condition_and_the_next_one():
     )
 
 
-def test_http_probe_timer_starts_only_when_the_other_policy_stops_holding_the_pod():
+def test_http_probe_clock_starts_only_when_the_other_policy_stops_holding_the_pod():
     hold = call(NEW, inputs("busy", "probe"))
     idle = inputs("busy", "probe", busy=False)
     assert needed_probes(hold, inputs("busy", "probe"), at(100)) == ()

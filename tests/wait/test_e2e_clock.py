@@ -109,7 +109,7 @@ def test_then_evict_flag_skips_a_responder_without_waiting_for_a_watch_event(clu
         assert each.evictions_called(429)["db-0"] <= 2
 
 
-def test_hold_timer_is_reset_after_a_minute_of_pod_idleness_even_while_usher_is_paused(
+def test_clock_is_reset_after_a_minute_of_pod_idleness_even_while_usher_is_paused(
     cluster, controller, tmp_path
 ):
     """It runs before the scenarios, which the pause would stop. The control stays busy."""

@@ -148,7 +148,7 @@ def called_once(node, pod):
     eventually(lambda: hold_status(node, pod), "the call is recorded")
 
 
-def test_gate_resets_the_hold_timer_after_two_hours_without_a_call_even_with_no_controller(cluster):
+def test_gate_resets_the_clock_after_two_hours_without_a_call_even_with_no_controller(cluster):
     """The control's second call comes after 100 minutes, and its clock has run out."""
     runners = [busy_runner(cluster, BUSY | {"atMost": "30m"}) for _ in range(2)]
     for (node, pod), minutes in zip(runners, (3 * 24 * 60, 100), strict=True):
@@ -160,9 +160,7 @@ def test_gate_resets_the_hold_timer_after_two_hours_without_a_call_even_with_no_
     assert node.evict("runner").code == 429
 
 
-async def test_http_probe_that_passes_for_a_minute_resets_an_expired_hold_timer(
-    cluster, aiohttp_server
-):
+async def test_http_probe_that_passes_for_a_minute_resets_an_expired_clock(cluster, aiohttp_server):
     """The control's endpoint says no all the time. Both clocks have run out by then."""
     answers = {"called": 503, "control": 503}
     node, wait = Node(cluster), UNTIL | {"atMost": "5m"}

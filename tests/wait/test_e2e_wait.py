@@ -131,7 +131,7 @@ class TestWithOneController:
         set_busy(node, busy=True)
         assert denial(node, HELD_AS_BUSY)
 
-    def test_uncordon_ends_the_hold_and_its_timer_is_reset_after_two_hours_without_a_call(
+    def test_uncordon_ends_the_hold_and_its_clock_is_reset_after_two_hours_without_a_call(
         self, cluster
     ):
         node, pod = busy_runner(cluster)

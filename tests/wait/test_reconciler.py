@@ -48,7 +48,7 @@ async def test_pod_whose_probe_passes_is_admitted_at_the_second_call(world, prob
 
 @pytest.mark.parametrize("is_paused", [True, False])
 @in_virtual_time
-async def test_pausing_usher_resets_the_hold_timer_of_an_http_probe(world, problems, is_paused):
+async def test_pausing_usher_resets_the_clock_of_an_http_probe(world, problems, is_paused):
     uid = world.add_pod("db", [PROBE])
     problems["db"] = "it answered 503"
     async with usher(world, LEASE, terms=ElectionTimings(60, 40, 10), wait=PROBING) as gate:

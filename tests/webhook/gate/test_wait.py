@@ -140,7 +140,7 @@ def test_pod_stays_admitted_after_its_time_limit_and_the_expiry_is_counted_once(
     assert site.metric("usher_webhook_gate_longest_wait_seconds") == 0
 
 
-def test_hold_timer_restarts_after_the_hold_is_deleted(world, site):
+def test_clock_restarts_after_the_hold_is_deleted(world, site):
     put_runner(world)
     retry_hourly(world, site, hours=3)
     world.delete(HOLDS, world.holds()[0])
@@ -150,7 +150,7 @@ def test_hold_timer_restarts_after_the_hold_is_deleted(world, site):
 
 @pytest.mark.parametrize("user", [{"username": "jane"}, USHER], ids=["drain", "evictor"])
 @pytest.mark.parametrize(("minutes", "limit"), [(119, "16:00"), (120, "18:00")])
-def test_hold_timer_on_a_cordoned_node_resets_after_two_idle_hours_without_a_controller(
+def test_clock_on_a_cordoned_node_resets_after_two_idle_hours_without_a_controller(
     world, tmp_path, user, minutes, limit
 ):
     put_runner(world)
@@ -258,7 +258,7 @@ def test_evictor_is_held_when_the_pod_cannot_be_read(world, site):
     assert "connection refused" in denial(call(site, userInfo=USHER))
 
 
-def test_break_glass_warn_mode_and_dry_run_start_no_hold_timer(world, site, tmp_path):
+def test_break_glass_warn_mode_and_dry_run_start_no_clock(world, site, tmp_path):
     put_runner(world)
     assert is_admitted(site, userInfo={"username": "jane", "groups": ["on-call"]})
     (warning,) = call(site, {"dryRun": ["All"]}).response["warnings"]
