@@ -1,4 +1,4 @@
-"""What holds for all tests."""
+"""pytest configuration and hooks for all tests."""
 
 import gc
 import os
@@ -17,12 +17,12 @@ from tests.reporting import Reporting
 from tests.skips import FailOnSkip, is_applicable
 from tools.controlplane import Mode
 
-# A failed assertion of a helper says as much as one of a test.
+# Rewrite assertions in helper modules too, so that their failures show the compared values.
 pytest.register_assert_rewrite(
     *(f"tests.{folder.name}" for folder in Path(__file__).parent.iterdir() if folder.is_dir())
 )
 
-# The machine may be busy with something else: no property depends on how long an example takes.
+# Disable Hypothesis' time limits. The machine may be busy, and no property depends on timing.
 settings.register_profile(
     "patient", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
@@ -72,7 +72,7 @@ _LONGEST_FIRST = (
     "e2e/test_identity.py",
     "e2e/test_case_files.py",
 )
-"""Files that take a minute or more, longest first: begun last, one would run on alone."""
+"""Files that take a minute or more, longest first. If started last, one would prolong the run."""
 
 _ONE_MODE: Final = {
     "cli/test_e2e_status.py": "crd-1.34",
@@ -86,33 +86,33 @@ _ONE_MODE: Final = {
 }
 """Files that share a fixture with several modes, but would prove the same thing in each."""
 
-_APART: Final = ("chart/test_random_values.py", "controller/test_schedules.py")
+_INDEPENDENT_FILES: Final = ("chart/test_random_values.py", "controller/test_schedules.py")
 """Files whose tests share nothing."""
 _MODE: Final = re.compile(r"[\[-](native|crd-1\.3\d|crd)(?=[\]-])")
-"""In a test's id: the API server that it is for."""
+"""Matches the API server mode in a test's ID."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Choose one seed for all random cases; the processes that share it inherit it."""
+    """Choose one seed for all random cases. Worker processes inherit it from the environment."""
     os.environ.setdefault(_SEED, str(secrets.randbits(32)))
     config.pluginmanager.import_plugin("tests.controlplane.availability")
     if os.environ.get("CI", "").lower() == "true":
         config.pluginmanager.register(FailOnSkip(ALLOWED_SKIPS))
         if not hasattr(config, "workerinput"):
             config.pluginmanager.register(Reporting(config))
-    # No test may reach a cluster that somebody happens to work with.
+    # No test may reach the cluster in the developer's kubeconfig.
     os.environ["KUBECONFIG"] = os.devnull
-    # Whoever is started in the background ignores Ctrl-C, and so would all that tests start.
+    # A background process ignores SIGINT, and the subprocesses of tests would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_report_header() -> str:
-    """Say how to have the same random cases again."""
+    """Print the seed, so that the random cases can be reproduced."""
     return f"random cases: {_SEED}={os.environ[_SEED]}"
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Leave the cases on a compiled Kubernetes to ``make test-extended``."""
+    """Mark cases that need Kubernetes built from source. ``make test-extended`` runs them."""
     if (mode := _mode_of(item)) and not mode.is_prebuilt:
         item.add_marker(pytest.mark.needs_go)
 
@@ -150,16 +150,16 @@ def pytest_collection_finish() -> None:
 
 
 class _Scheduler(LoadScopeScheduling):
-    """Keeps together what shares an API server: the tests of a file that are for one mode."""
+    """Runs the tests of one file and mode on the same worker, because they share an API server."""
 
     def _split_scope(self, nodeid: str) -> str:
         file, _, test = nodeid.partition("::")
-        if file.endswith(_APART):
+        if file.endswith(_INDEPENDENT_FILES):
             return nodeid
         mode = _MODE.search(test)
         return f"{file}[{mode[1]}]" if mode else file
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> LoadScopeScheduling | None:
-    """Where files are to stay together, as in ``make e2e``, so do the parts of long ones."""
+    """With ``--dist loadfile``, as in ``make e2e``, group tests by file and API server mode."""
     return _Scheduler(config, log) if config.getoption("dist") == "loadfile" else None
