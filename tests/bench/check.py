@@ -36,7 +36,7 @@ _RESPONDERS = {RESPONDERS_ANNOTATION: json.dumps([{"name": "acme.io/drain", "pri
 
 
 def constraints(workload: int, node: int) -> dict[str, object]:
-    """Of each seven workloads, two keep apart, two are pinned, and two must spread."""
+    """Of every seven workloads, two have anti-affinity, two are pinned, and two must spread."""
     app = f"web-{workload}"
     pinned = {"nodeSelector": {HOSTNAME: f"node-{node}"}}
     zonal = {"nodeSelector": {ZONE: f"zone-{node % PODS_PER_PDB}"}} | apart(app)

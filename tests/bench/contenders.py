@@ -1,4 +1,4 @@
-"""The controllers that are compared, each as a process whose use of the machine is measured."""
+"""Runs each compared controller as a process, and measures its CPU time and memory."""
 
 import os
 import sys
@@ -19,13 +19,13 @@ _TICKS: Final = os.sysconf("SC_CLK_TCK")
 
 @dataclass(frozen=True, slots=True)
 class Contender:
-    """One of the controllers, and how its user agent begins."""
+    """A controller to benchmark, and the prefix of its user agent."""
 
     name: str
     user_agent: str
 
     def command(self, kubeconfig: Path) -> list[str]:
-        """Its command line; it leads at once."""
+        """Return the controller's command line, with leader election disabled."""
         if self is REFERENCE:
             return [
                 *(str(binary_path(CONTROLLER_MANAGER)), f"--kubeconfig={kubeconfig}"),
@@ -56,15 +56,15 @@ def started(contender: Contender, kubeconfig: Path, folder: Path) -> Iterator[Ch
 
 
 def processor_seconds(pid: int) -> float:
-    """Processor time of a process so far."""
-    # The command stands in brackets and may hold spaces; utime and stime are the 12th and 13th
-    # fields behind it (proc(5)).
+    """Return the CPU time that a process has used so far."""
+    # The command name is in parentheses and may contain spaces. utime and stime are the 12th and
+    # 13th fields after it (proc(5)).
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / _TICKS
 
 
 def peak_megabytes(pid: int) -> float:
-    """The most memory that a process has had at once."""
+    """Return the peak resident memory of a process."""
     lines = Path(f"/proc/{pid}/status").read_text().splitlines()
     peak = next(line for line in lines if line.startswith("VmHWM:"))
     return int(peak.split()[1]) / 1024

@@ -1,9 +1,10 @@
-"""``make bench-controller``: Usher's controller beside Kubernetes' own, in one run.
+"""``make bench-controller``: compare Usher's controller with the upstream one, in one run.
 
-So many running pods, with an EvictionRequest each, are there before a controller starts; it is
-measured from its start to the last TargetEvicted. Each has an API server (1.37.2, native) and a
-fake kubelet of its own, one after the other. Kubernetes' own is kube-controller-manager 1.38 with
-only its two eviction controllers. Prints a table, writes build/bench-controller.json.
+The running pods and one EvictionRequest for each are created before a controller starts. The time
+is measured from its start to the last TargetEvicted condition. The controllers run one after the
+other, each with its own API server (1.37.2, native) and fake kubelet. The upstream controller is
+kube-controller-manager 1.38 with only its two eviction controllers enabled. The benchmark prints a
+table and writes build/bench-controller.json.
 """
 
 import argparse
@@ -40,7 +41,7 @@ from tests.e2e.cluster import Cluster
 OUTPUT: Final = Path("build/bench-controller.json")
 SIZES: Final = (250, 1000, 4000)
 _CLIENTS: Final = 6
-_PATIENCE_SECONDS: Final = 1800.0
+_TIMEOUT_SECONDS: Final = 1800.0
 _WRITES: Final = ("create", "patch", "update", "delete")
 
 Figures = dict[str, Any]
@@ -61,7 +62,7 @@ def main() -> None:
     for size in sizes:
         for contender in CONTENDERS:
             runs.append(measure(contender, size))
-            # Large numbers take long: what is known by then outlasts an interruption.
+            # Large sizes take long, so save the results after each run in case of an interruption.
             document = {"machine": _machine(), "runs": runs}
             OUTPUT.write_text(json.dumps(document, indent=2) + "\n")
     console = Console()
@@ -71,22 +72,22 @@ def main() -> None:
     console.print("load: of the whole machine at the end; compare runs of about the same")
     for flags in ((), ("--node-health",)):
         what = " ".join(("memory for 10,000 ended pairs and 20,000 pods", *flags))
-        console.print(f"{what}: {_printed('tests.controller.memory', *flags)}")
+        console.print(f"{what}: {_module_output('tests.controller.memory', *flags)}")
     console.print("peak memory with a keepAvailable policy, while no drain runs:")
-    console.print(_printed("tests.bench.idle_policy"))
+    console.print(_module_output("tests.bench.idle_policy"))
     console.print("what one tenant waits for another one:")
-    console.print(_printed("tests.bench.neighbours"))
+    console.print(_module_output("tests.bench.neighbours"))
     console.print(f"written to {OUTPUT}")
 
 
-def _printed(module: str, *flags: str) -> str:
-    """What a module measures, in a process of its own."""
+def _module_output(module: str, *flags: str) -> str:
+    """Run a benchmark module in its own process, and return its output."""
     command = [sys.executable, "-m", module, *flags]
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
 
 
 def measure(contender: Contender, size: int) -> Figures:
-    """What ``size`` evictions cost one controller."""
+    """Measure the time, writes, CPU time and memory of a controller for ``size`` evictions."""
     with (
         ControlPlane(Mode.NATIVE, audit=True, audit_bodies=False) as plane,
         tempfile.TemporaryDirectory() as folder,
@@ -100,7 +101,12 @@ def measure(contender: Contender, size: int) -> Figures:
             pid = process.pid
             assert pid is not None
             _wait(_pods_left, users, f"{contender.name}: pods of {size} left", process.ensure_alive)
-            _wait(_unended, users, f"{contender.name}: requests left", process.ensure_alive)
+            _wait(
+                _unfinished_requests,
+                users,
+                f"{contender.name}: requests left",
+                process.ensure_alive,
+            )
             usage = {"processor": processor_seconds(pid), "megabytes": peak_megabytes(pid)}
         cluster.close()
         writes = _writes(plane, contender)
@@ -124,14 +130,14 @@ def _prepare(users: Users, size: int, name: str) -> None:
 
     with ThreadPoolExecutor(_CLIENTS) as clients:
         list(clients.map(make, range(size)))
-    _wait(_idle, users, "pods to start", lambda: None)
+    _wait(_pods_not_running, users, "pods to start", lambda: None)
 
 
 def _wait(
     left: Callable[[Users], int], users: Users, what: str, check: Callable[[], object]
 ) -> None:
-    """Wait until there is nothing left; asks rarely, for it is work for the API server as well."""
-    deadline = time.monotonic() + _PATIENCE_SECONDS
+    """Wait until ``left`` returns 0. Poll only once a second, to limit the API server load."""
+    deadline = time.monotonic() + _TIMEOUT_SECONDS
     while (number := left(users)) and time.monotonic() < deadline:
         check()
         _progress.print(f"{what}: {number}", end="\r")
@@ -145,17 +151,17 @@ def _pods_left(users: Users) -> int:
     return _count(users, "")
 
 
-def _idle(users: Users) -> int:
+def _pods_not_running(users: Users) -> int:
     return _count(users, "&fieldSelector=status.phase!=Running")
 
 
 def _count(users: Users, selector: str) -> int:
-    """How many pods there are, without fetching them."""
+    """Count the pods without fetching them all."""
     page = users.call("GET", f"{users.path('pods')}?limit=1{selector}").body
     return len(page["items"]) + int(page["metadata"].get("remainingItemCount") or 0)
 
 
-def _unended(users: Users) -> int:
+def _unfinished_requests(users: Users) -> int:
     return sum(not is_evicted(each) for each in users.list("evictionrequests"))
 
 

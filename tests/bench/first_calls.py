@@ -197,7 +197,7 @@ def _gate(pods: ProtectedPods, checkout: Path) -> Iterator[Usher]:
 
 def _median_latency_ms(pods: ProtectedPods) -> float:
     drain = Drain(pods, pods.names, {"dryRun": ["All"]})
-    latencies = drain.press(10)
+    latencies = drain.send_calls(10)
     assert drain.codes == {201}, drain.codes
     return 1000 * statistics.median(latencies)
 
@@ -205,7 +205,7 @@ def _median_latency_ms(pods: ProtectedPods) -> float:
 def _paced_cpu_ms(pods: ProtectedPods, usher: Usher) -> float:
     before = processor_seconds(usher.pid)
     drain = Drain(pods, pods.names, {})
-    calls = len(drain.press(5))
+    calls = len(drain.send_calls(5))
     assert drain.codes == {429}, drain.codes
     _wait_until_idle(usher)
     eventually_reach(min(calls, len(pods.names)), pods.count_holds, "every call is recorded")
@@ -256,7 +256,7 @@ async def _burst(pods: ProtectedPods, busy: int) -> float:
 
 @contextmanager
 def _busy_programs(count: int) -> Iterator[None]:
-    """Each has its own session, so that the scheduler gives it as much time as a server."""
+    """Run busy loops, each in its own session so that it gets as much CPU time as a server."""
     spin = "import time\nend = time.monotonic() + 120\nwhile time.monotonic() < end: pass"
     with ExitStack() as stack:
         for _ in range(count):

@@ -43,7 +43,7 @@ class Result(NamedTuple):
     pods: int
     seconds: float
     cpu_seconds: float
-    """The API server's."""
+    """The API server's CPU time."""
     requests: int
     ushers_requests: Counter[str]
     deployments_down: int
@@ -98,7 +98,9 @@ def cluster_with_usher(folder):
             for kind, resource in _POLICY_KINDS.items():
                 for each in chart.all(kind):
                     answer = cluster.api("POST", f"{REGISTRATION}/{resource}", each)
-                    assert answer.ok or answer.code == 409, answer.message  # came with its role
+                    assert answer.ok or answer.code == 409, (
+                        answer.message
+                    )  # installed with its role
             yield cluster
 
 

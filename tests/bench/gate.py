@@ -1,8 +1,9 @@
 """``make bench-gate``: what the gate costs while nodes are drained.
 
-Every pod of the nodes is asked for every 5 seconds, as kubectl drain does, on a real API server:
-pods without responders by dry runs, with and without the gate in turns; then pods whose responders
-are at work. Prints a table, writes build/bench-gate.json.
+The benchmark calls ``pods/eviction`` for every pod every 5 seconds, as kubectl drain does, on a
+real API server. It first sends dry runs for pods without responders, alternately with and without
+the gate. It then sends real calls for pods whose responders are active. It prints a table and
+writes build/bench-gate.json.
 """
 
 import argparse
@@ -38,41 +39,43 @@ from tests.e2e.waiting import eventually, eventually_reach
 
 OUTPUT: Final = Path("build/bench-gate.json")
 _PERIOD_SECONDS: Final = 5
-"""Seconds after which kubectl drain asks again (k8s.io/kubectl, pkg/drain/drain.go)."""
+"""kubectl drain's retry interval (k8s.io/kubectl, pkg/drain/drain.go)."""
 _RESPONDERS: Final = ("db.acme.io/failover", "mesh.example.com/drain")
 _CLIENTS: Final = 6
 _CORES: Final = os.cpu_count() or 1
 _NANOSECONDS: Final = 1e9
-"""Of a second."""
-_LITTLE_IDLE: Final = 0.15
-"""Share of the machine's processors below which calls wait for these more than for anybody: what
-the gate adds can't be told then. Our own choice."""
+"""Nanoseconds per second."""
+_MIN_IDLE_SHARE: Final = 0.15
+"""The idle CPU share below which the gate's added latency cannot be measured.
+
+Below it, calls mostly wait for a CPU. The threshold is our own choice.
+"""
 _DRY_RUN: Final = {"dryRun": ["All"]}
 _progress: Final = Console(stderr=True)
 
 
 @dataclass(frozen=True)
 class Figures:
-    """One minute of calls or so."""
+    """The results of one run of calls."""
 
     case: str
     calls: float
-    """A second, as many as were answered."""
+    """Answered calls per second."""
     p50: float
-    """Milliseconds until the answer."""
+    """The median latency, in milliseconds."""
     p99: float
     idle: float
-    """Share of all processors that had nothing to do."""
+    """The idle share of all CPUs."""
     requests: float = 0
-    """Of the gate to the API server, a second."""
+    """The gate's requests to the API server, per second."""
     processor: float = 0
-    """Of the webhook, as a share of one core."""
+    """The webhook's CPU usage, as a share of one core."""
 
 
 class Drain:
-    """Calls of ``pods/eviction`` for all of some pods, evenly over each period.
+    """Calls ``pods/eviction`` for each of the given pods, spread evenly over each period.
 
-    By a program that keeps its pace however late the answers are, as many drains together do.
+    vegeta keeps a constant rate however slow the responses are, as many concurrent drains do.
     """
 
     def __init__(self, users: Users, pods: list[str], options: Mapping[str, Any]) -> None:
@@ -86,15 +89,15 @@ class Drain:
                     "body": _base64({"metadata": {"name": pod}, "deleteOptions": options}),
                 }
             )
-            + "\n"  # vegeta drops a line without
+            + "\n"  # vegeta drops a line that has no newline
             for pod in pods
         )
         self.codes: set[int] = set()
 
-    def press(self, seconds: float) -> list[float]:
-        """Call for so long; return how long each answer took.
+    def send_calls(self, seconds: float) -> list[float]:
+        """Send calls for ``seconds``, and return the latency of each.
 
-        Without those of an API server that is too busy to look at the call: they say when to retry.
+        Calls that the API server throttled are left out. Their responses have a Retry-After header.
         """
         program = binary_path("vegeta")
         attack = [
@@ -132,7 +135,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="runs with and without the gate")
     options = parser.parse_args()
     with running_cluster(Mode.CRD) as cluster:
-        # One account for both programs, as the chart has it: the webhook does not judge itself.
+        # The webhook and the controller share one account, as in the chart, so the webhook does
+        # not review its own requests.
         rbac.grant_everywhere(cluster, CONTROLLER, *rbac.ASK)
         rbac.grant_everywhere(cluster, DRAINER, rbac.EVICT)
         runs = list(_runs(cluster, options))
@@ -145,7 +149,7 @@ def main() -> None:
     console.print(_table(runs))
     console.print(f"on {_CORES} cores, with Python {machine['python']}")
     console.print(f"The gate adds {added:.2f} times the ungated median (target: at most 1.0).")
-    if runs[0].idle < _LITTLE_IDLE:
+    if runs[0].idle < _MIN_IDLE_SHARE:
         console.print(
             f"Without the gate this load left {runs[0].idle:.0%} of the machine idle: calls waited "
             "for processors, and what the gate adds can't be told. Try fewer nodes (--nodes).",
@@ -169,27 +173,27 @@ def _runs(cluster: Cluster, options: argparse.Namespace) -> Iterator[Figures]:
         with _gate(cluster) as usher:
             gated.append(_measure("no responders", drain, options.seconds, usher))
     assert drain.codes == {201}, drain.codes
-    yield _middle(free)
-    yield _middle(gated)
+    yield _median_run(free)
+    yield _median_run(gated)
     waiting = _create(users, "db", nodes, options.pods, *_RESPONDERS)
     drain = Drain(users, waiting, {})
     with _gate(cluster) as usher:
         yield _measure("responders, first calls", drain, _PERIOD_SECONDS, usher)
         with tempfile.TemporaryDirectory() as folder, running(cluster, Path(folder)):
 
-            def go_on() -> int:
-                """Call for all again, as drains do: a busy API server turns some away."""
-                drain.press(_PERIOD_SECONDS)
+            def retry_all() -> int:
+                """Retry every pod as a drain does, because a busy API server throttles calls."""
+                drain.send_calls(_PERIOD_SECONDS)
                 assert drain.codes == {429}, drain.codes
-                return _at_work(users)
+                return _count_active_evictions(users)
 
-            eventually_reach(len(waiting), go_on, "responders are at work")
+            eventually_reach(len(waiting), retry_all, "responders are at work")
         yield _measure("responders at work", drain, 2 * options.seconds, usher)
         assert drain.codes == {429}, drain.codes
         assert len(users.list("evictionrequests")) == len(waiting)
 
 
-def _at_work(users: Users) -> int:
+def _count_active_evictions(users: Users) -> int:
     return sum("Active" in states(eviction).values() for eviction in users.list("evictions"))
 
 
@@ -200,7 +204,7 @@ def _run_pod(users: Users, name: str, node: str, *responders: str) -> Object:
 
 
 def _create(users: Users, name: str, nodes: list[str], number: int, *responders: str) -> list[str]:
-    """So many pods on each node; they run nowhere."""
+    """Create ``number`` pods on each node, and return their names. No kubelet runs them."""
     names = [(f"{name}-{node}-{each}", node) for node in nodes for each in range(number)]
     _progress.print(f"creating {len(names)} pods")
 
@@ -214,7 +218,7 @@ def _create(users: Users, name: str, nodes: list[str], number: int, *responders:
 
 @contextmanager
 def _gate(cluster: Cluster) -> Iterator[Usher]:
-    """The gate as the chart registers it, in effect."""
+    """Run the gate, register it as the chart does, and wait until it is in effect."""
     flags = ("--kubeconfig", str(cluster.plane.kubeconfig(CONTROLLER)))
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -234,7 +238,7 @@ def _measure(case: str, drain: Drain, seconds: float, usher: Usher | None = None
     pid = usher.pid if usher is not None else None
     asked, worked = _requests(drain), processor_seconds(pid) if pid else 0
     began, idled = time.monotonic(), _idle_seconds()
-    took = sorted(drain.press(seconds))
+    took = sorted(drain.send_calls(seconds))
     elapsed, idle = time.monotonic() - began, _idle_seconds() - idled
     return Figures(
         case=case,
@@ -248,12 +252,12 @@ def _measure(case: str, drain: Drain, seconds: float, usher: Usher | None = None
 
 
 def _idle_seconds() -> float:
-    """For how long the machine's processors have had nothing to do so far, together."""
+    """Return the idle time since boot, summed over all CPUs."""
     return float(Path("/proc/uptime").read_text().split()[1])  # proc_uptime(5)
 
 
 def _requests(drain: Drain) -> float:
-    """How often pods, nodes and requests were read or written so far: by nobody but the gate."""
+    """Count the API calls for pods, nodes and EvictionRequests. In a run, only the gate calls."""
     _, text = drain.plane.request("GET", "/metrics")
     found = re.findall(r"^apiserver_request_total\{(.*)\} (\S+)$", text, re.MULTILINE)
     ours = re.compile(
@@ -263,8 +267,8 @@ def _requests(drain: Drain) -> float:
     return sum(float(value) for labels, value in found if ours.match(labels))
 
 
-def _middle(runs: list[Figures]) -> Figures:
-    """The run whose median is the middle one."""
+def _median_run(runs: list[Figures]) -> Figures:
+    """Return the run with the median p50 latency."""
     return sorted(runs, key=lambda run: run.p50)[len(runs) // 2]
 
 

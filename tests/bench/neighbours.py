@@ -1,8 +1,8 @@
-"""How long one tenant waits for what another one does, on a real API server (1.37.2, native).
+"""How much one tenant's load delays another tenant, on a real API server (1.37.2, native).
 
-Prints, for each scene, the longest time from a request to its Eviction, and to the end of its pod,
-of a few pods in a namespace of their own; first where nothing else happens. Part of
-``make bench-controller``.
+Each scenario evicts a few pods in a separate namespace. It prints the longest time from a request
+to the creation of its Eviction, and to the removal of its pod. The first scenario is the baseline,
+with no other load. This is part of ``make bench-controller``.
 """
 
 import tempfile
@@ -24,16 +24,16 @@ from tests.e2e.waiting import eventually
 
 SLOW: Final = 250
 SLOW_SECONDS: Final = 3.0
-"""What an admission webhook takes for each of so many evictions."""
+"""The latency of an admission webhook for each of the ``SLOW`` evictions."""
 WITHDRAWN: Final = 4000
-CROWD: Final = 10_000
+REQUESTS_FOR_ONE_POD: Final = 10_000
 _SAMPLES: Final = 5
 _CLIENTS: Final = 6
 _POLL_SECONDS: Final = 0.02
 
 
 class Delays(NamedTuple):
-    """Seconds, the longest of all samples."""
+    """The longest delays of all samples, in seconds."""
 
     eviction: float
     end: float
@@ -52,8 +52,8 @@ def main() -> None:
         plane.start_controller_manager()
         plane.start_kubelet(NODE)
         with started(USHER, plane.kubeconfig(), Path(folder)) as process:
-            _delays(Users(cluster))  # it has begun by then
-            for scene in (_nothing, _slow_evictions, _withdrawals, _crowd):
+            _delays(Users(cluster))  # warm-up: wait until the controller has started
+            for scene in (_baseline, _slow_evictions, _withdrawals, _many_requests):
                 with scene(Users(cluster), Path(folder)) as what:
                     print(f"{what}: {_delays(Users(cluster))}", flush=True)
             assert process.pid is not None
@@ -63,12 +63,12 @@ def main() -> None:
 
 def _delays(users: Users) -> Delays:
     pods = [users.create_pod(f"web-{number}") for number in range(_SAMPLES)]
-    eventually(lambda: all(map(_runs, users.list("pods"))), "the pods run")
+    eventually(lambda: all(map(_is_running, users.list("pods"))), "the pods run")
     delays = [_delay(users, pod) for pod in pods]
     return Delays(max(each.eviction for each in delays), max(each.end for each in delays))
 
 
-def _runs(pod: Object) -> bool:
+def _is_running(pod: Object) -> bool:
     return bool(pod["status"]["phase"] == "Running")
 
 
@@ -82,16 +82,16 @@ def _delay(users: Users, pod: Object) -> Delays:
             time.sleep(_POLL_SECONDS)
         return time.monotonic() - began
 
-    def is_told() -> bool:
+    def is_request_finished() -> bool:
         found = users.get("evictionrequests", f"drain-{name}")
         return found is not None and is_evicted(found)
 
     created = seconds(lambda: users.get("evictions", f"pod-1-{name}") is not None)
-    return Delays(created, seconds(is_told))
+    return Delays(created, seconds(is_request_finished))
 
 
 @contextmanager
-def _nothing(users: Users, folder: Path) -> Iterator[str]:
+def _baseline(users: Users, folder: Path) -> Iterator[str]:
     del users, folder
     yield "nothing else happens"
 
@@ -103,7 +103,7 @@ def _slow_evictions(users: Users, folder: Path) -> Iterator[str]:
         def make(number: int) -> None:
             users.request(users.create_pod(f"web-{number}"), f"drain-{number}")
 
-        _for_all(make, SLOW)
+        _run_concurrently(make, SLOW)
         eventually(lambda: admission.waiting > 0, "the calls are under way")
         yield f"{SLOW} evictions wait for a webhook that takes {SLOW_SECONDS:.0f} s"
 
@@ -113,7 +113,7 @@ def _withdrawals(users: Users, folder: Path) -> Iterator[str]:
     """A tenant makes withdrawn requests for one pod, and deletes them all at once."""
     del folder
     pod = users.create_pod("web-0")
-    _for_all(lambda number: users.request(pod, f"r-{number}", "Withdrawn"), WITHDRAWN)
+    _run_concurrently(lambda number: users.request(pod, f"r-{number}", "Withdrawn"), WITHDRAWN)
     with ThreadPoolExecutor(1) as other:
         deletion = other.submit(partial(users.call, "DELETE", users.path("evictionrequests")))
         yield f"{WITHDRAWN} withdrawn requests for one pod are deleted at once"
@@ -121,15 +121,15 @@ def _withdrawals(users: Users, folder: Path) -> Iterator[str]:
 
 
 @contextmanager
-def _crowd(users: Users, folder: Path) -> Iterator[str]:
-    """The pod has a responder that lets everybody wait."""
+def _many_requests(users: Users, folder: Path) -> Iterator[str]:
+    """A tenant creates many requests for one pod, whose responder never finishes."""
     del folder
     pod = users.create_pod("web-0", "acme.io/x")
-    _for_all(lambda number: users.request(pod, f"r-{number}"), CROWD)
-    yield f"{CROWD} requests want one pod"
+    _run_concurrently(lambda number: users.request(pod, f"r-{number}"), REQUESTS_FOR_ONE_POD)
+    yield f"{REQUESTS_FOR_ONE_POD} requests want one pod"
 
 
-def _for_all(make: Callable[[int], object], count: int) -> None:
+def _run_concurrently(make: Callable[[int], object], count: int) -> None:
     with ThreadPoolExecutor(_CLIENTS) as clients:
         list(clients.map(make, range(count)))
 

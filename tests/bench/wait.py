@@ -28,7 +28,10 @@ from tests.gate.scene import CONFIGURATIONS
 _HEARTBEAT_CYCLE_SECONDS: Final = 630
 _PODS_PER_NODE: Final = 100
 _ROUNDS: Final = 6
-"""Of retries in that time. kubectl retries more often, which costs reads but no more writes."""
+"""Rounds of retries per heartbeat cycle.
+
+kubectl retries more often, which costs reads but no more writes.
+"""
 _WRITE_COUNT: Final = re.compile(
     r'^apiserver_request_total\{(?=.*,resource="eviction)'
     r'(?=.*verb="(?:POST|PUT|PATCH|APPLY)").* (\S+)$',

@@ -1,1 +1,1 @@
-"""The Go peer of the benchmarks and its smoke test."""
+"""The Go webhook that the benchmarks compare Usher with, and its smoke test."""

@@ -1,4 +1,4 @@
-"""The Go peer of the benchmarks answers as the API server's own validation does."""
+"""The benchmarks' Go webhook answers as the API server's own validation does."""
 
 import base64
 import json
@@ -41,7 +41,7 @@ class Webhook:
         """Return the ``response`` of an answer."""
         status, answer = self.client.request("POST", "/validate", review, token="")
         assert status == 200
-        # controller-runtime sets no content type, so the client hands over text.
+        # controller-runtime sets no content type, so the client returns the body as text.
         response: dict[str, Any] = json.loads(answer)["response"]
         assert response["uid"] == "1"
         return response
@@ -96,8 +96,8 @@ def _review(operation: str, uid: str) -> dict[str, Any]:
     return {"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request}
 
 
-def _definition() -> dict[str, Any]:
-    """Accept evictions of any shape, so that only the webhook judges them."""
+def _crd() -> dict[str, Any]:
+    """Return a CRD that accepts any Eviction, so that only the webhook validates them."""
     anything = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
     version = {
         "name": "v1alpha1",
@@ -146,9 +146,9 @@ def _registration(webhook: Webhook) -> dict[str, Any]:
 
 
 @pytest.fixture
-def judged_plane(controlplane: ControlPlane, webhook: Webhook) -> Iterator[ControlPlane]:
-    """Serve evictions by a definition and have them judged by the webhook."""
-    setup = {"apiVersion": "v1", "kind": "List", "items": [_definition(), _registration(webhook)]}
+def plane_with_webhook(controlplane: ControlPlane, webhook: Webhook) -> Iterator[ControlPlane]:
+    """Install the Eviction CRD, and register the Go webhook to validate Evictions."""
+    setup = {"apiVersion": "v1", "kind": "List", "items": [_crd(), _registration(webhook)]}
     controlplane.kubectl("create", "-f", "-", stdin=json.dumps(setup), check=True)
     controlplane.kubectl("wait", "--for=condition=Established", "crd", "--all", check=True)
     yield controlplane
@@ -172,17 +172,17 @@ def test_deletion_is_allowed_without_validation(webhook: Webhook) -> None:
 
 
 @only_crd
-def test_api_server_enforces_the_go_webhooks_verdicts(judged_plane: ControlPlane) -> None:
+def test_api_server_enforces_the_go_webhooks_verdicts(plane_with_webhook: ControlPlane) -> None:
     path = "/apis/lifecycle.k8s.io/v1alpha1/namespaces/default/evictions"
     deadline = time.monotonic() + PATIENCE
     status = 0
     answer: dict[str, Any] = {}
     while status != 422 and time.monotonic() < deadline:
         # It takes the API server a moment to notice a new webhook.
-        status, answer = judged_plane.request("POST", f"{path}?dryRun=All", _eviction("no"))
+        status, answer = plane_with_webhook.request("POST", f"{path}?dryRun=All", _eviction("no"))
         time.sleep(0.1)
     assert status == 422
     assert [cause["field"] for cause in answer["details"]["causes"]] == ["spec.target.pod.uid"]
-    assert judged_plane.request("POST", f"{path}?dryRun=All", _eviction(_UID))[0] == 201
-    denied = judged_plane.kubectl("create", "-f", "-", stdin=json.dumps(_eviction("no")))
+    assert plane_with_webhook.request("POST", f"{path}?dryRun=All", _eviction(_UID))[0] == 201
+    denied = plane_with_webhook.kubectl("create", "-f", "-", stdin=json.dumps(_eviction("no")))
     assert "spec.target.pod.uid: Invalid value" in denied.stderr
