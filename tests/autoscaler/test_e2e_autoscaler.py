@@ -138,7 +138,7 @@ class TestEnabled:
         runner_goes_at_the_first_attempt_that_finds_it_idle(cluster)
 
     def test_holds_and_node_annotations_of_the_last_release_survive_an_upgrade(self, cluster):
-        """A pause keeps the add-on away, and its end starts it as an upgrade would."""
+        """Usher is paused during the setup. Resuming it starts the add-on as an upgrade would."""
         names = ("tainted", "called-then-tainted", "abandoned-then-tainted")
         pool = held_pool(cluster, *names, atMost="6h", **WHILE_BUSY)
         pool.patch(LEASE, {"metadata": {"annotations": {"usher.dev/paused": "upgrade"}}})

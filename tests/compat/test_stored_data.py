@@ -276,7 +276,7 @@ async def test_stored_probe_request_for_the_upstream_controller_keeps_its_unansw
     (probe,) = stored(release, "EvictionRequest", "upstream-probe")
     metadata, age = probe["metadata"], timedelta(minutes=5)
     since = metadata["creationTimestamp"]
-    if release in RELEASES[6:]:  # they replace an unanswered probe
+    if release in RELEASES[6:]:  # these releases replace an unanswered probe
         since = metadata["annotations"]["probe.usher.dev/unanswered-since"]
     clock = Mock(now=lambda: parse_time(since) + age)
     cluster = AsyncMock(get=AsyncMock(return_value=probe), time=clock)

@@ -121,7 +121,7 @@ class RecordedCluster:
                 resource = f"{each['kind'].lower()}s".replace("policys", "policies")
                 objects = store.pods if resource == "pods" else store.stored[resource]
                 del each["metadata"]["resourceVersion"]
-                each["metadata"].setdefault("generation", 1)  # the simulation counts it
+                each["metadata"].setdefault("generation", 1)  # the simulation increments it
                 objects[each["metadata"]["name"]] = each
 
     @property
@@ -161,7 +161,8 @@ async def taken_over(snapshot, pod, probe_problem="it answered 503"):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(_http_probe, "probe_session", nullcontext)
         patch.setattr(_http_probe, "ask", ask)
-        patch.setattr(_http_probe, "_pod_address", lambda _: "pod")  # 773fa55d's is the loopback
+        # The pod recorded with 773fa55d has a loopback address.
+        patch.setattr(_http_probe, "_pod_address", lambda _: "pod")
         patch.setattr(test_add_on, "Replica", partial(Replica, wait_probes=True))
         async with usher(takeover.world, wait=WaitSettings(probes=True)) as takeover.gate:
             yield takeover

@@ -155,7 +155,10 @@ class Workload(Node):
         return self.originals & {pod["metadata"]["name"] for pod in self.list("pods")}
 
     def respond(self):
-        """Let each active responder make its pod unready and complete. Undo that if it stays."""
+        """Let each active responder make its pod unready and complete its turn.
+
+        If the Eviction ends and the pod stays, make the pod ready again.
+        """
         pods = {pod["metadata"]["uid"]: pod for pod in self.list("pods")}
         for eviction in self.list("evictions"):
             name, target = eviction["metadata"]["name"], eviction["spec"]["target"]["pod"]

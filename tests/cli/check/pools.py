@@ -233,9 +233,10 @@ class Pool:
         return {each["metadata"]["name"]: each for each in items}
 
     def expire_disruptions(self, drained):
-        """Skip the two minutes for which a PDB takes a pod for the evicted one of the same name.
+        """Remove replacements from each PDB's ``disruptedPods`` instead of waiting two minutes.
 
-        That happens if the disruption controller is too slow to see the old pod go.
+        A PDB mistakes a replacement for the evicted pod of the same name if the disruption
+        controller is too slow to see the old pod's deletion.
         """
         for name, pdb in self.pdbs().items():
             disrupted = pdb["status"].get("disruptedPods", {})

@@ -29,7 +29,10 @@ NODES = (node("node-1"), node("node-2"))
 
 
 class FakeCluster:
-    """Serves lists by resource name, and the gate's answer. ``settings`` is None for an old one."""
+    """Serves lists by resource name, and the gate's answer.
+
+    ``settings`` is None for an old gate, which does not report its settings.
+    """
 
     def __init__(self, settings, webhooks, **lists):
         self.warnings = [describe_pod_admission(settings)] if settings else []

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.e2e
 EXAMPLES = Path(__file__).parents[3] / "examples/rbac"
 WAIT = {"atMost": "30m"}
 TIMES = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z|\b(\d+[hms])+\b|(?<=Seconds\": )\d+")
-"""They change between two runs."""
+"""Matches timestamps and durations, which differ between two runs."""
 ANY_OBJECT = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
 NODE_POOLS = {
     "metadata": {"name": "nodepools.karpenter.sh"},

@@ -55,7 +55,7 @@ NOT_INSTALLED = {"api-not-served", "gate-not-registered", "no-leader"}
 
 class Prediction(NamedTuple):
     outcomes: dict[str, str]
-    """Of each workload on the drained nodes."""
+    """The predicted outcome of each workload on the drained nodes."""
     down: dict[str, str]
     """The workloads whose pods go down or may."""
     flags: list[str]
@@ -72,9 +72,9 @@ class Prediction(NamedTuple):
 class Scene(NamedTuple):
     pool: Pool
     nodes: list[str]
-    """Those to drain."""
+    """The nodes to drain."""
     is_selected: bool
-    """Whether the check is told about them."""
+    """Whether ``usher check`` is run for these nodes only."""
     kinds: dict[str, str]
     """The resource of each workload."""
 
@@ -137,7 +137,10 @@ def deploy_what_fits(pool, app, replicas, pod, *, kind, **options):
 
 
 def add_workload(dice, pool, app, *, has_usher):
-    """Return its resource. No use of ``dice`` depends on what the scheduler does."""
+    """Add a random workload, and return its resource name.
+
+    No use of ``dice`` depends on what the scheduler does, so a seed is reproducible.
+    """
     pod, replicas, options = random_constraints(dice, pool), dice.choice((1, 2, 2, 3, 3)), {}
     if dice.random() < 0.3:
         pod |= apart(app, dice.choice((HOSTNAME, HOSTNAME, ZONE)))
@@ -297,7 +300,10 @@ def describe(scene):
 
 
 def lacks_a_pod(pods, replicas):
-    """Behind an unready pod, an ordered StatefulSet does not even create the one without a node."""
+    """Whether a pod is unschedulable or was never created.
+
+    An ordered StatefulSet creates no further pod while an earlier one is unready.
+    """
     return "Unschedulable" in str(pods) or (any(map(is_unready, pods)) and len(pods) < replicas)
 
 
@@ -382,7 +388,7 @@ def test_kubectl_drain_does_what_check_predicted_for_random_clusters(
     kubeconfig, tested = ("--kubeconfig", cluster.plane.kubeconfig()), Counter()
     with ExitStack() as stack, ThreadPoolExecutor(AT_ONCE) as threads:
         if has_usher:
-            # While a PDB refuses the pod, surge has no timeout. So this one decides no outcome.
+            # Surge does not time out while a PDB refuses the pod, so this flag changes no outcome.
             stack.enter_context(installed(cluster, tmp_path, "--surge-timeout", "10s"))
             eventually(lambda: usher("check", "-n", "default", *kubeconfig).exit_code == 0, "ready")
         else:

@@ -491,7 +491,7 @@ def respond(pool):
 
 
 def age_holds(pool, span, aged):
-    """Move the clocks of each hold back once for each start, and note that in ``aged``."""
+    """Move each hold's clocks back by ``span``. ``aged`` ensures that this happens only once."""
     for hold in pool.call("GET", pool.path("evictionholds"))["items"]:
         name, status = hold["metadata"]["name"], hold.get("status", {})
         if "limitTime" not in status or (name, status["limitTime"]) in aged:

@@ -1,4 +1,4 @@
-"""What an object or a generator carries for another tool is validated too."""
+"""Values that an object or a generator embeds for another tool are validated too."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""An error in a file stands unless there is evidence that it is never applied."""
+"""An error in a file is reported unless there is evidence that it is never applied."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A variable is excused only where Flux substitutes it, and only in the value that holds it."""
+"""A variable is accepted only where Flux substitutes it, and only in the value that contains it."""
 
 import json
 
