@@ -22,7 +22,7 @@ def get(service, path="", timeout=30):
 
 
 class Server:
-    """Only answers."""
+    """Serves HTTP requests, and does no background work."""
 
     def run(self):
         """Work in the background."""

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.e2e
 START_SECONDS = 4
 ROLLOUT_START_SECONDS = 8
 SLACK_SECONDS = 60
-"""For a change of leader, the tool's retry and a busy machine. Surge's own timeout is 600."""
+"""Allows for a leader change, the tool's retry and a busy machine. Surge times out after 600."""
 CANNOT_STAY_UP = "stateful-one"
 
 
@@ -180,7 +180,7 @@ def test_at_most_a_quarter_of_a_workload_is_unavailable(upgrade):
 
 
 def test_last_pod_of_a_broken_workload_is_held_until_its_time_limit_and_no_longer(upgrade):
-    """It goes last, so its wait can also last until the node's healthy workloads have left."""
+    """The pod is evicted last, so it may also wait for the healthy workloads on its node."""
     history = upgrade.history
     for app in BROKEN:
         pods = {p["metadata"]["uid"]: p for p in upgrade.pool.first_pods if app_of(p) == app}

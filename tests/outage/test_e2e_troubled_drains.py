@@ -45,8 +45,8 @@ def wait_until(timestamp):
     eventually(lambda: time.time() > timestamp, "the policy's own limit has passed")
 
 
-def wait_for_last_places(pool):
-    """Return when both databases name the Job's pod, and show its limit."""
+def wait_until_databases_go_last(pool):
+    """Wait until both databases' holds name the Job's pod and show the Job's limit."""
 
     def go_last():
         statuses = hold_statuses(pool)
@@ -72,7 +72,7 @@ def test_node_bound_databases_are_evicted_after_a_held_job_despite_a_controller_
         controller = stack.enter_context(controlled(cluster, tmp_path / "first", *FLAGS))
         drains = [tool(pool.node(0), tmp_path) for tool, pool in pools.items()]
         for pool in pools.values():
-            wait_for_last_places(pool)
+            wait_until_databases_go_last(pool)
         one_retry_after_at_most = time.time() + 25
         controller.kill()
         stack.enter_context(controlled(cluster, tmp_path / "second", *FLAGS))
@@ -142,7 +142,7 @@ def healthy_pods_go_one_at_a_time_beside_a_broken_one(cluster, folder):
     assert fewest_ready_in_a_drain(pool, folder) == 2
 
 
-def stuck_rollout_takes_no_place(cluster, folder):
+def healthy_pods_go_one_at_a_time_during_a_stuck_rollout(cluster, folder):
     pool = three_pods_on_one_node(cluster)
     template = {"metadata": {"annotations": {START_SECONDS: "inf"}}}
     pool.call("PATCH", pool.path("deployments", "web"), {"spec": {"template": template}})
@@ -192,7 +192,7 @@ def scale_down_warning_is_only_for_a_held_pod(cluster, _folder):
 SCENES = (
     resumed_drain_takes_turns_again,
     healthy_pods_go_one_at_a_time_beside_a_broken_one,
-    stuck_rollout_takes_no_place,
+    healthy_pods_go_one_at_a_time_during_a_stuck_rollout,
     steps_of_a_workflow_are_not_held,
     scale_down_warning_is_only_for_a_held_pod,
 )

@@ -77,7 +77,7 @@ class Observer:
 
     def __init__(self):
         self.pods = {}
-        """By UID, those that nobody has deleted. Replaced as a whole, so threads may read it."""
+        """Undeleted pods by UID. The dict is replaced as a whole, so threads may read it."""
         self.minimums = {}
         """By ``app`` label, how many pods must be ready."""
         self.drained = set()

@@ -140,7 +140,8 @@ class Subject(Node):
         if self.fate is Fate.KEPT:
             eventually(lambda: not self.active_responders, "no responder has a turn any more")
             assert ("deadline" in run.output.lower(), self.stays) == (True, True), run.output
-        if self.fate is Fate.REFUSED:  # the refusal has a cause: a request starts the responder
+        if self.fate is Fate.REFUSED:
+            # Show that the refusal is justified: a request does start the responder.
             self.request(self.pod, "control")
             self.wait_for_turn(POD)
 

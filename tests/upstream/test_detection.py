@@ -60,7 +60,7 @@ class Server:
         self.detector.check_eviction({"metadata": {"managedFields": [entry]}})
 
     async def states(self, seconds, *, is_writing=False):
-        """Poll for so long, and return the state after each poll."""
+        """Poll for ``seconds``, and return the state after each poll."""
         found = []
         for _ in range(seconds // TICK):
             self.now += timedelta(seconds=TICK)

@@ -119,7 +119,7 @@ def test_surge_is_added_only_for_deployments(policies, owner, has_surge, wanted)
 
 
 def troubled(names, unready, since=-10, new="", **changes):
-    """A workload whose ``unready`` pods have been so since that second of the drain."""
+    """A workload whose ``unready`` pods became unready ``since`` seconds into the drain."""
     state = workload(names, unready, new=new)
     replicas = [
         e if e.is_available else e._replace(unready_since=at(since)) for e in state.replicas

@@ -100,7 +100,7 @@ def warning(node, reason):
 
 
 def test_then_evict_flag_skips_a_responder_without_waiting_for_a_watch_event(cluster, tmp_path):
-    """It runs before the scenarios: their writes would hide a gate that waits for a watch."""
+    """Runs before the scenarios, whose writes would hide that the gate waits for a watch event."""
     control, node = Node(cluster), Node(cluster)
     control.run_pod("db-0")
     node.run_pod("db-0", FIRST)
@@ -168,7 +168,7 @@ def returning_drain_reaches_the_limit(between, cluster, folder):
     assert "at the limit of 30m" in warning(node, "EvictionWaitExpired")
 
 
-def cordon_keeps_no_clock(case, cluster, folder):
+def cordon_does_not_prevent_a_clock_reset(case, cluster, folder):
     """The control's drain returns after 100 minutes, and its clock has run out."""
     (node, pod), (control, other) = runners = [busy_runner(cluster, HALF_HOUR) for _ in range(2)]
     for each, runner in runners:
@@ -187,7 +187,7 @@ def cordon_keeps_no_clock(case, cluster, folder):
     assert f"The clock was started at {start} by admin." in warning(control, "EvictionWaitExpired")
 
 
-def hold_of_release_3_stays_waiting_until_its_caller_is_silent(minutes, cluster, _folder):
+def hold_of_release_3_stays_waiting_until_the_calls_stop(minutes, cluster, _folder):
     node, pod = busy_runner(cluster)
     target, time = PodReference(name="runner", uid=pod["metadata"]["uid"]), ago(minutes=minutes)
     request = request_document(node.namespace, target, "jane", parse_time(time))
@@ -205,7 +205,7 @@ def hold_of_release_3_stays_waiting_until_its_caller_is_silent(minutes, cluster,
     assert (status["lastCaller"], status["clocks"]["startTime"]) == ("jane", time)
 
 
-def old_call_does_not_spend_the_time_of_a_new_job(cluster, folder):
+def new_job_gets_a_new_clock_after_an_idle_minute(cluster, folder):
     """The control's first job is still running."""
     (node, pod), (control, other) = runners = [busy_runner(cluster, HALF_HOUR) for _ in range(2)]
     for each, runner in runners:
@@ -266,8 +266,8 @@ def withdraw_clears_the_clock(tool, cluster, folder):
     assert_clock_starts_now(node, timedelta(minutes=30))
 
 
-def then_evict_passes_a_wait(pdb, cluster, folder):
-    """The control has a deadline alone."""
+def then_evict_skips_a_wait(pdb, cluster, folder):
+    """The control has ``--deadline`` without ``--then-evict``."""
     (node, _), (control, kept) = runners = [busy_runner(cluster) for _ in range(2)]
     for each, _ in runners if pdb else ():
         each.create_pod("spare", node=Node(cluster).name, labels={"app": "runner"})
@@ -375,7 +375,7 @@ SCENARIOS = {
     **{
         each.__name__: each
         for each in (
-            old_call_does_not_spend_the_time_of_a_new_job,
+            new_job_gets_a_new_clock_after_an_idle_minute,
             no_slot_is_granted_while_a_plain_pod_is_being_evicted,
         )
     },
@@ -387,19 +387,19 @@ SCENARIOS = {
         control="control",
     ),
     **_variants(
-        cordon_keeps_no_clock,
+        cordon_does_not_prevent_a_clock_reset,
         drain="cordoned by the drain",
         later="cordoned after the call",
         policies="second policy",
     ),
-    **_variants(hold_of_release_3_stays_waiting_until_its_caller_is_silent, recent=1, silent=30),
+    **_variants(hold_of_release_3_stays_waiting_until_the_calls_stop, recent=1, silent=30),
     **_variants(
         job_stays_until_its_node_has_not_been_ready_for_five_minutes, false=False, unknown=True
     ),
     **_variants(tenant_cannot_set_the_clock, past=2020, future=2099, control=None),
     **_variants(operator_sees_and_overrides_a_hold, **TOOLS),
     **_variants(withdraw_clears_the_clock, **TOOLS),
-    **_variants(then_evict_passes_a_wait, started=False, queued=True),
+    **_variants(then_evict_skips_a_wait, started=False, queued=True),
     **_variants(
         job_on_a_reclaimed_node_is_released,
         kubectl=(KubectlDrain, RECLAIM_TAINTS[0]),

@@ -161,7 +161,7 @@ def test_gate_resets_the_clock_after_two_hours_without_a_call_even_with_no_contr
 
 
 async def test_http_probe_that_passes_for_a_minute_resets_an_expired_clock(cluster, aiohttp_server):
-    """The control's endpoint says no all the time. Both clocks have run out by then."""
+    """The control's endpoint always answers 503. Both clocks run out before the probe passes."""
     answers = {"called": 503, "control": 503}
     node, wait = Node(cluster), UNTIL | {"atMost": "5m"}
 

@@ -1,4 +1,4 @@
-"""A yes admits one pod of a workload, and the next pod is asked only afterwards."""
+"""A passed probe admits one pod of a workload, and the next pod is probed only afterwards."""
 
 import random
 from datetime import timedelta
@@ -55,7 +55,8 @@ def test_new_leader_blocks_other_replicas_while_one_is_terminating():
 def admitted_calls(calls, chance, seconds):
     """Return the seconds at which each pod is admitted. A PDB refuses it, so none ever leaves.
 
-    ``calls`` has the seconds of each pod's calls. As in a record, at most one in 30 is seen.
+    ``calls`` has the seconds of each pod's calls. As in an EvictionHold, at most one call is
+    recorded every 30 seconds.
     """
     turn, passed, recorded = WorkloadTurn("StatefulSet/db"), {}, {}
     admitted = {uid: [] for uid in calls}

@@ -24,7 +24,7 @@ def world():
 
 @pytest.fixture
 def problems(monkeypatch):
-    """By pod, why its endpoint says no. The others say yes."""
+    """By pod name, why its probe fails. The probes of all other pods pass."""
     found = {}
 
     async def ask(_session, name):
