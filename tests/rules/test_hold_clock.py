@@ -187,7 +187,7 @@ def test_minute_before_a_clock_reset_counts_from_when_the_policys_last_condition
     assert (limit(hold, inputs(both), 60.9), limit(hold, inputs(both), 61)) == (240, 301)
 
 
-def test_timer_of_a_satisfied_policy_is_reset_although_another_policy_still_holds_the_pod():
+def test_clock_of_a_satisfied_policy_is_reset_although_another_policy_still_holds_the_pod():
     hold = review(call(NEW, inputs("busy", "job")), 1, inputs("busy", "job", busy=False))
     hold = review(hold, 2, inputs("busy", "job"))
     assert limit(hold, inputs("busy", "job"), 10) == 250
