@@ -47,7 +47,9 @@ def _empty_selector(
 
 
 def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
-    others = {each.field: each.read(wait) for each in CONDITIONS if each.field != "while"}
+    values = dict(_walk(WAIT_FIELD, wait))
+    names = (each.field.partition(".")[0] for each in CONDITIONS if each.field != "while")
+    others = {name: values[WAIT_FIELD.child(name)] for name in names}
     path, has_others = WAIT_FIELD.child("while"), any(others.values())
     if not has_others:
         yield from _empty_selector(path, wait.while_, empty_fields)

@@ -16,6 +16,7 @@ from rules._warnings.empty_fields import find_empty_fields, read_stored_policy
 from rules._warnings.installation import Installation
 from rules._warnings.policies import policy_warnings, surge_label_warnings
 from rules._warnings.policy_status import SelectedPods, plan_status
+from rules._warnings.slips import find_slips
 from rules._warnings.window_gaps import longest_gap
 from rules._warnings.workloads import pod_warnings
 from rules.api import Pod
@@ -260,6 +261,13 @@ def test_stored_policy_with_a_likely_mistake_stays_valid_and_gets_a_warning(spec
     (condition,) = plan_status(subject, [], EXCLUDING, NOW, empty_fields).conditions
     assert (condition.status, condition.reason) == ("False", reason)
     assert condition.message.startswith(f"{field}: ")
+
+
+def test_until_without_an_endpoint_counts_as_a_condition_for_the_empty_field_warning():
+    wait = {"atMost": "1h", "keepAvailable": False, "until": {}}
+    document = json.dumps({"spec": {"podSelector": {}, "wait": wait}}).encode()
+    subject, empty_fields = read_stored_policy(ResponderPolicy, document)
+    assert list(find_slips(subject.spec, empty_fields)) == []
 
 
 def test_empty_fields_mean_the_same_as_absent_ones():
