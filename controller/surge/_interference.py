@@ -17,6 +17,7 @@ from controller.surge.model import (
     SetMinReplicas,
     SetReplicas,
 )
+from controller.surge.ownership import _entries_owning
 from controller.surge.reader import ObservedDeployment
 
 _MAX_REVERTS: Final = 3
@@ -104,7 +105,5 @@ class Interference:
 
 def _field_manager(document: Mapping[str, Any] | None, name: str) -> str:
     """Name the client that owns the field ``name`` of the object's spec."""
-    for entry in document["metadata"].get("managedFields", ()) if document else ():
-        if f"f:{name}" in entry.get("fieldsV1", {}).get("f:spec", {}):
-            return f"field manager {entry.get('manager', '')}"
-    return "another client"
+    entry = next(_entries_owning(document["metadata"], name), None) if document else None
+    return f"field manager {entry.get('manager', '')}" if entry else "another client"
