@@ -11,11 +11,7 @@ from controller.surge._pdbs import PdbMargin, without_surge
 from controller.surge._pod_states import PodStates
 from controller.surge._turn import WaitingTurn
 from controller.surge.deployments import ReplicaPod
-from controller.surge.model import (
-    PodToReplace,
-    ReplacementPhase,
-    Surge,
-)
+from controller.surge.model import PodToReplace, ReplacementPhase, Surge
 from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.store import SurgeStore
 from rules.pdbs import find_pdb_denial, pdbs_for_pod

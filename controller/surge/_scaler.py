@@ -14,9 +14,7 @@ from controller.surge._interference import Interference
 from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
 from controller.surge._observer import Basis, DeploymentObserver, Observation
 from controller.surge._rejected_minimum import RETRY_TIME, RaisedMinimum, minimum_restored_by
-from controller.surge.events import (
-    replicas_ownership_event,
-)
+from controller.surge.events import replicas_ownership_event
 from controller.surge.model import (
     ReplacementPhase,
     SetDeletionCost,

@@ -7,9 +7,7 @@ from datetime import datetime
 from typing import Final, TypeAlias
 
 from controller.eviction.routing import WorkItem
-from controller.surge.model import (
-    ReplacementProblem,
-)
+from controller.surge.model import ReplacementProblem
 from rules.states import HEARTBEAT_DEADLINE
 
 REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"

@@ -35,10 +35,7 @@ from controller.surge._protection import ProtectionReader
 from controller.surge._scaler import Scaler, WorkloadWrite, deployment_reference
 from controller.surge._turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
 from controller.surge.deployments import MetadataOnlyObject
-from controller.surge.events import (
-    no_replacement_event,
-    replacement_events,
-)
+from controller.surge.events import no_replacement_event, replacement_events
 from controller.surge.metrics import SurgeMetrics
 from controller.surge.model import (
     PodToReplace,
