@@ -47,7 +47,6 @@ from rules.request_metadata import (
     is_descheduler_request,
     is_queued,
     last_eviction_call_time,
-    queued_reason,
     time_from_annotation,
     wants_eviction,
 )
@@ -222,18 +221,15 @@ class _EvictionSlotAllocator:
         return held.pod.is_primary, is_silent, is_blocked, held.queued_time, held.pod.name
 
     def plan_updates(self, held: GatedPod) -> Iterator[GateRequestUpdate]:
-        request = held.request
         if held.wait.holds:
-            yield from _block_for_wait(held)
+            yield from _block_request(held, held.wait.message)
         elif (blocker := self._find_blocker(held.pod) or self._backoff(held)) is not None:
-            if queued_reason(request) != blocker.message or held.has_annotation(OFFER_ANNOTATION):
-                changes = {BLOCKER_ANNOTATION: blocker.message, OFFER_ANNOTATION: None}
-                yield GateRequestUpdate(QueueAction.BLOCK, request, changes)
+            yield from _block_request(held, blocker.message)
             yield from self._preempt_idle_request(held, set(blocker.holders))
         elif self._is_client_retrying(held) and not held.has_annotation(BLOCKER_ANNOTATION):
             self._started[held.pod.name] = held.pod
             changes = {**_LEAVE_QUEUE, **_drain_annotations(held), **self._old_preemption(held)}
-            yield GateRequestUpdate(QueueAction.GRANT, request, changes)
+            yield GateRequestUpdate(QueueAction.GRANT, held.request, changes)
         elif self._find_blocker(held.pod, self._offered) is None:
             yield from self._reserve_slot_for_retry(held)
 
@@ -305,8 +301,8 @@ class _EvictionSlotAllocator:
         return self._now - held.last_attempt_time < RETRY_WINDOW
 
 
-def _block_for_wait(held: GatedPod) -> Iterator[GateRequestUpdate]:
-    wanted = {BLOCKER_ANNOTATION: held.wait.message, OFFER_ANNOTATION: None}
+def _block_request(held: GatedPod, reason: str) -> Iterator[GateRequestUpdate]:
+    wanted = {BLOCKER_ANNOTATION: reason, OFFER_ANNOTATION: None}
     stored = held.request.metadata.annotations
     if any(stored.get(name) != value for name, value in wanted.items()):
         yield GateRequestUpdate(QueueAction.BLOCK, held.request, wanted)
