@@ -9,15 +9,8 @@ from typing import Final, NamedTuple, TypeAlias
 
 import structlog
 
-from cluster.failures import (
-    ClusterFailure,
-    Conflict,
-    Forbidden,
-    NotFound,
-    Rejected,
-    ServerFailure,
-    TooManyRequests,
-)
+from cluster.backoff import retry_after
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.work_queue import WorkQueue
 from controller.eviction.routing import POOLS, WorkItem
 from controller.eviction.verification import UNPROVED_SECONDS, StaleCacheError
@@ -60,9 +53,7 @@ def retry_policy_for(failure: ClusterFailure) -> RetryPolicy:
             return RetryPolicy(retry=False, level="info", event=event)
         case Forbidden():
             return RetryPolicy(at_least=PERMISSION_SECONDS, event=failure.explanation)
-        case TooManyRequests() | ServerFailure():
-            return RetryPolicy(at_least=failure.retry_after or 0.0)
-    return _RETRY_POLICIES.get(type(failure), RetryPolicy())
+    return _RETRY_POLICIES.get(type(failure), RetryPolicy(at_least=retry_after(failure)))
 
 
 _RETRY_POLICIES: Final = {

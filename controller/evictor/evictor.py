@@ -8,7 +8,7 @@ from functools import partial
 import msgspec
 import structlog
 
-from cluster.backoff import jittered
+from cluster.backoff import jittered, retry_after
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -204,7 +204,7 @@ class Evictor:
         self, key: Key, eviction: Eviction, pod: PodReference, options: DeleteOptions
     ) -> None:
         """Call ``pods/eviction`` and record the attempt. Connection and 401 errors propagate."""
-        result, message, retry_after = AttemptResult.ACCEPTED, "", 0.0
+        result, message, min_delay = AttemptResult.ACCEPTED, "", 0.0
         try:
             await self._writer.evict(
                 Key(key.namespace, pod.name), pod.uid, msgspec.to_builtins(options)
@@ -213,11 +213,10 @@ class Evictor:
             raise  # not specific to this pod
         except (TooManyRequests, Conflict, Forbidden, NotFound, Rejected, ServerFailure) as failure:
             result, message = _classify_failure(failure), _error_message(failure)
-            if isinstance(failure, (TooManyRequests, ServerFailure)):
-                retry_after = jittered(failure.retry_after or 0.0)
+            min_delay = jittered(retry_after(failure))
         uid = eviction.metadata.uid
         before = self._attempts.get(uid) or recover_attempts(eviction)
-        attempts = before.with_attempt(self._now(), result, message, timedelta(seconds=retry_after))
+        attempts = before.with_attempt(self._now(), result, message, timedelta(seconds=min_delay))
         stored = self._cache.evictions.get(key)
         if stored is not None and stored.uid == uid:  # else it was deleted meanwhile
             self._attempts[uid] = attempts
