@@ -16,6 +16,7 @@ from cluster.event import Event
 from cluster.key import Key
 from controller.eviction.planning.assumptions import PodIsGone
 from controller.eviction.planning.deadline import without_stale_requests
+from controller.eviction.planning.events import eviction_denied_event
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
@@ -193,7 +194,7 @@ def _wait_for_client_retry(
         names = " and ".join(each.metadata.name for each in denial.budgets)
         message = f"{RETRY_BLOCKED_PREFIX}the disruption budget {names} blocks it: {denial.reason}."
         plan = _plan_status_if_due(stored, now, message=message[:MAX_MESSAGE])
-        return plan._replace(stuck=Event("EvictionRefused", message, is_warning=True))
+        return plan._replace(stuck=eviction_denied_event(message))
     if stored.heartbeat_time is None and waited < FIRST_REPORT_DELAY:
         return EvictorPlan(requeue_after=FIRST_REPORT_DELAY - waited)
     plan = _plan_status_if_due(stored, now, message=AWAITING_RETRY_MESSAGE)
