@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import aiohttp
 import structlog
@@ -18,13 +18,13 @@ from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import PODS
-from cluster.store import Entry
 from controller._hold.checker import WaitChecker
 from controller.add_on import AddOnContext
-from controller.eviction.caches import PodCacheEntry, unpack_pod
+from controller.eviction.caches import unpack_pod
 from controller.eviction.writer import NotLeadingError
 from controller.wait import _http_probe
 from controller.wait._turns import WorkloadState, WorkloadTurn, last_turn_call
+from controller.wait._workloads import CachedPod
 from rules._hold.conditions import policy_waits
 from rules._hold.probes import ProbeResult, needed_probes, record_probe
 from rules._hold.record import LAPSE_TIME, ConditionKind
@@ -38,7 +38,6 @@ INTERVAL_SECONDS: Final = 2.0
 MAX_CONCURRENT: Final = 100
 """Calls in flight to endpoints that answer, and as many again to endpoints that timed out."""
 
-_Workload: TypeAlias = tuple[str, str]
 _log = structlog.get_logger()
 
 
@@ -46,7 +45,7 @@ _log = structlog.get_logger()
 class _ProbedPod:
     key: Key
     uid: str
-    workload: _Workload
+    workload: Key
     """Its namespace and owner. A pod without an owner is a workload of its own."""
     document: Mapping[str, Any] | None = None
     changes: int = 0
@@ -59,7 +58,7 @@ class Prober:
         self._waits = waits
         self._now = core.cluster.time.now
         self._pods: dict[str, _ProbedPod] = {}
-        self._turns: dict[_Workload, WorkloadTurn] = {}
+        self._turns: dict[Key, WorkloadTurn] = {}
         self._prompt = asyncio.Semaphore(MAX_CONCURRENT)
         self._hanging = asyncio.Semaphore(MAX_CONCURRENT)
 
@@ -94,7 +93,7 @@ class Prober:
                 found[pod.uid] = self._pods.get(pod.uid, new)
         return found
 
-    async def _has_probe(self, pod: Entry[PodCacheEntry]) -> bool:
+    async def _has_probe(self, pod: CachedPod) -> bool:
         try:
             policies = await self._core.policies.read_wait_policies(pod.key.namespace)
         except (ClusterFailure, DecodeError):
@@ -106,8 +105,8 @@ class Prober:
     def _observe_workloads(self) -> None:
         now, probed = self._now(), {pod.workload for pod in self._pods.values()}
         for workload in probed:
-            self._turns.setdefault(workload, WorkloadTurn(workload[1]))
-        members: dict[_Workload, list[Entry[PodCacheEntry]]] = defaultdict(list)
+            self._turns.setdefault(workload, WorkloadTurn(workload.name))
+        members: dict[Key, list[CachedPod]] = defaultdict(list)
         for pod in self._core.view.pods if self._turns else ():
             if (workload := _workload_of(pod)) in self._turns:
                 members[workload].append(pod)
@@ -121,7 +120,7 @@ class Prober:
             if workload not in probed and turn.is_free(now):
                 del self._turns[workload]
 
-    def _is_leaving(self, pod: Entry[PodCacheEntry], now: datetime) -> bool:
+    def _is_leaving(self, pod: CachedPod, now: datetime) -> bool:
         if pod.value.health.is_deleted:
             return (
                 now - (unpack_pod(pod.value.kept).metadata.deletion_timestamp or now) < STUCK_TIME
@@ -196,5 +195,5 @@ class Prober:
             await holds.update(hold, partial(record_probe, result=result))
 
 
-def _workload_of(pod: Entry[PodCacheEntry]) -> _Workload:
-    return pod.key.namespace, pod.value.health.workload or f"Pod/{pod.key.name}"
+def _workload_of(pod: CachedPod) -> Key:
+    return Key(pod.key.namespace, pod.value.health.workload or f"Pod/{pod.key.name}")
