@@ -55,5 +55,6 @@ class AbsentResponderAddOn(AddOn):
 
 def _turn_of(entry: Entry[Eviction] | None) -> ActiveResponder | None:
     # An Eviction that has ended is compressed.
-    is_open = entry is not None and isinstance(entry.kept, Eviction)
-    return find_active_responder(entry.value.status) if entry is not None and is_open else None
+    if entry is None or not isinstance(entry.kept, Eviction):
+        return None
+    return find_active_responder(entry.kept.status)

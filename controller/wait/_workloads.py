@@ -33,10 +33,10 @@ def template_of(pod: CachedPod) -> str:
     return next((value for label, value in pod.value.labels if label in _TEMPLATE_LABELS), "")
 
 
-def is_replica(pod: CachedPod | None) -> bool:
-    if pod is None or not pod.value.health.is_service:
-        return False
+def is_replica(pod: CachedPod) -> bool:
     health = pod.value.health
+    if not health.is_service:
+        return False
     has_ended = health.phase in TERMINAL_PHASES
     return counts_as_replica(health.workload, is_terminating=health.is_deleted, has_ended=has_ended)
 
