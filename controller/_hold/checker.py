@@ -105,7 +105,7 @@ class WaitChecker:
 
     async def selects(self, key: Key) -> bool:
         """Whether a wait policy selects the cached pod."""
-        return bool(await self.responders(key, has_surge=False))
+        return bool(await self._selecting_policies(key))
 
     async def responders(self, key: Key, *, has_surge: bool) -> tuple[EvictionResponder, ...]:
         """Return the built-in responders that the cached pod's wait policies need."""
