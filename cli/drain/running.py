@@ -72,7 +72,7 @@ class DrainRun:
                 f"handles Evictions in this cluster. Leave {'them' if flags[1:] else 'it'} out, "
                 f"or {TURN_OFF}."
             )
-        volumes = DetachWait(cluster, _whole_nodes(spec), self._printer.print_volume_wait)
+        volumes = DetachWait(cluster, spec.whole_nodes, self._printer.print_volume_wait)
         drain = Drain(cluster, observer, spec, context, volumes=volumes)
         await drain.select_pods()
         results = drain.preflight_results()
@@ -102,7 +102,7 @@ class DrainRun:
     async def _cordon_and_evict(self, drain: Drain, spec: DrainSpec, volumes: DetachWait) -> int:
         self.has_written = True
         await drain.cordon()
-        display = self._printer.progress(_whole_nodes(spec), unconfirmed=volumes.unconfirmed)
+        display = self._printer.progress(spec.whole_nodes, unconfirmed=volumes.unconfirmed)
         with display as show_progress, suppress(TimeoutError):
 
             def show(progress: DrainProgress) -> None:
@@ -176,11 +176,6 @@ class DrainRun:
         for cause in causes:
             click.echo(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
         return with_denied_surges(context, pods)
-
-
-def _whole_nodes(spec: DrainSpec) -> tuple[str, ...]:
-    """Return the nodes that are empty when the command has finished."""
-    return spec.nodes if spec.is_node_drain and not spec.pod_selector else ()
 
 
 def _field_selectors(nodes: tuple[str, ...]) -> list[str]:

@@ -69,6 +69,11 @@ class DrainSpec:
         """True for ``usher drain``, False for ``usher evict``, which cordons nothing."""
         return self.pods is None
 
+    @property
+    def whole_nodes(self) -> tuple[str, ...]:
+        """The nodes that are empty when the drain has finished."""
+        return self.nodes if self.is_node_drain and not self.pod_selector else ()
+
     def includes_pod(self, pod: DrainedPod) -> bool:
         """Whether the drain targets ``pod``, ignoring the pod selector and preflight checks."""
         is_on_node = pod.spec.node_name in self.nodes

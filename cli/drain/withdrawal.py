@@ -78,7 +78,7 @@ async def withdraw_requests(
         if hold.is_open and hold.status.callers and hold.spec.pod.uid not in counted:
             result.count += 1
             result.callers.add(hold.status.last_caller)
-    for node in spec.nodes if spec.is_node_drain and not spec.pod_selector else ():
+    for node in spec.whole_nodes:
         await _patch(cluster, NODES, Key("", node), {"spec": {"unschedulable": None}}, dry_run)
         result.uncordoned.append(node)
     return result
