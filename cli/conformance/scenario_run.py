@@ -72,7 +72,7 @@ class ScenarioRun:
         found = [
             PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
             for pod in pods
-            if not (pod.has_ended or pod.is_terminating or pod.spec.scheduling_group)
+            if pod.is_active and not pod.spec.scheduling_group
         ]
         free = [pod for pod in found if pod not in taken]
         if len(free) < count:

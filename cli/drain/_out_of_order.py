@@ -93,8 +93,9 @@ def can_move_standby(
     now: datetime,
 ) -> bool:
     """Whether the standby's workload is whole, and its operator has had time to switch over."""
-    pods = [pod for pod in namespace_pods if _is_sibling(pod, standby) and not pod.has_ended]
-    original_count = sum(_is_sibling(pod, standby) for pod in history.seen.values())
+    workload = standby.workload_key
+    pods = [pod for pod in namespace_pods if pod.workload_key == workload and not pod.has_ended]
+    original_count = sum(pod.workload_key == workload for pod in history.seen.values())
     if len(pods) < original_count:
         return False  # an evicted pod has no replacement yet
     others = [pod for pod in pods if pod.metadata.uid != standby.metadata.uid]
@@ -111,10 +112,6 @@ def can_move_standby(
 
 def _started(state: DrainState) -> tuple[DrainedPod, ...]:
     return (*state.waiting, *state.due)
-
-
-def _is_sibling(pod: DrainedPod, other: DrainedPod) -> bool:
-    return (pod.metadata.namespace, pod.workload) == (other.metadata.namespace, other.workload)
 
 
 def _ready_since(pod: DrainedPod) -> datetime:
