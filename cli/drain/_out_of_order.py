@@ -48,7 +48,7 @@ def pods_in_namespace(state: DrainState, namespace: str) -> DrainState:
 
 def unready_pods_that_block(state: DrainState, protection: Protection) -> Iterator[DrainedPod]:
     """Yield the unready pods of later nodes that count against a PDB that blocks the drain."""
-    blocking = [pdb for pod in _started(state) for pdb in protection.blocking_pdbs(pod)]
+    blocking = [pdb for pod in state.started for pdb in protection.blocking_pdbs(pod)]
     for pod in state.later:
         checked = pod.pdb_check_input
         if not checked.is_ready and any(pdb_selects_pod(pdb, checked) for pdb in blocking):
@@ -62,7 +62,7 @@ def movable_standbys(state: DrainState, protection: Protection) -> list[DrainedP
     comes last, and only if PDBs block the started pods: a policy's hold ends without any standby.
     """
     blocked, moving, outside_pdbs = set(), set(), set()
-    for pod in _started(state):
+    for pod in state.started:
         if protection.blocks(pod) and not pod.is_terminating:
             blocked.add(pod.workload)
         else:
@@ -108,10 +108,6 @@ def can_move_standby(
     if not elsewhere:
         return True
     return now - max(history.cordoned, *map(_ready_since, elsewhere)) >= SWITCHOVER_TIME
-
-
-def _started(state: DrainState) -> tuple[DrainedPod, ...]:
-    return (*state.waiting, *state.due)
 
 
 def _ready_since(pod: DrainedPod) -> datetime:

@@ -201,7 +201,7 @@ class Drain:
             return
         self._last_order_check = now
         held = {uid for uid, result in self._preflight_cache.items() if result.wait.holds_now}
-        started = {pod.metadata.namespace for pod in (*state.waiting, *state.due)}
+        started = {pod.metadata.namespace for pod in state.started}
         for namespace in started & {pod.metadata.namespace for pod in state.later}:
             protection = _out_of_order.Protection(await list_pdbs(self._cluster, namespace), held)
             local = _out_of_order.pods_in_namespace(state, namespace)

@@ -88,8 +88,12 @@ class DrainState(NamedTuple):
     """Why a pod is queued, by UID."""
 
     @property
+    def started(self) -> tuple[DrainedPod, ...]:
+        return (*self.waiting, *self.due)
+
+    @property
     def unfinished(self) -> tuple[DrainedPod, ...]:
-        return (*self.waiting, *self.due, *self.later)
+        return (*self.started, *self.later)
 
     @property
     def is_over(self) -> bool:
