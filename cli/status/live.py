@@ -72,24 +72,18 @@ class StatusCache(Generic[PodT]):
             "usher_status_reading_failures", "Failed reads.", ["resource", "kind"], registry=None
         )
         self._pods = [
-            self._new_informer(PODS, read_pod, namespace, fields=fields, selector=pod_selector)
+            self._new_informer(PODS, read_pod, fields=fields, selector=pod_selector)
             for fields in pod_fields
         ]
-        self._evictions = self._new_informer(EVICTIONS, partial(decode, Eviction), namespace)
-        self._requests = self._new_informer(
-            EVICTION_REQUESTS, partial(decode, EvictionRequest), namespace
-        )
+        self._evictions = self._new_informer(EVICTIONS, partial(decode, Eviction))
+        self._requests = self._new_informer(EVICTION_REQUESTS, partial(decode, EvictionRequest))
         # Optional: an earlier release has no such CRD, and its roles lack the permission.
         self._holds = self._new_informer(
-            HOLDS, lambda document: decode_hold(document, cluster.time.now()), namespace
+            HOLDS, lambda document: decode_hold(document, cluster.time.now())
         )
 
     def _new_informer(
-        self,
-        resource: Resource,
-        read: Callable[[Encoded], ValueT],
-        namespace: str,
-        **selectors: str,
+        self, resource: Resource, read: Callable[[Encoded], ValueT], **selectors: str
     ) -> Informer[ValueT]:
         return Informer(
             self._cluster,
@@ -99,7 +93,7 @@ class StatusCache(Generic[PodT]):
             lambda _: self._changed.set(),
             self._failures,
             lambda _: None,
-            namespace=namespace,
+            namespace=self._namespace,
             **selectors,
         )
 
