@@ -12,8 +12,8 @@ from enum import Enum, auto
 from pathlib import Path
 from typing import Any, Final
 
-from cli.manifests.objects import Manifest, nested_value, read_manifests
-from cli.validation._repository.files import read_text
+from cli.manifests.objects import Manifest, nested_value
+from cli.validation._repository.files import parsable_manifests, read_text
 from cli.validation._repository.tree import Tree
 from cli.validation._repository.variables import Variables
 
@@ -183,7 +183,7 @@ def _from_argo_cd(tree: Tree, file: Path, source: dict[str, Any]) -> Iterator[Ap
 def _with_overrides(options: Any, directory: Path) -> dict[str, Any]:
     """Apply the file with which a directory overrides its Application's options."""
     text = read_text(directory / ".argocd-source.yaml") or ""
-    parts = (each for each in read_manifests("source", text.encode()) if isinstance(each, Manifest))
+    parts = parsable_manifests("source", text)
     merged: dict[str, Any] = {}
     for each in (options, *(nested_value(part.value, "kustomize") for part in parts)):
         merged |= each if isinstance(each, dict) else {}

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from cli.manifests.objects import Manifest, nested_value, read_manifests
-from cli.validation._repository.files import git_root, real_path
+from cli.validation._repository.files import git_root, parsable_manifests, real_path
 from cli.validation._repository.kustomizations import Kustomization, Obstacle, with_additions
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES
 
@@ -102,9 +102,8 @@ def _mirror(root: Path, directory: Path, folder: Path) -> Path:
 
 def _pop_origin(manifest: Manifest, directory: Path) -> Path | None:
     text = manifest.annotations.pop(_ORIGIN, "")
-    for part in read_manifests("origin", str(text).encode()):
-        origin = part.value if isinstance(part, Manifest) else None
-        if path := nested_value(origin, "path") or nested_value(origin, "configuredIn"):
+    for part in parsable_manifests("origin", str(text)):
+        if path := nested_value(part.value, "path") or nested_value(part.value, "configuredIn"):
             return real_path(directory / str(path))
     return None
 

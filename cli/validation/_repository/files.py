@@ -1,9 +1,11 @@
 """Recognize what a file of a repository is, from its place and its text."""
 
 import os
+from collections.abc import Iterator
 from pathlib import Path
 
-from cluster.files.content import encoding_of, read_stream
+from cli.manifests.objects import Manifest, read_manifests
+from cluster.files.content import BOM, encoding_of, read_stream
 
 
 def real_path(path: str | Path) -> Path:
@@ -20,7 +22,12 @@ def read_text(path: str | Path) -> str | None:
             data = read_stream(file)
     except OSError:
         return None
-    return data.decode(encoding_of(data), "replace").removeprefix("\ufeff")
+    return data.decode(encoding_of(data), "replace").removeprefix(BOM)
+
+
+def parsable_manifests(name: str, text: str) -> Iterator[Manifest]:
+    """Yield the documents in ``text``, except those that cannot be parsed."""
+    return (part for part in read_manifests(name, text.encode()) if isinstance(part, Manifest))
 
 
 def is_chart_template(path: Path) -> bool:

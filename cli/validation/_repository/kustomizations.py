@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
-from cli.validation._repository.files import git_root, read_text, real_path
+from cli.validation._repository.files import git_root, parsable_manifests, read_text, real_path
 from cli.validation._repository.tree import kustomization_file
 
 _REMOTE: Final = re.compile(r"[a-z+]+:|[^/@]+@|github\.com[/:]", re.IGNORECASE)
@@ -223,8 +223,7 @@ def _add_patch(found: Kustomization, entry: Any) -> None:
     for text in [*map(str, _entries(entry, "patch")), *(read_text(each) or "" for each in files)]:
         kinds = list(map(_kind_pattern, _entries(entry, "target")))
         if not kinds:
-            parts = read_manifests("patch", text.encode())
-            kinds = [re.escape(part.name.kind) for part in parts if isinstance(part, Manifest)]
+            kinds = [re.escape(part.name.kind) for part in parsable_manifests("patch", text)]
         found.own_patches += [Patch(kind, text) for kind in kinds]
 
 
@@ -233,9 +232,8 @@ def _add_replacement(found: Kustomization, entry: Any) -> None:
     replacements = [entry]
     for file in _local_paths(found, _entries(entry, "path")):
         found.inputs.add(file)
-        for part in read_manifests(file.name, (read_text(file) or "").encode()):
-            value = part.value if isinstance(part, Manifest) else []
-            replacements += value if isinstance(value, list) else [value]
+        for part in parsable_manifests(file.name, read_text(file) or ""):
+            replacements += part.value if isinstance(part.value, list) else [part.value]
     for target in _fields(replacements, "targets"):
         patterns = map(_kind_pattern, _entries(target, "select"))
         found.own_patches += [Patch(kind, str(target)) for kind in patterns]
