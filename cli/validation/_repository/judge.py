@@ -4,7 +4,7 @@ import os
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 
 from cli.manifests.sources import search
@@ -47,7 +47,7 @@ class Judge:
         """For the overlays that are not selected."""
         self._has_options = bool(options.old or options.user or settings.is_namespace_given)
         self._builder = Builder()
-        self._text: Callable[[Path], str | None] = lru_cache(maxsize=None)(read_text)
+        self._text = cache(read_text)
         self._judged: set[Path] = set()
         self._verdicts: dict[Path, dict[tuple[int, Finding], list[Finding]]] = {}
         """The verdicts on each finding, by file and by the index of its document."""

@@ -3,7 +3,7 @@
 import os
 from collections import defaultdict
 from collections.abc import Sequence
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Final
 
@@ -40,7 +40,7 @@ class RepositoryRun:
         self._is_only = is_only
         self._sources = list(zip(source_paths(sources), sources, strict=True))
         self._selected = dict(self._sources)
-        self._files: dict[Path, File] = {}
+        self._file_at = cache(self._parse_file)
         selection = Selection(self._selected, options.paths)
         self._judge = Judge(selection, self._file_at, options, settings)
 
@@ -84,16 +84,13 @@ class RepositoryRun:
     def _source(self, path: Path) -> Source:
         return self._selected.get(path) or Source(os.path.relpath(path))
 
-    def _file_at(self, path: Path) -> File:
-        file = self._files.get(path)
-        if file is None:
-            file = self._files[path] = File(
-                self._source(path),
-                self._settings,
-                is_only=self._is_only and path in self._selected,
-                is_deployment=self._is_deployment,
-            )
-        return file
+    def _parse_file(self, path: Path) -> File:
+        return File(
+            self._source(path),
+            self._settings,
+            is_only=self._is_only and path in self._selected,
+            is_deployment=self._is_deployment,
+        )
 
     def _reason_to_leave_out(self, path: Path, documents: Sequence[DocumentReport]) -> str:
         has_findings = any(document.findings for document in documents)

@@ -1,9 +1,9 @@
 """Find the targets that use the files on the command line, and which of their files to report."""
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import lru_cache
+from functools import cache
 from pathlib import Path
 
 from cli.manifests.sources import STANDARD_INPUT, Source
@@ -22,7 +22,7 @@ from cli.validation._repository.tree import (
 
 def source_paths(sources: Iterable[Source]) -> Iterator[Path]:
     """Yield the paths by which kustomizations know these files."""
-    real_folder: Callable[[str], Path] = lru_cache(maxsize=None)(real_path)
+    real_folder = cache(real_path)
     for source in sources:
         folder, name = os.path.split(source.path)
         # A kustomization's references are relative to a link, not to its target.
