@@ -126,9 +126,13 @@ def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
     try:
         return asyncio.run(work)
     except ConfigurationError as error:
-        raise InputError(f"{error}. Check the kubeconfig, or name another one.") from None
+        raise _kubeconfig_error(error) from None
     except ClusterFailure as failure:
         raise ClusterError(explain_failure(failure, page=page)) from None
+
+
+def _kubeconfig_error(error: ConfigurationError) -> InputError:
+    return InputError(f"{error}. Check the kubeconfig, or name another one.")
 
 
 def explain_failure(failure: ClusterFailure, *, page: str) -> str:

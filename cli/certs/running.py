@@ -5,7 +5,7 @@ import errno
 from collections.abc import Coroutine
 from typing import Any, Final, TypeVar
 
-from cli.clients import explain_failure
+from cli.clients import _kubeconfig_error, explain_failure
 from cli.exits import ClusterError, InputError
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.kubeconfig import ConfigurationError
@@ -26,7 +26,7 @@ def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
 def _explain_error(error: Exception) -> Exception:
     match error:
         case ConfigurationError():
-            return InputError(f"{error}. Check the kubeconfig, or name another one.")
+            return _kubeconfig_error(error)
         case ClusterFailure():
             return ClusterError(_describe_failure(error))
         case OSError(errno=errno.EADDRINUSE):

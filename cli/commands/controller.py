@@ -4,6 +4,7 @@ from functools import partial
 from typing import Final
 
 from cli._server import Server, run_server
+from cli.clients import _kubeconfig_error
 from cli.exits import InputError
 from cli.settings.controller import ControllerOptions
 from cli.settings.model import typed_command
@@ -37,7 +38,7 @@ def command(options: ControllerOptions) -> None:
 def _explain_error(error: Exception) -> Exception:
     match error:
         case ConfigurationError():
-            return InputError(f"{error}. Check the kubeconfig, or name another one.")
+            return _kubeconfig_error(error)
         case AddressError(in_use=True):
             return InputError(f"{error.strerror}. Choose another --health-port.")
         case AddressError():
