@@ -148,5 +148,5 @@ def nested_value(value: Any, *keys: str) -> Any:
 
 def _string_field(value: Any, key: str) -> str:
     """Return ``value[key]`` if it is a string, otherwise ""."""
-    found = value.get(key) if isinstance(value, dict) else None
+    found = nested_value(value, key)
     return found if isinstance(found, str) else ""
