@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
 from cluster._hold.events import HoldEvents
 from cluster.event import pod_reference
@@ -11,15 +11,12 @@ from cluster.recorder import Record
 from rules.api import PodReference
 from rules.policies import SURGE_RESPONDER
 from rules.times import format_duration
+from webhook.gate._findings import HELD_STATES
 from webhook.gate.decision import EvictionState
 from webhook.gate.metrics import GateMetrics
 from webhook.gate.progress import GateProgress
 
 GetProgress: TypeAlias = Callable[[str, PodReference], GateProgress]
-
-_UNFINISHED: Final = frozenset(
-    {EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING}
-)
 
 
 @dataclass(slots=True)
@@ -57,7 +54,7 @@ class RequestTracker:
     def update(self, namespace: str, pod: PodReference) -> None:
         """Start or stop tracking ``pod``, depending on whether its eviction is still delayed."""
         progress = self._get_progress(namespace, pod)
-        if progress.is_requested and progress.state in _UNFINISHED:
+        if progress.is_requested and progress.state in HELD_STATES:
             self._requests.setdefault(pod.uid, _TrackedRequest(self._now()))
             return
         request = self._requests.pop(pod.uid, None)
