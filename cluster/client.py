@@ -30,7 +30,7 @@ _METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8
 _PROTOBUF: Final = "application/vnd.kubernetes.protobuf"
 _VERSION: Final = Resource("", "", "version")
 PROBE: Final = "usher-probe"
-"""The object name that :meth:`Cluster.is_built_in` requests."""
+"""The object name that :meth:`Cluster.is_built_in` requests, and the pod of the gate's probe."""
 ItemT = TypeVar("ItemT")
 
 
@@ -271,13 +271,10 @@ class Cluster(Transport):
 
     async def eviction_warnings(self, namespace: str) -> list[str]:
         """Return the warnings for a dry-run eviction of :data:`PROBE`, which does not exist."""
-        call = RequestAttributes("create", PODS, namespace, "eviction")
-        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE}}
-        path = PODS.path(namespace, PROBE, "eviction")
-        request = HttpRequest("POST", call, path, {"dryRun": "All"}, body)
+        request = _probe_eviction(namespace)
         async with await self._send_with_reauth(request) as response:
             with suppress(NotFound, Rejected, ServerFailure, TooManyRequests):
-                await raise_for_status(response, call)
+                await raise_for_status(response, request.call)
             return response.headers.getall("Warning", [])
 
     # --- requests -------------------------------------------------------------------------------
@@ -292,6 +289,13 @@ class Cluster(Transport):
     ) -> Document:
         path = call.resource.path(call.namespace, name, call.subresource)
         return decode(dict, await self._request(HttpRequest(method, call, path, query, body)))
+
+
+def _probe_eviction(namespace: str) -> HttpRequest:
+    call = RequestAttributes("create", PODS, namespace, "eviction")
+    body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE}}
+    path = PODS.path(namespace, PROBE, "eviction")
+    return HttpRequest("POST", call, path, {"dryRun": "All"}, body)
 
 
 def _dry_run_params(dry_run: bool) -> dict[str, str]:  # noqa: FBT001

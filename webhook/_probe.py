@@ -1,7 +1,6 @@
 """Answer the dry run with which ``usher check`` tests the path from an API server to the gate."""
 
-from typing import Final
-
+from cluster.client import PROBE
 from rules._admission.prediction import describe_pod_admission
 from rules.api import ApiType
 from rules.decode import read
@@ -12,8 +11,6 @@ from webhook.gate.answer import encode
 from webhook.gate.decision import Answer, Decision, GateMode
 from webhook.review import Review
 
-_POD: Final = "usher-probe"
-
 
 class _Eviction(ApiType):
     delete_options: DeleteOptions = DeleteOptions()
@@ -21,7 +18,7 @@ class _Eviction(ApiType):
 
 def is_probe(review: Review) -> bool:
     """Whether this is a dry run for the probe's pod name. Raises DecodeError."""
-    if review.name != _POD:
+    if review.name != PROBE:
         return False
     return review.dry_run or bool(read(_Eviction, review.raw).delete_options.dry_run)
 

@@ -4,12 +4,11 @@ from typing import Final
 
 from cluster._registration.faults import Service
 from cluster._registration.probe import GateAnswer, Probe, read_gate_answer
-from cluster.client import PROBE, Cluster, Document
+from cluster.client import Cluster, Document, _probe_eviction
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests
 from cluster.key import Key
-from cluster.resources import PODS, Resource
-from cluster.responses import RequestAttributes, raise_for_status
-from cluster.transport import HttpRequest
+from cluster.resources import Resource
+from cluster.responses import raise_for_status
 from rules.decode import decode
 
 SERVICES: Final = Resource("", "v1", "services")
@@ -49,14 +48,11 @@ class RegistrationClient(Cluster):
 
         The API server's errors are never shown: they can contain the gate's URL, with its secret.
         """
-        call = RequestAttributes("create", PODS, namespace, "eviction")
-        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE}}
-        path = PODS.path(namespace, PROBE, "eviction")
-        request = HttpRequest("POST", call, path, {"dryRun": "All"}, body)
+        request = _probe_eviction(namespace)
         async with await self._send_with_reauth(request) as response:
             answer = read_gate_answer(response.headers.getall("Warning", ()))
             try:
-                await raise_for_status(response, call)
+                await raise_for_status(response, request.call)
             except NotFound:
                 pass  # admission let it pass
             except (Rejected, ServerFailure, TooManyRequests) as failure:
