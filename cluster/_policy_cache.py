@@ -14,9 +14,9 @@ from prometheus_client import Counter
 
 from cluster._keyed_locks import KeyedLocks
 from cluster.client import Cluster
-from cluster.failures import NotFound
 from cluster.informer import Informer
 from cluster.key import Key
+from cluster.lookups import LookupClient
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from cluster.store import Change, Index, Store
 from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
@@ -131,11 +131,8 @@ class PolicyCache:
     async def _list_policies(self, namespace: str) -> list[AnyPolicy]:
         """List the policies of ``namespace``; "" lists the cluster-scoped ones."""
         model: type[AnyPolicy] = ResponderPolicy if namespace else ClusterResponderPolicy
-        pages = self._cluster.pages(POLICIES if namespace else CLUSTER_POLICIES, namespace)
-        try:
-            return [decode_model(model, item) async for page in pages for item in page.items]
-        except NotFound:  # the CRD is not installed
-            return []
+        documents = await LookupClient(self._cluster).list_policies(namespace)
+        return [decode_model(model, document) for document in documents]
 
     async def _list_labels(self, name: str) -> dict[str, str]:
         # Earlier roles allow listing namespaces, but not getting them.
