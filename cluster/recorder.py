@@ -13,6 +13,7 @@ from time import monotonic
 from typing import Final, TypeAlias
 
 import structlog
+from cachetools import FIFOCache
 from prometheus_client import Counter
 
 from cluster import clock
@@ -62,8 +63,8 @@ class EventRecorder:
         self._level = level
         self._counter = counter
         self._source = {"source": {"component": component}}
-        self._series: dict[tuple[str, str, str], _EventSeries] = {}
-        """By the object's UID, reason and message."""
+        self._series: FIFOCache[tuple[str, str, str], _EventSeries] = FIFOCache(_MAX_SERIES)
+        """By the object's UID, reason and message. The one sent longest ago is dropped first."""
         self._waiting: asyncio.Queue[Document] = asyncio.Queue(MAX_WAITING)
         self._warned = False
 
@@ -92,10 +93,7 @@ class EventRecorder:
             previous.first = previous.first if previous.repeated else now
             previous.repeated += 1
             return None
-        self._series.pop(key, None)
         self._series[key] = _EventSeries(monotonic(), now)
-        while len(self._series) > _MAX_SERIES:
-            del self._series[next(iter(self._series))]  # the one sent longest ago
         return previous if previous and previous.repeated else _EventSeries(0.0, now)
 
     async def _send(self, event: Document) -> None:
