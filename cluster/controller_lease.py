@@ -51,6 +51,10 @@ def parse_lease_time(text: str | None) -> datetime | None:
         return None
 
 
+def _renew_time(lease: Document) -> datetime:
+    return parse_lease_time((lease.get("spec") or {}).get("renewTime")) or ZERO
+
+
 class Pause(NamedTuple):
     """The reason and start time of ``usher pause``, which stops reconciliation and evictions."""
 
@@ -199,9 +203,8 @@ class ControllerElector(LeaderElector):
     def _before_takeover(self, lease: Document) -> None:
         """Read from the previous leader's Lease when the API server's clock last jumped."""
         self.takeovers += 1
-        renewed = parse_lease_time((lease.get("spec") or {}).get("renewTime"))
         since = parse_lease_time(annotation(lease, STEADY_SINCE))
-        self._cluster.time.restore_last_clock_jump(renewed or ZERO, since)
+        self._cluster.time.restore_last_clock_jump(_renew_time(lease), since)
 
     def _before_write(self, lease: Document, *, is_leader: bool) -> Document:
         # A candidate has no state yet, and must not overwrite the previous leader's.

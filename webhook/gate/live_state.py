@@ -5,8 +5,8 @@ from datetime import datetime
 
 import structlog
 
-from cluster.client import Cluster, Document
-from cluster.controller_lease import parse_lease_time, read_pause_state
+from cluster.client import Cluster
+from cluster.controller_lease import _renew_time, read_pause_state
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.lookups import LookupClient
@@ -73,7 +73,3 @@ class UncachedReader:
             _log.warning("the gate cannot see whether Usher is paused", error=denials[0])
             self._has_warned = True
         return None
-
-
-def _renew_time(lease: Document) -> datetime:
-    return parse_lease_time((lease.get("spec") or {}).get("renewTime")) or ZERO
