@@ -79,5 +79,4 @@ class NodeReader:
 
 
 def _shows_current_drain(read: _Read) -> bool:
-    is_drained = read.state.drain not in (None, NodeDrainState.NONE)
-    return is_drained and monotonic() - read.began < _DRAIN_CACHE_SECONDS
+    return read.state.is_drained and monotonic() - read.began < _DRAIN_CACHE_SECONDS

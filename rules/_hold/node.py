@@ -31,6 +31,10 @@ class NodeState(NamedTuple):
     def is_known(self) -> bool:
         return self.drain is not None
 
+    @property
+    def is_drained(self) -> bool:
+        return self.drain not in (None, NodeDrainState.NONE)
+
     def release_cause(self, now: datetime) -> str:
         """Return why no policy holds this node's pods, or ""."""
         if self.not_ready_since and now - self.not_ready_since >= NOT_READY_TIME:

@@ -15,7 +15,6 @@ from rules._hold.clock import last_call_time
 from rules._hold.limits import WaitDecision
 from rules._hold.phases import HoldInputs, decide_hold, record_interval
 from rules._hold.record import EvictionHold, LastPlace
-from rules.node_drain import NodeDrainState
 
 _CALL_DELAY: Final = timedelta(minutes=1)
 """How much later than usual a call may be recorded, because it is first stored on a request."""
@@ -107,8 +106,7 @@ def extends_wait(limit: datetime, own_limit: datetime | None) -> bool:
 
 def _is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
     """cluster-autoscaler removes its taint between two attempts, and while it is paused."""
-    is_cordoned = inputs.node.drain not in (None, NodeDrainState.NONE)
-    return is_cordoned or hold.status.cordoned or hold.status.deferred
+    return inputs.node.is_drained or hold.status.cordoned or hold.status.deferred
 
 
 def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> LastPlace:

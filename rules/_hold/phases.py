@@ -253,7 +253,7 @@ def _with_decision(hold: EvictionHold, attempt: Attempt, decision: WaitDecision)
 
 def _with_drain(hold: EvictionHold, node: NodeState) -> EvictionHold:
     """Record who was draining the node at a call."""
-    if node.drain in (None, NodeDrainState.NONE):
+    if not node.is_drained:
         return hold
     return hold.with_status(cordoned=True, autoscaler=node.drain is NodeDrainState.AUTOSCALER)
 
