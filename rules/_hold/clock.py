@@ -66,8 +66,7 @@ def start_clocks(stored: Clocks, wanted: Clocks, caller: str) -> Clocks:
 
     A probe counts as met until its endpoint says no: when in doubt, the clock starts again.
     """
-    is_running = bool(stored.start_time or stored.attempt_time)
-    started_by = stored.started_by if is_running else caller
+    started_by = stored.started_by if stored.running_since else caller
     known = {(clock.policy, clock.condition): clock for clock in stored.policies}
 
     def started(clock: PolicyClock) -> PolicyClock:

@@ -25,7 +25,7 @@ def in_current_format(hold: EvictionHold, now: datetime) -> EvictionHold:
     counts as renewed at ``now``. It also started clocks at cluster-autoscaler's taint.
     """
     status, clocks = hold.status, hold.status.clocks
-    if clocks.started_by or not (clocks.start_time or clocks.attempt_time):
+    if clocks.started_by or not clocks.running_since:
         return hold
     hold = hold.with_status(clocks=replace(clocks, started_by=_UNKNOWN_CALLER))
     if status.requested:

@@ -93,6 +93,11 @@ class Clocks(ApiType):
     policies: tuple[PolicyClock, ...] = ()
     """While this is empty, every policy counts from the two times above."""
 
+    @property
+    def running_since(self) -> datetime | None:
+        """When the first clock started, or None if none has."""
+        return self.start_time or self.attempt_time
+
 
 class HoldSpec(ApiType):
     pod: Annotated[PodReference, Required(), Immutable()] = PodReference()

@@ -22,6 +22,5 @@ def running_waits(holds: Iterable[EvictionHold], now: datetime) -> Iterator[Evic
     """
     for stored in holds:
         hold = reset_clocks(stored, now)
-        has_clock = hold.status.clocks.start_time or hold.status.clocks.attempt_time
-        if hold.is_waiting and has_clock and not hold.is_overridden:
+        if hold.is_waiting and hold.status.clocks.running_since and not hold.is_overridden:
             yield hold

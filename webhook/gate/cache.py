@@ -124,7 +124,7 @@ class GateCache:
     def longest_wait_seconds(self) -> float:
         now = self._cluster.time.now()
         clocks = (each.status.clocks for each in running_waits(self.holds, now))
-        starts = filter(None, (each.start_time or each.attempt_time for each in clocks))
+        starts = filter(None, (each.running_since for each in clocks))
         return (now - min(starts, default=now)).total_seconds()
 
     def hold_of(
