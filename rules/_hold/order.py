@@ -74,7 +74,7 @@ def plan_last_place(
     if awaited := awaited_neighbors(_pod_name(hold), _workload_name(hold), called, neighbors, now):
         latest = awaited[0]
         place = LastPlace(latest.pod, latest.limit)
-        may_be_saved = workload.takes_turns or (workload.is_surged and not inputs.has_surge_ended)
+        may_be_saved = workload.may_be_saved(has_surge_ended=inputs.has_surge_ended)
         if stored and (may_be_saved or are_calls_arriving) and _is_close(stored, place, now):
             place = stored
         elif latest.is_provisional:

@@ -145,7 +145,7 @@ def _with_answers(
         turn_problem = workload.problem or NO_TURN
     is_protected = pod.workload and not workload.leaves_pod_alone(now)
     last = None if inputs.is_disrupted else workload.last_place(now)
-    may_be_saved = workload.takes_turns or (workload.is_surged and not inputs.has_surge_ended)
+    may_be_saved = workload.may_be_saved(has_surge_ended=inputs.has_surge_ended)
     return pod._replace(
         probe_problem=probe_problem,
         workload=(workload.name or pod.workload) if is_protected else "",

@@ -135,6 +135,10 @@ class WorkloadStatus(ApiType):
     def is_surged(self) -> bool:
         return self.protection == Protection.SURGE
 
+    def may_be_saved(self, *, has_surge_ended: bool) -> bool:
+        """Whether a turn or a replacement can still keep the workload up."""
+        return self.takes_turns or (self.is_surged and not has_surge_ended)
+
     def has_turn(self, now: datetime) -> bool:
         return not self.problem and is_recent(PROBE_LIFETIME, self.turn_time, now)
 
