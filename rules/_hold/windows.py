@@ -1,6 +1,6 @@
 """Calendar arithmetic for maintenance windows."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from datetime import UTC, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
@@ -11,15 +11,15 @@ from rules.times import add_duration
 
 def next_open_time(windows: Iterable[MaintenanceWindow], now: datetime) -> datetime:
     """Return when a maintenance window next opens, or ``now`` if one is open or there are none."""
-    return max(now, min((next(_opening_times(window, now)) for window in windows), default=now))
+    return max(now, min((_opening_time(window, now) for window in windows), default=now))
 
 
 def next_close_time(window: MaintenanceWindow, now: datetime) -> datetime:
-    return add_duration(next(_opening_times(window, now)), policy_duration(window.duration))
+    return add_duration(_opening_time(window, now), policy_duration(window.duration))
 
 
-def _opening_times(window: MaintenanceWindow, now: datetime) -> Iterator[datetime]:
-    """Yield a recurring window's opening times in order, from the current or next occurrence.
+def _opening_time(window: MaintenanceWindow, now: datetime) -> datetime:
+    """Return when the current or next occurrence of a recurring window opens.
 
     A local time that daylight saving skips moves forward by the length of the gap. One that
     occurs twice means its first occurrence. The duration is elapsed time.
@@ -32,5 +32,5 @@ def _opening_times(window: MaintenanceWindow, now: datetime) -> Iterator[datetim
         if not window.days or WEEKDAYS[day.weekday()] in window.days:
             opening = datetime.combine(day, start, zone).astimezone(UTC)
             if opening > cutoff:
-                yield opening
+                return opening
         day += timedelta(days=1)
