@@ -8,9 +8,8 @@ from rules._warnings.installation import Installation
 from rules._warnings.policies import excluded_namespace_warning, policy_warnings
 from rules.api import Condition, ConditionStatus
 from rules.field import Path
-from rules.field_validation import validate_fields
 from rules.policies import AnyPolicy, PolicyStatus
-from rules.policy.selectors import _selectors_of, validate_selector
+from rules.policy.reading import _field_and_selector_errors
 from rules.policy.wait import validate_wait
 from rules.states import condition_of
 from rules.texts import pluralize, printable, truncate
@@ -18,7 +17,6 @@ from rules.texts import pluralize, printable, truncate
 EFFECTIVE: Final = "Effective"
 """The type of a policy's only condition, and its reason when it is True."""
 
-_SPEC: Final = Path("spec")
 _MAX_MESSAGE: Final = 8192
 """In characters of up to four bytes. A condition's message may have 32 KiB."""
 
@@ -82,9 +80,7 @@ def _problems(
 def validation_errors(policy: AnyPolicy) -> Iterator[str]:
     """The errors of a policy that was stored while the webhook was unavailable."""
     spec = policy.spec
-    yield from (str(each.error) for each in validate_fields(_SPEC, spec, None, updating=False))
-    for path, selector in _selectors_of(spec).items():
-        yield from map(str, validate_selector(path, selector))
+    yield from map(str, _field_and_selector_errors(spec))
     if spec.wait is not None:
         yield from map(str, validate_wait(spec.wait))
 

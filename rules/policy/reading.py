@@ -4,14 +4,14 @@ Such a policy can exist only if validation was bypassed. Applying part of it wou
 and an invalid responder would get the pods rejected.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
 from rules.decode import DecodeError, decode_model
-from rules.field import Path
+from rules.field import FieldError, Path
 from rules.field_validation import validate_fields
-from rules.policies import AnyPolicy
+from rules.policies import AnyPolicy, ResponderPolicySpec
 from rules.policy.selectors import _selectors_of, validate_selector
 
 
@@ -26,6 +26,10 @@ def read_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> tuple[Any
 
 
 def _is_invalid_policy(policy: AnyPolicy) -> bool:
-    if any(validate_fields(Path("spec"), policy.spec, None, updating=False)):
-        return True
-    return any(any(validate_selector(*each)) for each in _selectors_of(policy.spec).items())
+    return any(_field_and_selector_errors(policy.spec))
+
+
+def _field_and_selector_errors(spec: ResponderPolicySpec) -> Iterator[FieldError]:
+    yield from (each.error for each in validate_fields(Path("spec"), spec, None, updating=False))
+    for path, selector in _selectors_of(spec).items():
+        yield from validate_selector(path, selector)
