@@ -28,6 +28,7 @@ from rules.field import (
 
 RESERVED_DOMAINS: Final = ("k8s.io", "kubernetes.io")
 """Domains reserved for Kubernetes, including subdomains (v1alpha1/validation.go)."""
+_RESERVED_PATTERNS: Final = ", ".join(f"*.{name}" for name in RESERVED_DOMAINS)
 
 RESERVED_PRIORITY_END: Final = 1000
 """The lowest priority above the reserved band of 0 to 999 (types.go, ``priority``)."""
@@ -317,14 +318,14 @@ class UnreservedDomain(Constraint):
     """
 
     rule = "unreserved-domains"
+    help = f"domain names {_RESERVED_PATTERNS} are reserved; use your own domain"
 
     def check(self, path: Path, value: Any, old: Any, *, updating: bool) -> Iterator[FieldError]:
         # This runs before the format check, so the value may be malformed. Kubernetes trims the
         # domain before comparing it.
         domain = value.partition("/")[0].lower().strip().rstrip(".")
         if any(domain == name or domain.endswith(f".{name}") for name in RESERVED_DOMAINS):
-            listed = ", ".join(f"*.{name}" for name in RESERVED_DOMAINS)
-            yield invalid(path, value, f"domain names {listed} are reserved; use your own domain")
+            yield invalid(path, value, self.help)
 
 
 @dataclass(frozen=True, slots=True)

@@ -78,8 +78,7 @@ def rules_of_field(limit: Constraint) -> Sequence[CelRule]:
             rule = f"{members} == 1"
         case UnreservedDomain():
             domains = "|".join(domain.replace(".", "[.]") for domain in RESERVED_DOMAINS)
-            listed = ", ".join(f"*.{domain}" for domain in RESERVED_DOMAINS)
-            message = f"domain names {listed} are reserved; use your own domain"
+            message = limit.help
             rule = f"!self.matches('^([^/]*[.])?({domains})/')"
         case _:
             return ()
