@@ -1,6 +1,7 @@
 """CEL versions of the rules for an Eviction's status.
 
 They must test optional fields with ``has`` and accept every stored object; see :mod:`rules.crd`.
+The CEL variable ``o`` is an entry of a stored list, and ``n`` is one of the updated list.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -39,17 +40,16 @@ def _condition_is(condition: str, status: ConditionStatus) -> str:
     return f"(has({condition}.status) && {condition}.status == '{status}')"
 
 
-def _same_field(new: str, old: str, name: str, *, time: bool = False) -> str:
-    """Build a CEL test that the field ``name`` is equal, or unset, in both objects."""
-    left, right = self_and_old_self_expressions(name, time=time, new=new, old=old)
-    return f"(has({new}.{name}) ? has({old}.{name}) && {left} == {right} : !has({old}.{name}))"
+def _same_field(name: str, *, time: bool = False) -> str:
+    """Build a CEL test that the field ``name`` is equal, or unset, in both ``n`` and ``o``."""
+    left, right = self_and_old_self_expressions(name, time=time, new="n", old="o")
+    return f"(has(n.{name}) ? has(o.{name}) && {left} == {right} : !has(o.{name}))"
 
 
-def _same_status(new: str, old: str) -> str:
+def _same_status() -> str:
     fields = {info.encode_name: info for info in structs.fields(ResponderStatus)}
     return " && ".join(
-        _same_field(new, old, name, time=unwrap_annotation(info)[0] is Time)
-        for name, info in fields.items()
+        _same_field(name, time=unwrap_annotation(info)[0] is Time) for name, info in fields.items()
     )
 
 
@@ -59,9 +59,9 @@ def _same_responder_names(new: str, old: str) -> str:
     return f"(size({new}) == size({old}) && sets.contains({names}))"
 
 
-def _test_new_responder(stored: str, condition: str) -> str:
-    """Build a CEL test of ``condition``, in which ``n`` is responder ``stored`` once updated."""
-    return f"self.targetResponders.exists(n, n.name == {stored}.name && {condition})"
+def _test_new_responder(condition: str) -> str:
+    """Build a CEL test of ``condition``, in which ``n`` is responder ``o`` once updated."""
+    return f"self.targetResponders.exists(n, n.name == o.name && {condition})"
 
 
 _ACTIVE: Final = ResponderState.ACTIVE
@@ -125,7 +125,7 @@ _FINAL_CONDITIONS: Final = CelRule(
         !has(oldSelf.conditions) || oldSelf.conditions.all(o,
           !(o.type in {_FINAL_TYPES} && {_condition_is("o", ConditionStatus.TRUE)})
           || (has(self.conditions) && self.conditions.exists(n, n.type == o.type
-            && !{_condition_is("n", ConditionStatus.FALSE)} && {_same_field("n", "o", "reason")})))
+            && !{_condition_is("n", ConditionStatus.FALSE)} && {_same_field("reason")})))
     """,
     message=f"a true {' or '.join(FINAL_CONDITIONS)} must stay True and keep its reason",
     field="conditions",
@@ -152,11 +152,11 @@ _STATE_MACHINE: Final = (
         rule=f"""
             {_UNCHANGED} || !{_WAS_ACTIVE} || !({_IS_READABLE}) || oldSelf.targetResponders.all(o,
               {_has_state("o", _ACTIVE)}
-              ? {_test_new_responder("o", _has_state("n", *TRANSITIONS[_ACTIVE]))}
+              ? {_test_new_responder(_has_state("n", *TRANSITIONS[_ACTIVE]))}
               : oldSelf.targetResponders.exists(a, {_has_state("a", _ACTIVE)}
                 && a.priority < o.priority)
-              ? {_test_new_responder("o", _same_field("n", "o", "state"))}
-              : {_test_new_responder("o", f"({_MAY_START} || {_same_field('n', 'o', 'state')})")})
+              ? {_test_new_responder(_same_field("state"))}
+              : {_test_new_responder(f"({_MAY_START} || {_same_field('state')})")})
         """,
         message="must keep the states of processed entries, and may move the others only from "
         "'Inactive' to 'Active' to a processed state",
@@ -178,7 +178,7 @@ _STATE_MACHINE: Final = (
             {_UNCHANGED} || !{_WAS_IDLE} || !({_IS_READABLE}) || (!{_IS_ACTIVE}
               && (!({_IS_FINAL} || oldSelf.targetResponders.all(o, {_has_state("o", *PROCESSED)}))
                 || oldSelf.targetResponders.all(o,
-                  {_test_new_responder("o", _same_field("n", "o", "state"))})))
+                  {_test_new_responder(_same_field("state"))})))
         """,
         message="may not change when no entry is 'Active'",
         field="targetResponders",
@@ -201,7 +201,7 @@ _ACTIVE_REPORTS: Final = CelRule(
         !has(oldSelf.responders) || !has(self.responders) || oldSelf.responders.all(o,
           o in self.responders || !has(self.targetResponders)
           || self.targetResponders.exists(t, t.name == o.name && {_has_state("t", _ACTIVE)})
-          || self.responders.all(n, n.name != o.name || ({_same_status("n", "o")})))
+          || self.responders.all(n, n.name != o.name || ({_same_status()})))
     """,
     message="an entry may change only while its responder is 'Active'",
     field="responders",
