@@ -340,7 +340,7 @@ class Gatherer:
         elif wait.holds:
             state = WaitState.HOLDS
         else:
-            state = WaitState.SKIPPED if wait.reason and not wait.is_expired else WaitState.CLEAR
+            state = WaitState.CLEAR
         return findings._replace(hold=hold, inputs=inputs, wait=wait, wait_state=state)
 
 

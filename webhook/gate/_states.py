@@ -8,8 +8,6 @@ class WaitState(StrEnum):
 
     CLEAR = "wait-clear"
     HOLDS = "waiting"
-    SKIPPED = "wait-skipped"
-    """A condition is unmet, but the node or a started responder releases the pod."""
     OVERRIDDEN = "overridden"
     """The pod's EvictionHold is annotated, so neither policies nor responders hold it."""
     UNKNOWN = "wait-unknown"

@@ -71,10 +71,6 @@ def test_wait_policy_holds_evictions_by_every_caller_except_break_glass_users() 
         assert decide(pod, eviction, caller, mode, WaitState.HOLDS).answer is expected
 
 
-def test_gate_decides_the_same_for_a_skipped_wait_as_for_no_wait() -> None:
-    assert [cell for cell in CELLS if decide(*cell, WaitState.SKIPPED) != decide(*cell)] == []
-
-
 @pytest.mark.parametrize("is_dry_run", [False, True])
 def test_failed_lookup_holds_the_calls_of_evictors_too(is_dry_run) -> None:
     for cell in product(STALLED, EvictionState, [CallerKind.ANYBODY, CallerKind.EVICTOR]):
