@@ -10,17 +10,11 @@ from typing import Any, Final
 
 from msgspec import json
 
-from rules.api import ApiType, ObjectMeta
-from rules.decode import read
 from rules.facts import Facts
 from webhook.endpoints import PendingReview
 from webhook.review import Review
 
 ADMITTED_LABEL: Final = "usher.dev/admitted"
-
-
-class _Eviction(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
 
 
 def _patch(path: str, value: Any) -> dict[str, str]:
@@ -34,7 +28,7 @@ _ADD_LABEL: Final = _patch(f"/metadata/labels/{ADMITTED_LABEL.replace('/', '~1')
 
 def label_if_admitted(review: Review, pending: PendingReview) -> PendingReview:
     """Add the label's patch to the gate's answer, if that admits the call. Raises DecodeError."""
-    labels = read(_Eviction, review.raw).metadata.labels
+    labels = review.labels()
     if ADMITTED_LABEL in labels:
         return pending
 

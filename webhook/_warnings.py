@@ -14,16 +14,12 @@ from rules._warnings.policies import (
     surge_label_warnings,
 )
 from rules._warnings.workloads import pod_warnings
-from rules.api import ApiType, ObjectMeta, Pod
-from rules.decode import DecodeError, read
+from rules.api import Pod
+from rules.decode import DecodeError
 from rules.evaluate import Policy, Verdict, Violation
 from rules.policies import AnyPolicy
 from rules.rule import DenialReason, Enforcement
 from webhook.review import Review
-
-
-class _Deployment(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
 
 
 def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
@@ -57,5 +53,4 @@ def _workload_warnings(review: Review, template: Pod) -> Iterator[FieldWarning]:
     yield from pod_warnings(template, review.request.root)
     if review.kind == "Deployment":
         with suppress(DecodeError):
-            labels = read(_Deployment, review.raw).metadata.labels
-            yield from surge_label_warnings(labels, template.metadata.labels)
+            yield from surge_label_warnings(review.labels(), template.metadata.labels)

@@ -9,6 +9,7 @@ from typing import Final
 
 from msgspec import Raw, Struct
 
+from rules.api import ApiType, ObjectMeta
 from rules.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
 from rules.evaluate import validates_deletion
 from rules.field import Path
@@ -77,6 +78,10 @@ class _AdmissionReview(Struct, frozen=True, gc=False, rename="camel"):
     request: _AdmissionRequest | None = None
 
 
+class _AnyObject(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+
+
 class Review(Struct, frozen=True, gc=False):
     """A decoded admission request. ``request`` is None if no rule applies to its resource."""
 
@@ -100,6 +105,10 @@ class Review(Struct, frozen=True, gc=False):
         """Decode the request's object with all its fields. Raises DecodeError."""
         document: Document = load(bytes(self.raw))
         return document
+
+    def labels(self) -> dict[str, str]:
+        """Decode the labels of the request's object, whatever its kind. Raises DecodeError."""
+        return read(_AnyObject, self.raw).metadata.labels
 
 
 def decode(data: bytes, now: datetime) -> Review:
