@@ -4,9 +4,10 @@ from collections.abc import Iterable
 from typing import Final
 
 from rules.api import EVICTOR, Eviction, ResponderState
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.disruption_slots import NON_DISRUPTIVE_RESPONDERS
+from rules.policies import SURGE_RESPONDER
 
-_HARMLESS_RESPONDERS: Final = frozenset({WAIT_RESPONDER, SURGE_RESPONDER, EVICTOR})
+_HARMLESS_RESPONDERS: Final = NON_DISRUPTIVE_RESPONDERS | {EVICTOR}
 
 
 def may_disrupt(responders: Iterable[str]) -> bool:
