@@ -6,7 +6,6 @@ docs/check.md lists them, except for the preflight's reasons, which docs/rules.m
 from typing import Final
 
 from cli._check.findings import (
-    admission_policies,
     autoscaler,
     cloudnative_pg,
     expired_requests,
@@ -23,7 +22,6 @@ from cli._check.findings import (
     room,
     stops,
     surge,
-    webhooks,
 )
 from cli._finding import Finding
 
@@ -32,7 +30,6 @@ FINDINGS: Final[dict[str, Finding]] = {
     for finding in (
         *incomplete.FINDINGS,
         *installation.FINDINGS,
-        *admission_policies.FINDINGS,
         *policies.FINDINGS,
         *autoscaler.FINDINGS,
         *preflight.FINDINGS,
@@ -43,7 +40,6 @@ FINDINGS: Final[dict[str, Finding]] = {
         *room.FINDINGS,
         *order.FINDINGS,
         *stops.FINDINGS,
-        *webhooks.FINDINGS,
         *lost_holds.FINDINGS,
         *expired_requests.FINDINGS,
         *limits.FINDINGS,

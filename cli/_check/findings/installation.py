@@ -11,6 +11,7 @@ from cli._missing_api import MISSING_API
 from cli.preflight._upstream import TURN_OFF
 from cli.preflight.reasons import _paused
 from cli.status.formatting import describe_leader
+from cluster._patch_limits import REMEDY
 from cluster._registration.faults import NO_ANSWER, WRONG_SECRET
 from cluster._registration.probe import Probe
 from cluster._registration.webhooks import START_WEBHOOK
@@ -150,3 +151,10 @@ def _pause(forecast: Forecast) -> Iterator[Occurrence]:
 
 
 FINDINGS.append(replace(_paused.REASON, find=_pause))
+
+
+@FINDINGS.problem("admission-policy-missing")
+def _missing_policies(forecast: Forecast) -> Iterator[Occurrence]:
+    """Usher has a permission to patch, without the admission policy that limits it."""
+    for each in forecast.state.missing_policies:
+        yield Occurrence(f"ValidatingAdmissionPolicy/{each.name}", each.message, REMEDY)
