@@ -19,8 +19,8 @@ from controller.eviction.compression import CompressedObject, metrics_summary
 from controller.eviction.planning.measurements import WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import target_uid
 from controller.metrics import PREFIX
+from rules._hold.clock import running_waits
 from rules._hold.record import EvictionHold
-from rules._hold.waiting import running_waits
 from rules.api import ConditionType, Eviction, Intent, ResponderState
 from rules.policies import WAIT_RESPONDER
 from rules.turns import find_active_responder

@@ -10,10 +10,10 @@ from rules._warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     FieldWarning,
+    pod_warnings,
     policy_warnings,
     surge_label_warnings,
 )
-from rules._warnings.workloads import pod_warnings
 from rules.api import Pod
 from rules.decode import DecodeError
 from rules.evaluate import Policy, Verdict, Violation

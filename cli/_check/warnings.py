@@ -7,9 +7,8 @@ from typing import NamedTuple
 from cli._check.pods import PodForecast
 from cli._check.reading.state import POD_WEBHOOKS, ClusterState
 from rules._warnings.installation import Installation
-from rules._warnings.policies import FieldWarning, policy_warnings, responder_warnings
+from rules._warnings.policies import FieldWarning, pod_warnings, policy_warnings, responder_warnings
 from rules._warnings.policy_status import validation_errors
-from rules._warnings.workloads import pod_warnings
 from rules.field import Path
 from rules.policies import AnyPolicy
 

@@ -38,7 +38,7 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
-from rules._hold.waiting import running_waits
+from rules._hold.clock import running_waits
 from rules.request_metadata import deadline_of
 from rules.texts import printable
 from rules.times import ZERO

@@ -13,12 +13,12 @@ from cli.preflight._objects import ObjectWithSpec
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster.key import Key
-from controller.surge._claims import doubtful_claims
 from controller.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
     DeploymentSpec,
     ReplicaPod,
+    _doubtful_claims,
     _surge_facts,
     summarize_deployment,
 )
@@ -81,7 +81,7 @@ def with_workloads(
         replicas = [_as_replica(pod) for pod in own]
         found = deployments.get(key) or DeploymentObject(spec=DeploymentSpec(len(replicas)))
         autoscaler = autoscalers.get(key)
-        volumes = {n: objects.volumes.get((key.namespace, n)) for n in doubtful_claims(replicas)}
+        volumes = {n: objects.volumes.get((key.namespace, n)) for n in _doubtful_claims(replicas)}
         claims = [_as_claim(name, volume) for name, volume in volumes.items() if volume]
         if any(pod.is_ready for pod in replicas):
             facts[key] = _surge_facts(found)._replace(

@@ -4,10 +4,9 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from rules._hold.clock import reset_clocks
+from rules._hold.clock import reset_clocks, running_waits
 from rules._hold.record import EvictionHold
 from rules._hold.requests import first_hold, has_old_hold, is_open
-from rules._hold.waiting import running_waits
 from rules.api import EvictionRequest
 from rules.policies import WAIT_RESPONDER
 from rules.turns import ActiveResponder

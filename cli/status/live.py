@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 from prometheus_client import Counter
 
 from cli._lease.search import refresh_leases, search_leases
-from cli._missing_api import MISSING_API
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status._summary import HELD_PODS, with_unlisted
+from cli.status.formatting import _MISSING_API
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster.client import Cluster
@@ -192,7 +192,7 @@ class StatusCache(Generic[PodT]):
         errors: list[str | None] = [*self._lease_doubts, self._upstream_doubt]
         errors += [informer.not_ready_reason for informer in self._informers]
         if isinstance(self._evictions.failure, NotFound):
-            errors.append(f"the cluster {MISSING_API}")
+            errors.append(f"the cluster {_MISSING_API}")
         errors.append(why_no_holds := self._why_holds_are_unlisted())
         overview = Overview(
             now=now,

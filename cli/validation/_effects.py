@@ -11,11 +11,11 @@ from rules._warnings.empty_fields import find_empty_fields
 from rules._warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
+    pod_warnings,
     policy_warnings,
     surge_label_warnings,
 )
 from rules._warnings.slips import EMPTY_SELECTOR_EFFECTS, HOLDS_ALL, SELECTOR_PARTS
-from rules._warnings.workloads import pod_warnings
 from rules.api import Pod
 from rules.field import Path
 from rules.policies import POLICY_GROUP, AnyPolicy

@@ -208,6 +208,13 @@ def controller_of(metadata: ObjectMeta) -> Owner:
     return next((owner for owner in metadata.owner_references if owner.controller), Owner())
 
 
+def _doubtful_claims(pods: Sequence[ReplicaPod]) -> list[str]:
+    """Name the claims of a Deployment's pods that are not known to work on several nodes."""
+    if len({pod.spec.node_name for pod in pods if pod.is_ready}) > 1:
+        return []  # some storage, such as NFS, does not enforce access modes
+    return sorted({name for pod in pods for name in pod.spec.claim_names})
+
+
 def unsupported_owner_problem(owner: Owner) -> ReplacementProblem:
     """Explain why surge does not support a pod controlled by ``owner``."""
     workload = f"{owner.kind} {owner.name}" if owner.name else "no workload"

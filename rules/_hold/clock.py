@@ -8,7 +8,7 @@
 only the record, so the gate, the controller and the commands all reach the same result.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -128,3 +128,20 @@ def without_history(hold: EvictionHold) -> EvictionHold:
 def _reason_after_reset(hold: EvictionHold) -> str:
     """The reason of a waiting pod names the limit, which no longer applies."""
     return _RESET_REASON if hold.is_waiting else hold.status.reason
+
+
+def is_silent(hold: EvictionHold, now: datetime) -> bool:
+    """Whether the last call is so old that the next one starts a new drain."""
+    return now - last_call_time(hold.status, now) >= LONGEST_SILENCE
+
+
+def running_waits(holds: Iterable[EvictionHold], now: datetime) -> Iterator[EvictionHold]:
+    """Yield the records of the pods that a policy holds, as the gate would read them at ``now``.
+
+    Once all its clocks are reset, a record only awaits the next call. Without a controller, nothing
+    updates the record of a drain whose caller has stopped.
+    """
+    for stored in holds:
+        hold = reset_clocks(stored, now)
+        if hold.is_waiting and hold.status.clocks.running_since and not hold.is_overridden:
+            yield hold

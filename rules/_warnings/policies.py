@@ -10,11 +10,12 @@ from typing import Any, Final
 
 from rules._disruption.availability import SURGE_LABEL
 from rules._durations import policy_duration
+from rules._hold.windows import longest_gap
 from rules._warnings.installation import Installation
 from rules._warnings.slips import find_slips
-from rules._warnings.window_gaps import longest_gap
-from rules.api import EvictionResponder, TargetResponder
+from rules.api import EvictionResponder, Pod, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
+from rules.pod.responder_lists import responder_lists
 from rules.policies import (
     SURGE_RESPONDER,
     WAIT_RESPONDER,
@@ -160,6 +161,16 @@ def _format_exactly(span: timedelta) -> str:
     text = format_duration(span)
     rest = span - policy_duration(text)
     return text + _format_exactly(rest) if rest else text
+
+
+def pod_warnings(pod: Pod, root: Path) -> Iterator[FieldWarning]:
+    """Yield the warnings about the responders and surge label of a pod or template at ``root``."""
+    names: set[str] = set()
+    for declared in responder_lists(pod, root):
+        names.update(responder.name for responder in declared.responders)
+        yield from responder_warnings(declared.responders, declared.path)
+    if SURGE_RESPONDER not in names:  # the chart value surge.pods can select another value
+        yield from surge_value_warnings(pod.metadata.labels, root)
 
 
 def responder_warnings(

@@ -11,14 +11,13 @@ from msgspec.structs import replace
 from rules._durations import policy_duration
 from rules._hold.conditions import policy_waits
 from rules._hold.record import ConditionKind
+from rules._hold.windows import longest_gap
 from rules._wait.condition import WaitingPod
 from rules._warnings.empty_fields import find_empty_fields, read_stored_policy
 from rules._warnings.installation import Installation
-from rules._warnings.policies import policy_warnings, surge_label_warnings
+from rules._warnings.policies import pod_warnings, policy_warnings, surge_label_warnings
 from rules._warnings.policy_status import SelectedPods, plan_status
 from rules._warnings.slips import find_slips
-from rules._warnings.window_gaps import longest_gap
-from rules._warnings.workloads import pod_warnings
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.field import Path

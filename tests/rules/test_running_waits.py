@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from msgspec.structs import replace
 
+from rules._hold.clock import is_silent, running_waits
 from rules._hold.record import (
     RELEASE_ANNOTATION,
     Clocks,
@@ -13,7 +14,6 @@ from rules._hold.record import (
     Phase,
     PolicyClock,
 )
-from rules._hold.waiting import is_silent, running_waits
 from rules.api import ObjectMeta
 
 START = datetime(2026, 7, 1, 9, tzinfo=UTC)

@@ -4,8 +4,7 @@ from cluster._hold.events import HoldEvents
 from cluster.event import Event, pod_reference
 from cluster.recorder import Record
 from webhook.gate._findings import EvictionCall, Findings
-from webhook.gate._states import WaitState
-from webhook.gate.decision import CallerKind, PodState
+from webhook.gate.decision import CallerKind, PodState, _WaitState
 
 
 def emit_warnings(
@@ -22,7 +21,7 @@ def emit_warnings(
             is_exempt = call.caller is CallerKind.BREAK_GLASS
             cause = "a break-glass group evicts it" if is_exempt else "the gate only warns"
             events.wait_skipped(findings.wait.released(cause), [pod])
-    elif findings.wait_state is WaitState.UNKNOWN:
+    elif findings.wait_state is _WaitState.UNKNOWN:
         events.gate_error(f"The eviction of pod {call.name} is held: {findings.found.problem}", pod)
     elif findings.is_wait_skipped:
         events.wait_skipped(findings.wait, [pod])

@@ -9,7 +9,7 @@ from cli._check.forecast import Forecast
 from cli._finding import Occurrence
 from cli.preflight.catalog import REASONS
 from cli.preflight.reasons import _paused, unheard_responders
-from rules._warnings.workloads import pod_warnings
+from rules._warnings.policies import pod_warnings
 from rules.field import Path
 
 
