@@ -13,9 +13,9 @@ from cryptography import x509
 
 from certs._gate_secret import wanted_path
 from certs.contents import decode_bundle, encode_bundle
+from cluster._reads import get_or_none
 from cluster._registration.webhooks import KINDS
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import Resource
 
@@ -63,9 +63,8 @@ class CaBundleClient:
         if self._cluster is None:
             return found
         for target in self._targets:
-            try:
-                document = await self._cluster.get(target.resource, Key("", target.name))
-            except NotFound:
+            document = await get_or_none(self._cluster, target.resource, Key("", target.name))
+            if document is None:
                 continue  # it may be installed later; certs._monitor reports it
             found.append(WebhookConfiguration(target, document))
         return found

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple, Protocol
 
 from certs._gate_secret import GATE_SECRET
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, Files
+from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key
@@ -56,9 +57,7 @@ class SecretStore:
 
     async def read(self) -> VersionedFiles:
         """Read the Secret. Values that are not base64 count as empty."""
-        try:
-            secret = await self._cluster.get(SECRETS, self._key)
-        except NotFound:
+        if (secret := await get_or_none(self._cluster, SECRETS, self._key)) is None:
             return VersionedFiles({}, None)
         data = secret.get("data") or {}
         names = (*_FILES, GATE_SECRET) if GATE_SECRET in data else _FILES

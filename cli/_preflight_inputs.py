@@ -15,6 +15,7 @@ from cli.preflight._workloads import WorkloadObjects, volumes_by_claim
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster._hold.store import HOLDS
+from cluster._reads import list_decoded
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.key import Key
@@ -33,13 +34,11 @@ from rules._hold.decoding import decode_hold
 from rules._hold.node import DELETED_NODE, NodeState, node_state
 from rules._hold.record import EvictionHold
 from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
-from rules.api import ApiType
-from rules.decode import DecodeError, decode
+from rules.decode import DecodeError
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 
 _T = TypeVar("_T")
-_ModelT = TypeVar("_ModelT", bound=ApiType)
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
 
 
@@ -199,13 +198,6 @@ async def list_volumes(
 ) -> dict[tuple[str, str], ObjectWithSpec]:
     volumes = await if_permitted(list_decoded(cluster, _VOLUMES, ObjectWithSpec), denials)
     return volumes_by_claim(volumes or ())
-
-
-async def list_decoded(
-    cluster: Cluster, resource: Resource, model: type[_ModelT], namespace: str = ""
-) -> tuple[_ModelT, ...]:
-    pages = cluster.encoded_pages(resource, namespace)
-    return tuple([decode(model, item) async for page in pages for item in page.items])
 
 
 async def _list(cluster: Cluster, resource: Resource, namespace: str) -> list[Document]:

@@ -8,8 +8,8 @@ import json
 from collections.abc import AsyncIterator, Iterator
 from typing import Final, NamedTuple
 
+from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES, Resource
 
@@ -79,10 +79,7 @@ async def _granted_patches(cluster: Cluster, prefix: str) -> AsyncIterator[tuple
 
 
 async def _find(cluster: Cluster, resource: Resource, name: str) -> Document:
-    try:
-        return await cluster.get(resource, Key("", name))
-    except NotFound:
-        return {}
+    return await get_or_none(cluster, resource, Key("", name)) or {}
 
 
 def _allows_patch(role: Document, resource: str) -> bool:

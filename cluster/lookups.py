@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Final
 
+from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster, Document
 from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
@@ -121,11 +122,8 @@ class LookupClient:
 
     async def find_pod(self, lookup: PodLookup) -> LivePod | None:
         """Get the pod with a consistent read."""
-        try:
-            pod = await self.cluster.get(PODS, Key(lookup.namespace, lookup.name))
-        except NotFound:
-            return None
-        return _decode_live_pod(decode_model(_Pod, pod))
+        pod = await get_or_none(self.cluster, PODS, Key(lookup.namespace, lookup.name))
+        return None if pod is None else _decode_live_pod(decode_model(_Pod, pod))
 
     async def list_pods(self, namespace: str) -> Mapping[str, str]:
         """Return the names of a namespace's pods by UID, with a consistent read."""
@@ -150,9 +148,7 @@ class LookupClient:
 
     async def find_labels(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels, which are empty if it was deleted."""
-        try:
-            document = await self.cluster.get(NAMESPACES, Key("", namespace))
-        except NotFound:
+        if (document := await get_or_none(self.cluster, NAMESPACES, Key("", namespace))) is None:
             return {}
         labels: Mapping[str, str] = document["metadata"].get("labels", {})
         return labels
@@ -172,11 +168,8 @@ class LookupClient:
     ) -> PodToEvict | None:
         """Get the pod being evicted, from the API server's watch cache if ``is_cache_enough``."""
         key = Key(lookup.namespace, lookup.name)
-        try:
-            pod = await self.cluster.get(PODS, key, is_cache_enough=is_cache_enough)
-        except NotFound:
-            return None
-        return self.decode_pod_to_evict(pod)
+        pod = await get_or_none(self.cluster, PODS, key, is_cache_enough=is_cache_enough)
+        return None if pod is None else self.decode_pod_to_evict(pod)
 
     @staticmethod
     def decode_pod_to_evict(document: Encoded) -> PodToEvict:
@@ -185,8 +178,7 @@ class LookupClient:
     async def list_evictees(self, node: str) -> Mapping[PodToEvictLookup, PodToEvict]:
         """List a node's non-terminating pods from the watch cache."""
         fields = f"spec.nodeName={node}"
-        pages = self.cluster.encoded_pages(PODS, fields=fields, is_cache_enough=True)
-        pods = [decode(_Pod, text) async for page in pages for text in page.items]
+        pods = await list_decoded(self.cluster, PODS, _Pod, fields=fields, is_cache_enough=True)
         return {
             PodToEvictLookup(pod.metadata.namespace, pod.metadata.name): _decode_pod_to_evict(pod)
             for pod in pods
@@ -195,11 +187,8 @@ class LookupClient:
 
     async def is_cordoned(self, node: str) -> bool:
         """Whether the node exists and is unschedulable."""
-        try:
-            document = await self.cluster.get(NODES, Key("", node))
-        except NotFound:
-            return False
-        return document["spec"].get("unschedulable", False) is True
+        document = await get_or_none(self.cluster, NODES, Key("", node))
+        return document is not None and document["spec"].get("unschedulable", False) is True
 
     async def has_native_responders(self) -> bool:
         """Whether the Eviction API is built in, so that pods have ``spec.evictionResponders``."""

@@ -11,8 +11,8 @@ from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from cli.conformance.simulated_controller import SimulatedController
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
+from cluster._reads import get_or_none
 from cluster.client import Cluster
-from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from rules.api import Eviction, PodReference
@@ -125,9 +125,8 @@ class ScenarioRun:
 
     async def pod_exists(self, pod: PodReference) -> bool:
         """Return whether the pod exists and is not terminating."""
-        try:
-            found = await self._cluster.get(PODS, Key(self._responder.namespace, pod.name))
-        except NotFound:
+        found = await get_or_none(self._cluster, PODS, Key(self._responder.namespace, pod.name))
+        if found is None:
             return False
         known = decode_model(DrainedPod, found)
         return known.metadata.uid == pod.uid and not known.is_terminating

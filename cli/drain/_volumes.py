@@ -10,12 +10,12 @@ from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 from cli.drain.planning import DrainState
+from cluster._reads import list_decoded
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import PODS, Resource
 from rules.api import TERMINAL_PHASES, ApiType, ObjectMeta
-from rules.decode import decode
 from rules.pod_parts import StatusWithPhase
 from rules.texts import printable
 from rules.times import format_duration
@@ -141,14 +141,13 @@ class DetachWait:
 
     async def _describe_attached_volumes(self, nodes: Iterable[str]) -> dict[str, str]:
         """Name, by node, the attached volumes that no pod there uses. Raises ClusterFailure."""
-        pages = self._cluster.encoded_pages(_ATTACHMENTS, is_cache_enough=True)
-        attachments = [decode(_Attachment, item) async for page in pages for item in page.items]
+        found = await list_decoded(self._cluster, _ATTACHMENTS, _Attachment, is_cache_enough=True)
         awaited = {}
-        for node in {each.spec.node_name for each in attachments}.intersection(nodes):
+        for node in {each.spec.node_name for each in found}.intersection(nodes):
             in_use = await self._volumes_in_use(node)
             names = sorted(
                 each.spec.source.persistent_volume_name or each.metadata.name
-                for each in attachments
+                for each in found
                 if each.spec.node_name == node and not in_use.includes(each)
             )
             if names:
@@ -156,8 +155,7 @@ class DetachWait:
         return awaited
 
     async def _volumes_in_use(self, node: str) -> _VolumesInUse:
-        pages = self._cluster.encoded_pages(PODS, fields=f"spec.nodeName={node}")
-        pods = [decode(_Pod, item) async for page in pages for item in page.items]
+        pods = await list_decoded(self._cluster, PODS, _Pod, fields=f"spec.nodeName={node}")
         staying = [pod for pod in pods if pod.status.phase not in TERMINAL_PHASES]
         persistent = set()
         for key in {key for pod in staying for key in _claims_of(pod)}:

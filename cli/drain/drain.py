@@ -8,7 +8,6 @@ from datetime import timedelta
 from itertools import islice
 from typing import Final
 
-from cli._preflight_inputs import list_decoded
 from cli.drain import _out_of_order
 from cli.drain._slot_queue import SlotQueue
 from cli.drain._volumes import DetachWait
@@ -23,6 +22,7 @@ from cli.preflight.results import PreflightResult, check_pod
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._hold.store import HoldStore
+from cluster._reads import list_decoded
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.failures import (

@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
+from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound, Rejected
+from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
 from rules.decode import decode
@@ -70,8 +71,7 @@ def _translate_selector_error(selector: str) -> Iterator[None]:
 async def _get_node_or_pod(cluster: Cluster, resource: Resource, key: Key) -> Document:
     if not key.name:  # an unset shell variable, whose URL would be that of the whole list
         raise InputError(f"a {resource.name[:-1]} name must not be empty")
-    try:
-        return await cluster.get(resource, key)
-    except NotFound:
+    if (found := await get_or_none(cluster, resource, key)) is None:
         where = f" in namespace '{key.namespace}'" if key.namespace else ""
-        raise InputError(f"there is no {resource.name[:-1]} '{key.name}'{where}") from None
+        raise InputError(f"there is no {resource.name[:-1]} '{key.name}'{where}")
+    return found

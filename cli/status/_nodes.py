@@ -6,7 +6,7 @@ from functools import partial
 
 from cli._check.hold_storage import QUOTAS, find_full_quotas
 from cli._check.scheduling.quotas import ResourceQuota
-from cli._preflight_inputs import complete_context, explain_denials, list_decoded
+from cli._preflight_inputs import complete_context, explain_denials
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods
 from cli.preflight._settings import ControllerSettings
@@ -15,8 +15,9 @@ from cli.status._remaining import PodOnCordonedNode, remaining_pods
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PartialPod, Phase, PodEviction, PodFilter, summarize_pod
+from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster
-from cluster.failures import Forbidden, NotFound
+from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import NODES
 from rules.decode import decode
@@ -81,11 +82,8 @@ class NodeStatusCache(StatusCache[PartialPod]):
         return unstored, []
 
     async def _is_drained(self, name: str) -> bool:
-        try:
-            node = await self._cluster.get(NODES, Key("", name))
-        except NotFound:
-            return False
-        return node_drain_state(node) is not NodeDrainState.NONE
+        node = await get_or_none(self._cluster, NODES, Key("", name))
+        return node is not None and node_drain_state(node) is not NodeDrainState.NONE
 
 
 def _with_cause(eviction: PodEviction, unschedulable: str | None) -> PodEviction:

@@ -46,7 +46,7 @@ def waiting_holds(
 def find_hold(record: EvictionHold | None, turn: ActiveResponder | None) -> PolicyHold | None:
     if record is not None:
         status = record.status
-        since = status.clocks.start_time or status.clocks.attempt_time
+        since = status.clocks.running_since
         return PolicyHold(
             status.reason, since, status.limit_time, status.last_caller, status.last_call_time
         )

@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator
 from typing import Any, Final
 
-from cluster.failures import NotFound
+from cluster._reads import get_or_none
 from cluster.key import Key
 from cluster.resources import NODES
 from controller.add_on import AddOnContext
@@ -59,10 +59,8 @@ class NodeMarker:
                     yield node.metadata.name
 
     async def read(self, name: str) -> Node | None:
-        try:
-            return decode(Node, await self._cluster.get(NODES, Key("", name)))
-        except NotFound:
-            return None
+        document = await get_or_none(self._cluster, NODES, Key("", name))
+        return None if document is None else decode(Node, document)
 
     async def mark(self, node: Node) -> bool:
         """Add what is missing, and return whether anything was."""

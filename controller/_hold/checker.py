@@ -13,9 +13,10 @@ from cluster._hold.events import HoldEvents
 from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HoldStore, write_problem
 from cluster._policy_cache import PolicyCache
+from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.event import pod_reference
-from cluster.failures import ClusterFailure, Forbidden, NotFound
+from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._hold.pod_cache import HeldPodCache
@@ -258,18 +259,16 @@ class WaitChecker:
         """``--withdraw`` deletes the record last, and a stale request must not bring it back."""
         namespace = hold.metadata.namespace
         for cached in self.open_requests(namespace, hold.spec.pod.uid):
-            with suppress(NotFound):
-                key = Key(namespace, cached.metadata.name)
-                if is_open(
-                    decode(EvictionRequest, await self._cluster.get(EVICTION_REQUESTS, key))
-                ):
-                    return True
+            key = Key(namespace, cached.metadata.name)
+            live = await get_or_none(self._cluster, EVICTION_REQUESTS, key)
+            if live is not None and is_open(decode(EvictionRequest, live)):
+                return True
         return False
 
     def _hold_after_error(self, hold: EvictionHold, error: Exception) -> WaitDecision:
         reason, now = "cannot read the pod's wait conditions", self._cluster.time.now()
         clocks = reset_clocks(hold, now).status.clocks
-        start = clocks.start_time or clocks.attempt_time or now
+        start = clocks.running_since or now
         decision = hold_to_limit(f"{reason}: {error}", start, self._settings.limit, now)
         return decision.without_limit(reason)
 

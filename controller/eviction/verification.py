@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Final
 
+from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.key import Key
@@ -66,9 +67,7 @@ class AssumptionVerifier:
     async def _is_pod_gone(self, namespace: str, pod: PodReference) -> bool:
         if self._cache.pods.was_deleted(pod.uid):
             return True
-        try:
-            document = await self._cluster.get(PODS, Key(namespace, pod.name))
-        except NotFound:
+        if (document := await get_or_none(self._cluster, PODS, Key(namespace, pod.name))) is None:
             return True
         self._update_cache[PODS.name](document)
         return bool(document["metadata"]["uid"] != pod.uid)

@@ -1,7 +1,8 @@
 """Find out why a deleted pod still exists after its grace period."""
 
+from cluster._reads import get_or_none
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, NotFound
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import NODES, PODS
 
@@ -20,9 +21,7 @@ async def termination_cause(cluster: Cluster, key: Key) -> str:
 
 
 async def _node_problems(cluster: Cluster, name: str) -> list[str]:
-    try:
-        node = await cluster.get(NODES, Key("", name), is_cache_enough=True)
-    except NotFound:
+    if (node := await get_or_none(cluster, NODES, Key("", name), is_cache_enough=True)) is None:
         return [f"node {name} no longer exists"]
     return [
         f"node {name} is {'not ready' if condition['status'] == 'False' else 'unreachable'}"

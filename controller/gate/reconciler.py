@@ -8,8 +8,8 @@ import structlog
 
 from cluster._hold.events import HoldEvents
 from cluster._hold.nodes import NodeReader
+from cluster._reads import get_or_none
 from cluster.client import Cluster
-from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import EVICTION_REQUESTS, PODS
@@ -103,9 +103,7 @@ class GateReconciler:
         if plan.cause is None:
             return plan.requeue_after
         # The cache may not show the latest call yet.
-        try:
-            document = await self._cluster.get(EVICTION_REQUESTS, item.key)
-        except NotFound:
+        if (document := await get_or_none(self._cluster, EVICTION_REQUESTS, item.key)) is None:
             return None
         self._update_cache(document)
         request = read_request(document)
@@ -129,9 +127,7 @@ class GateReconciler:
         return plan_gate_request(request, now, self._idle_timeout, node_state)
 
     async def _pod_exists_not_terminating(self, namespace: str, pod: PodReference) -> bool:
-        try:
-            document = await self._cluster.get(PODS, Key(namespace, pod.name))
-        except NotFound:
+        if (document := await get_or_none(self._cluster, PODS, Key(namespace, pod.name))) is None:
             return False
         metadata = document["metadata"]
         return metadata["uid"] == pod.uid and "deletionTimestamp" not in metadata

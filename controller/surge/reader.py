@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import structlog
 from cachetools import LRUCache, TTLCache
 
+from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
@@ -139,9 +140,7 @@ class Reader:
 
     async def read_document(self, key: Key, uid: str) -> Document | None:
         """Read only the Deployment itself, or return None if it was deleted."""
-        try:
-            live = await self._cluster.get(DEPLOYMENTS, key)
-        except NotFound:
+        if (live := await get_or_none(self._cluster, DEPLOYMENTS, key)) is None:
             return None
         return live if decode(MetadataOnlyObject, live).metadata.uid == uid else None
 
@@ -198,10 +197,8 @@ class Reader:
         return original + (others and max(others, pdb.status.expected_pods - live))
 
     async def is_node_draining(self, name: str) -> bool:
-        with suppress(NotFound):
-            node = await self._cluster.get(NODES, Key("", name))
-            return node_drain_state(node) is not NodeDrainState.NONE
-        return True
+        node = await get_or_none(self._cluster, NODES, Key("", name))
+        return node is None or node_drain_state(node) is not NodeDrainState.NONE
 
     async def _list_selected_pods(self, pdb: DisruptionBudget) -> list[ReplicaPod]:
         query = format_selector(pdb.spec.selector) if pdb.spec.selector else ""
@@ -233,9 +230,7 @@ class Reader:
         if verdict is None:
             found: Document = {}
             try:
-                found = await self._cluster.get(_CLAIMS, claim)
-            except NotFound:
-                pass
+                found = await get_or_none(self._cluster, _CLAIMS, claim) or {}
             except Forbidden as failure:
                 _log.warning("cannot check a volume's access modes", error=failure.explanation)
             # The status has the modes of the bound volume, which may exceed the requested ones.
@@ -286,9 +281,8 @@ class Reader:
         if replica_set.kind != "ReplicaSet":
             return OwnerReference()
         if replica_set.uid not in self._owners:
-            try:
-                found = await self._cluster.get(REPLICA_SETS, Key(namespace, replica_set.name))
-            except NotFound:
+            found = await get_or_none(self._cluster, REPLICA_SETS, Key(namespace, replica_set.name))
+            if found is None:
                 return OwnerReference()
             self._owners[replica_set.uid] = controller_of(
                 decode(MetadataOnlyObject, found).metadata

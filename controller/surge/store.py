@@ -15,6 +15,7 @@ from typing import Final
 import msgspec
 import structlog
 
+from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key
@@ -83,10 +84,8 @@ class SurgeStore:
 
     async def load(self) -> None:
         """Read the ConfigMap. Raises ClusterFailure."""
-        try:
-            config_map = await self._cluster.get(CONFIG_MAPS, self._key)
-        except NotFound:
-            config_map = {"metadata": {"resourceVersion": ""}}
+        found = await get_or_none(self._cluster, CONFIG_MAPS, self._key)
+        config_map = found or {"metadata": {"resourceVersion": ""}}
         self._version = config_map["metadata"]["resourceVersion"]
         self._entries = dict(self._decode_entries(config_map.get("data") or {}))
         text = config_map["metadata"].get("annotations", {}).get(_FAILURES_ANNOTATION, "{}")

@@ -5,6 +5,7 @@ from datetime import datetime
 
 import structlog
 
+from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.controller_lease import _renew_time, read_pause_state
 from cluster.failures import Forbidden, NotFound
@@ -39,11 +40,8 @@ class UncachedReader:
 
         The time is Go's zero time if it is unknown.
         """
-        try:
-            document = await self._cluster.get(NODES, Key("", node))
-        except NotFound:
-            return None
-        if node_drain_state(document) is NodeDrainState.NONE:
+        document = await get_or_none(self._cluster, NODES, Key("", node))
+        if document is None or node_drain_state(document) is NodeDrainState.NONE:
             return None
         times = (
             parse_time(each["time"])

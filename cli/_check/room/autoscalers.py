@@ -11,12 +11,13 @@ from typing import Any, Final, NamedTuple
 import yaml
 from msgspec.structs import replace
 
-from cli._preflight_inputs import if_permitted, list_decoded
+from cli._preflight_inputs import if_permitted
+from cluster._reads import list_decoded
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CONFIG_MAPS, Resource
 from rules.api import ApiType, Condition, ObjectMeta
-from rules.decode import DecodeError, decode, decode_model
+from rules.decode import DecodeError, decode_model
 from rules.policies import LabelRequirement
 from rules.states import is_condition_true
 
@@ -153,7 +154,7 @@ async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequen
         return None
 
 
-async def _list_statuses(cluster: Cluster) -> list[_ConfigMap]:
+async def _list_statuses(cluster: Cluster) -> Sequence[_ConfigMap]:
     """cluster-autoscaler writes to its own namespace. The selector satisfies ``resourceNames``."""
-    pages = cluster.encoded_pages(CONFIG_MAPS, fields=f"metadata.name={_STATUS_NAME}")
-    return [decode(_ConfigMap, item) async for page in pages for item in page.items]
+    fields = f"metadata.name={_STATUS_NAME}"
+    return await list_decoded(cluster, CONFIG_MAPS, _ConfigMap, fields=fields)

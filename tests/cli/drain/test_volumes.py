@@ -27,7 +27,7 @@ class Server:
         self.attachments = [{"metadata": {"name": "csi-1", **metadata}, "spec": spec}]
         self.wait = DetachWait(self, ["old"], self.lines.append)
 
-    async def encoded_pages(self, resource, **_):
+    async def encoded_pages(self, resource, _namespace, **_):
         if self.failure:
             raise self.failure
         yield Page(self.pods if resource == PODS else self.attachments, "1")
