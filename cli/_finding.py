@@ -43,8 +43,8 @@ class Finding:
     flag: str = ""
     """The flag that accepts the risk, in ``usher drain`` and in ``kubectl drain``."""
     _: KW_ONLY
-    find: Finder | None = None
-    """Reads the finished forecast. Without it, the report lists the results of ``look``."""
+    find: Finder = lambda _: ()
+    """Reads the finished forecast. With ``look``, findings/preflight.py supplies it."""
     is_abridged: bool = False
     """Whether only wide output has all of its messages, because a healthy cluster has many."""
 

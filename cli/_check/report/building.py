@@ -6,7 +6,6 @@ from datetime import timedelta
 from typing import TypeVar
 
 from cli._check.catalog import FINDINGS
-from cli._check.finders import find_occurrences
 from cli._check.findings.installation import describe_installation
 from cli._check.forecast import Forecast, forecast_drain
 from cli._check.nodes import node_report, pods_by_node
@@ -53,7 +52,7 @@ def _find_all(forecast: Forecast) -> Iterator[Problem]:
     """Yield each distinct message of a finding once, with all of its subjects."""
     for finding in FINDINGS.values():
         subjects: defaultdict[tuple[str, str], dict[str, None]] = defaultdict(dict)
-        for each in find_occurrences(finding, forecast):
+        for each in finding.find(forecast):
             subjects[each.message, each.remedy][each.subject] = None
         for (message, remedy), names in subjects.items():
             yield Problem(finding.name, tuple(names), message, remedy)

@@ -8,6 +8,7 @@ import pytest
 
 from cli._check import findings
 from cli._check.catalog import FINDINGS
+from cli._finding import Finding
 from cli.preflight.catalog import REASONS
 from tests.examples.shell import page
 from tools import ROOT
@@ -27,7 +28,7 @@ def test_catalog_lists_every_finding_under_a_name_of_its_own(module):
 def test_every_finding_is_produced_by_a_preflight_check_or_its_own_function():
     assert {name for name, each in FINDINGS.items() if each.effects} == REASON_NAMES
     for name, finding in FINDINGS.items():
-        assert finding.find or finding.effects, f"{name} has no function that finds it"
+        assert finding.find is not Finding("", "").find, f"{name} has no function that finds it"
 
 
 def test_manual_lists_every_finding():
