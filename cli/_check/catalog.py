@@ -14,7 +14,6 @@ from cli._check.findings import (
     limits,
     lost_holds,
     order,
-    platforms,
     policies,
     preflight,
     protection,
@@ -43,6 +42,5 @@ FINDINGS: Final[dict[str, Finding]] = {
         *lost_holds.FINDINGS,
         *expired_requests.FINDINGS,
         *limits.FINDINGS,
-        *platforms.FINDINGS,
     )
 }

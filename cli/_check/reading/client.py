@@ -8,7 +8,6 @@ from typing import Final, TypeVar
 import click
 from msgspec import to_builtins
 
-from cli._check.blue_green import ROLLOUTS, Rollout, active_revisions, has_release_in_progress
 from cli._check.hold_storage import (
     QUOTAS,
     SCHEMA_PATH,
@@ -18,6 +17,7 @@ from cli._check.hold_storage import (
 )
 from cli._check.reading.registration import read_missing_policies, read_registration
 from cli._check.reading.state import GATE_WEBHOOKS, ClusterState
+from cli._check.replicas import ROLLOUTS, Rollout, active_revisions, has_release_in_progress
 from cli._check.room.autoscalers import read_node_autoscalers
 from cli._check.scheduling.quotas import ResourceQuota
 from cli._check.webhooks import covers_namespace, required_pod_webhooks

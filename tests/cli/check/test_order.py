@@ -4,8 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from cli._check.blue_green import Rollout, active_revisions, has_release_in_progress
 from cli._check.hold_storage import HoldStorage
+from cli._check.replicas import Rollout, active_revisions, has_release_in_progress
 from cli._check.report.building import build_report
 from cli.preflight._availability import with_workload_sizes
 from cli.preflight._order import with_last_places
