@@ -11,12 +11,10 @@ from cli._check.pods import PodForecast, forecast_pod, has_finding
 from cli._check.reading.state import ClusterState
 from cli._check.replicas import node_bound_workloads, replicas_by_workload
 from cli._check.report.model import Outcome, worst_outcome
-from cli._check.room.estimate import Victim
-from cli._check.room.pools import Pool
 from cli._check.scheduling.surges import find_obstacles
 from cli._check.scheduling.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._check.stops import Stop, find_stops
-from cli._check.strandings import Stranding, find_strandings
+from cli._check.strandings import RoomEstimate, Stranding, find_strandings
 from cli._check.unready import Recoveries
 from cli._check.warnings import SubjectWarning, find_warnings
 from cli._check.webhooks import Deadlock, EvictionWebhook, eviction_webhooks, find_deadlocks
@@ -59,12 +57,7 @@ class Forecast:
     """The pods that keep each workload up, on all nodes."""
     surge_obstacles: Mapping[Key, SurgeObstacle]
     """By workload, including the uncertain ones, which the context of ``state`` lacks."""
-    victims: Sequence[Victim]
-    """The pods that a replacement may preempt."""
-    grown_pools: Sequence[Pool]
-    """The pools that must add a node."""
-    autoscaler_doubts: Sequence[str]
-    """Why an autoscaler might add further nodes."""
+    room: RoomEstimate
 
     @property
     def gated(self) -> list[PodForecast]:
@@ -80,8 +73,7 @@ def forecast_drain(
     state = replace(state, context=with_denied_surges(completed, state.pods))
     pods = _selected_pods(state, selection)
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
-    placed = find_strandings(state, selection)
-    strandings = placed.by_pod
+    strandings, room = find_strandings(state, selection)
     obstacles = find_obstacles(state, pods, strandings, is_pool=bool(selection))
     certain = {workload: each.message for workload, each in obstacles.items() if each.is_certain}
     certain.update(state.context.surge_obstacles)
@@ -120,9 +112,7 @@ def forecast_drain(
         warnings=list(find_warnings(state, evictions)),
         replicas=replicas,
         surge_obstacles=obstacles,
-        victims=placed.victims,
-        grown_pools=placed.grown_pools,
-        autoscaler_doubts=placed.autoscaler_doubts,
+        room=room,
     )
 
 

@@ -55,8 +55,7 @@ class _Group(NamedTuple):
     """The unready pod that their StatefulSet waits for."""
 
 
-class Strandings(NamedTuple):
-    by_pod: Mapping[Key, Stranding]
+class RoomEstimate(NamedTuple):
     victims: Sequence[Victim] = ()
     """The pods that a replacement may preempt."""
     grown_pools: Sequence[Pool] = ()
@@ -65,10 +64,12 @@ class Strandings(NamedTuple):
     """Why an autoscaler might add further nodes."""
 
 
-def find_strandings(state: ClusterState, selection: frozenset[str]) -> Strandings:
+def find_strandings(
+    state: ClusterState, selection: frozenset[str]
+) -> tuple[dict[Key, Stranding], RoomEstimate]:
     """Drain ``selection`` at once. If it is empty, drain each node alone, and then uncordon it."""
     if not state.nodes:
-        return Strandings({})
+        return {}, RoomEstimate()
     placement, index = Placement(state, selection), pdb_index(state.context.budgets)
     per_node, predecessors = PerNodePods(placement), Predecessors(state)
     statuses = {pdb_key(each): each.status for each in state.context.budgets}
@@ -88,7 +89,7 @@ def find_strandings(state: ClusterState, selection: frozenset[str]) -> Stranding
         own_strandings = _strandings(drain, groups, statuses, per_node, predecessors, missing)
         found |= own_strandings | _behind_unready_pods(groups, own_strandings, index)
     victims = [v for v in room.victims.values() if state.is_reported(v.pod.metadata.namespace)]
-    return Strandings(found, victims, list(room.grown_pools), placement.pools.doubts)
+    return found, RoomEstimate(victims, list(room.grown_pools), placement.pools.doubts)
 
 
 def _strandings(

@@ -52,11 +52,11 @@ def _unchecked_room(forecast: Forecast) -> Iterator[Occurrence]:
     if permission := forecast.state.room_doubt:
         yield Occurrence(_ROOM, f"was not checked without the permission to {permission}", _ASK)
     remedy = "make sure that the autoscaler can add a node"
-    for pool in (each for each in forecast.grown_pools if each.doubt):
+    for pool in (each for each in forecast.room.grown_pools if each.doubt):
         yield Occurrence(_ROOM, f"was not checked in {pool.subject}, because {pool.doubt}", remedy)
     shortages = (each.shortage for each in forecast.strandings.values())
-    if forecast.victims or any(map(_needs_new_node, shortages)):
-        for doubt in forecast.autoscaler_doubts:
+    if forecast.room.victims or any(map(_needs_new_node, shortages)):
+        for doubt in forecast.room.autoscaler_doubts:
             message = f"was not checked on nodes that an autoscaler may add, because {doubt}"
             yield Occurrence(_ROOM, message, remedy)
 

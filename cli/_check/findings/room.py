@@ -66,10 +66,10 @@ def _lacking_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
 @FINDINGS.note("may-be-preempted", is_abridged=True)
 def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
     """A replacement with a higher priority may take a pod's room."""
-    if not forecast.victims:
+    if not forecast.room.victims:
         return
     drains = {name: longest_drain(pods) for name, pods in pods_by_node(forecast.evictions, ())}
-    for victim, preemptor in forecast.victims:
+    for victim, preemptor in forecast.room.victims:
         message = f"may be preempted by the replacement of {subject_of(preemptor)}"
         if length := drains.get(preemptor.spec.node_name):
             message += f", and stay down for that whole drain of up to {format_duration(length)}"
@@ -80,7 +80,7 @@ def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
 @FINDINGS.note("new-node")
 def _new_nodes(forecast: Forecast) -> Iterator[Occurrence]:
     """Karpenter or cluster-autoscaler must add a node for the replacements."""
-    for pool in forecast.grown_pools:
+    for pool in forecast.room.grown_pools:
         message = "must add a node for the replacements"
         if pool.source:
             message += f", and can grow according to the ConfigMap {pool.source}"

@@ -29,7 +29,7 @@ def build_verdict(forecast: Forecast) -> Verdict:
     down = {subject_of(each.pods[0]) for each in shortages if each.least}
     may_go_down = {subject_of(each.pods[0]) for each in shortages if each.most}
     may_go_down.update(workload for each in forecast.deadlocks for workload in each.workloads)
-    may_go_down.update(subject_of(each.pod) for each in forecast.victims)
+    may_go_down.update(subject_of(each.pod) for each in forecast.room.victims)
     may_go_down.update(find_possible_outages(forecast))
     stays_down, may_stay_down = denied_workloads(evictions, forecast.state.context)
     down |= stays_down
