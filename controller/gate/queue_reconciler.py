@@ -16,9 +16,7 @@ from controller.add_on import AddOnContext
 from controller.eviction.pdbs import pdbs_in_namespace
 from controller.eviction.routing import WorkItem, target_uid
 from controller.gate._queue_reader import QueueReader
-from controller.gate.queue_inputs import (
-    PdbStatusCorrector,
-)
+from controller.gate.queue_inputs import PdbStatusCorrector
 from controller.gate.queue_planning import (
     GateRequestUpdate,
     QueueAction,

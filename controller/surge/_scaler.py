@@ -35,13 +35,15 @@ class Scaler:
     _cluster: Cluster
     _reader: Reader
     _observer: DeploymentObserver
-    _writer: SurgeWriter
     _store: SurgeStore
     _record: Record
     _releases_replicas: bool
     interference: defaultdict[WorkItem, Interference] = field(
         default_factory=lambda: defaultdict(Interference)
     )
+
+    def __post_init__(self) -> None:
+        self._writer = SurgeWriter(self._cluster, self._observer.note_written_pod)
 
     async def apply(
         self, item: WorkItem, surge: Surge | None, write: WorkloadWrite, seen: Observation

@@ -49,7 +49,6 @@ from controller.surge.plan import plan
 from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.registration import SurgePolicyManager
 from controller.surge.store import SurgeStore
-from controller.surge.writer import SurgeWriter
 from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules.decode import DecodeError, Encoded, decode
 from rules.pdbs import DisruptionBudget
@@ -117,15 +116,8 @@ class SurgeReconciler:
         self._observer = DeploymentObserver(
             cluster, self._reader, has_autoscalers=settings.has_autoscalers
         )
-        writer = SurgeWriter(cluster, self._observer.note_written_pod)
         self._scaler = Scaler(
-            cluster,
-            self._reader,
-            self._observer,
-            writer,
-            self._store,
-            record,
-            settings.releases_replicas,
+            cluster, self._reader, self._observer, self._store, record, settings.releases_replicas
         )
         self._karpenter = KarpenterMarker(
             cluster, lead, states, add, self._observer.note_written_pod

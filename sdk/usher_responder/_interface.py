@@ -6,11 +6,7 @@ from email.utils import parsedate_to_datetime
 from time import monotonic
 from typing import Any, Final, NamedTuple, Protocol, runtime_checkable
 
-from usher_responder.protocol import (
-    Document,
-    Pod,
-    PodDetails,
-)
+from usher_responder.protocol import Document, Pod, PodDetails
 
 REQUEST_SECONDS: Final = 30
 
