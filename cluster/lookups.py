@@ -20,8 +20,7 @@ from cluster.resources import (
     Resource,
 )
 from cluster.server_time import ServerTime
-from rules._disruption.availability import is_service
-from rules._disruption.readiness import PodCondition, is_ready
+from rules._disruption.availability import PodCondition, is_ready, is_service
 from rules._hold.annotations import WAIT_ANNOTATIONS
 from rules._hold.conditions import ContainerSpec, ObservedPod, StatusWithInitContainers
 from rules.api import (

@@ -72,7 +72,7 @@ ALIASES: dict[str, str] = {
     "rules.facts:Policies": "rules.facts:PoliciesLookup",
     "rules.patch:as_text": "rules.patch:compact_json",
     "rules.policy.selectors:judge_selector": "rules.policy.selectors:validate_selector",
-    "rules.policy.wait:MAX_WAIT_HOURS": "rules._wait.validation:MAX_WAIT_HOURS",
+    "rules.policy.wait:MAX_WAIT_HOURS": "rules._wait.table:MAX_WAIT_HOURS",
     "rules.reports:are_matched": "rules.reports:responder_lists_match",
     "rules.request_metadata:HEEDED_ANNOTATIONS": "rules.request_metadata:CACHED_ANNOTATIONS",
     "rules.responders:broken_declaration": "rules.responders:responder_list_error",

@@ -25,8 +25,7 @@ from controller.eviction.planning.snapshot import (
     TargetPodSpec,
     TargetPodStatus,
 )
-from rules._disruption.availability import is_service
-from rules._disruption.readiness import PodCondition, is_ready
+from rules._disruption.availability import PodCondition, is_ready, is_service
 from rules._extended_tuple import ExtendedTuple
 from rules._hold.requests import has_old_hold
 from rules.api import (

@@ -1,11 +1,12 @@
 """How ``wait.keepAvailable`` keeps a workload up. The controller and ``usher check`` share this."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from enum import StrEnum
 from math import ceil
 from typing import Final
 
-from rules.api import EvictionResponder
+from rules.api import ApiType, EvictionResponder
+from rules.pdbs import READY
 from rules.policies import SURGE_RESPONDER
 
 SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
@@ -78,3 +79,14 @@ def max_unavailable(size: int) -> int:
 
 def _kind(workload: str) -> str:
     return workload.partition("/")[0]
+
+
+class PodCondition(ApiType):
+    """Without its timestamps, which are slow to decode."""
+
+    type: str = ""
+    status: str = ""
+
+
+def is_ready(conditions: Collection[PodCondition]) -> bool:
+    return PodCondition(READY, "True") in conditions

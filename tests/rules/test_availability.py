@@ -3,15 +3,16 @@
 import pytest
 
 from rules._disruption.availability import (
+    PodCondition,
     Protection,
     can_surge,
     choose_protection,
     counts_as_replica,
+    is_ready,
     is_service,
     max_unavailable,
     opts_out_of_surge,
 )
-from rules._disruption.readiness import PodCondition, is_ready
 from rules._hold.availability import (
     WorkloadAnswer,
     availability_limit,
