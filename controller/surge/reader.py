@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 import structlog
 from cachetools import LRUCache, TTLCache
 
-from cluster._reads import get_or_none
+from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
@@ -200,7 +200,7 @@ class Reader:
         node = await get_or_none(self._cluster, NODES, Key("", name))
         return node is None or node_drain_state(node) is not NodeDrainState.NONE
 
-    async def _list_selected_pods(self, pdb: DisruptionBudget) -> list[ReplicaPod]:
+    async def _list_selected_pods(self, pdb: DisruptionBudget) -> Sequence[ReplicaPod]:
         query = format_selector(pdb.spec.selector) if pdb.spec.selector else ""
         return await self._list_pods(pdb.metadata.namespace, query)
 
@@ -214,9 +214,8 @@ class Reader:
                 pods.append(pod)
         return pods
 
-    async def _list_pods(self, namespace: str, selector: str) -> list[ReplicaPod]:
-        pages = self._cluster.encoded_pages(PODS, namespace, selector)
-        return [decode(ReplicaPod, each) async for page in pages for each in page.items]
+    async def _list_pods(self, namespace: str, selector: str) -> Sequence[ReplicaPod]:
+        return await list_decoded(self._cluster, PODS, ReplicaPod, namespace, selector=selector)
 
     async def _find_exclusive_claim(self, namespace: str, pods: Sequence[ReplicaPod]) -> str:
         """Return the name of a claim of the pods that a second node cannot mount, or ""."""
@@ -264,14 +263,12 @@ class Reader:
         """Return the named node, or an empty one if it does not exist or may not be read."""
         node = self._nodes.get(name) if name else TopologyNode()
         if node is None:
+            found = None
             try:
-                node = decode(TopologyNode, await self._cluster.get(NODES, Key("", name)))
-            except NotFound:
-                node = TopologyNode()
+                found = await get_or_none(self._cluster, NODES, Key("", name))
             except Forbidden as failure:
                 _log.warning("cannot check the topology spread", error=failure.explanation)
-                node = TopologyNode()
-            self._nodes[name] = node
+            node = self._nodes[name] = decode(TopologyNode, found) if found else TopologyNode()
         return node
 
     async def _replica_set_owner(
