@@ -85,7 +85,8 @@ def find_strandings(
                 groups[_Group(_pdb_of(pod, index), subject_of(pod), own, predecessor)].append(pod)
         drain = Drain(placement, nodes, moving)
         replaced = (pod for pod in moving if pod.controller and pod not in per_node)
-        missing = room.judge(drain, [pod for pod in replaced if not drain.may_return(pod)])
+        needing_room = [pod for pod in replaced if not drain.may_return(pod)]
+        missing = {} if state.room_doubt else room.judge(drain, needing_room)
         own_strandings = _strandings(drain, groups, statuses, per_node, predecessors, missing)
         found |= own_strandings | _behind_unready_pods(groups, own_strandings, index)
     victims = [v for v in room.victims.values() if state.is_reported(v.pod.metadata.namespace)]

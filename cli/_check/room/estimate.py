@@ -42,7 +42,6 @@ class Room:
 
     def __init__(self, state: ClusterState, placement: Placement) -> None:
         self._placement, self._capacity = placement, Capacity(state, placement)
-        self._is_known = not state.room_doubt
         self._preemption = Preemption(placement, self._capacity)
         self._shapes: dict[tuple[Constraints, Amounts], Shape] = {}
         self.victims: dict[Key, Victim] = {}
@@ -52,8 +51,6 @@ class Room:
 
     def judge(self, drain: Drain, pods: Sequence[DrainedPod]) -> dict[Key, str]:
         """Return the ``pods`` whose replacements may stay Pending, with the missing resources."""
-        if not self._is_known:
-            return {}
         lacks: dict[Key, _Lack] = {}
         for trial in self._trials(drain, [(pod, self._shape(pod)) for pod in pods]):
             self.grown_pools |= dict.fromkeys(trial.grown_pools)
