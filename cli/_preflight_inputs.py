@@ -1,10 +1,10 @@
 """Read what the preflight needs besides the drained pods and their PDBs."""
 
 from collections import Counter
-from collections.abc import Awaitable, Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from cli.drain.targets import list_pods
 from cli.preflight._availability import is_serving, keeps_available
@@ -15,9 +15,9 @@ from cli.preflight._workloads import WorkloadObjects, volumes_by_claim
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
 from cluster._hold.store import HOLDS
-from cluster._reads import list_decoded
+from cluster._reads import if_permitted, list_decoded
 from cluster.client import Cluster, Document
-from cluster.failures import Forbidden, NotFound, Unauthenticated
+from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import (
     AUTOSCALERS,
@@ -38,24 +38,12 @@ from rules.decode import DecodeError
 from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 
-_T = TypeVar("_T")
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
 
 
 def explain_denials(denials: Iterable[Forbidden]) -> list[str]:
     """Name each missing permission once."""
     return list(dict.fromkeys(each.explanation for each in denials))
-
-
-async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | None:
-    """Return the result of ``read``, or add its missing permission to ``denials``."""
-    try:
-        return await read
-    except Unauthenticated:
-        raise
-    except Forbidden as denied:
-        denials.append(denied)
-        return None
 
 
 class ListedPolicies(NamedTuple):

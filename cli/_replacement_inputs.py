@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Final
 
 from cli._check.reading.state import GATE_WEBHOOKS
-from cli._preflight_inputs import if_permitted
 from cli.preflight._denials import (
     POD_WEBHOOK,
     find_candidates,
@@ -19,7 +18,7 @@ from cli.preflight._denials import (
 from cli.preflight._templates import PodOwner, Templates, owner_resource
 from cli.preflight.check import PreflightContext
 from cli.preflight.pods import DrainedPod
-from cluster._reads import list_decoded
+from cluster._reads import if_permitted, list_decoded
 from cluster._registration.webhooks import Webhook, WebhookConfiguration
 from cluster.client import Cluster
 from cluster.failures import Forbidden

@@ -1,14 +1,16 @@
-"""The two common ways to read objects. Both raise ClusterFailure."""
+"""Decoded lists, and reads that tolerate a missing object or permission."""
 
+from collections.abc import Awaitable
 from typing import Any, TypeVar
 
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound
+from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.key import Key
 from cluster.resources import Resource
 from rules.api import ApiType
 from rules.decode import decode
 
+_T = TypeVar("_T")
 _ModelT = TypeVar("_ModelT", bound=ApiType)
 
 
@@ -19,6 +21,17 @@ async def get_or_none(
     try:
         return await cluster.get(resource, key, **options)
     except NotFound:
+        return None
+
+
+async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | None:
+    """Return the result of ``read``, or add its missing permission to ``denials``."""
+    try:
+        return await read
+    except Unauthenticated:
+        raise
+    except Forbidden as denied:
+        denials.append(denied)
         return None
 
 

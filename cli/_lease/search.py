@@ -5,8 +5,9 @@ from dataclasses import replace
 from typing import Final
 
 from cli._lease.choice import FoundLeases, is_controller_lease, registered_lease
+from cluster._reads import get_or_none, if_permitted
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
+from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
 from cluster.responses import decode
@@ -60,17 +61,8 @@ async def refresh_leases(cluster: Cluster, previous: FoundLeases) -> FoundLeases
 async def _get_leases(
     cluster: Cluster, keys: Iterable[Key], denials: list[Forbidden]
 ) -> dict[Key, Document]:
-    documents = {}
-    for key in keys:
-        try:
-            documents[key] = await cluster.get(LEASES, key)
-        except NotFound:
-            continue
-        except Unauthenticated:
-            raise
-        except Forbidden as denied:
-            denials.append(denied)
-    return documents
+    found = {key: await if_permitted(get_or_none(cluster, LEASES, key), denials) for key in keys}
+    return {key: lease for key, lease in found.items() if lease is not None}
 
 
 async def _list_controller_leases(cluster: Cluster) -> dict[Key, Document]:

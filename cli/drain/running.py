@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from cli._preflight_inputs import complete_context, explain_denials, if_permitted
+from cli._preflight_inputs import complete_context, explain_denials
 from cli._replacement_inputs import with_denied_replacements
 from cli._upstream import find_ungated_namespaces
 from cli.drain._volumes import DetachWait
@@ -29,6 +29,7 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
+from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import EVICTIONS

@@ -23,7 +23,6 @@ from cli._check.scheduling.quotas import ResourceQuota
 from cli._check.webhooks import covers_namespace, required_pod_webhooks
 from cli._lease.search import search_leases
 from cli._preflight_inputs import (
-    if_permitted,
     list_holds,
     list_namespace_labels,
     list_policies,
@@ -42,7 +41,7 @@ from cli.preflight.pods import DrainedPod
 from cli.preflight.results import responders_that_reported
 from cli.status.leadership import Leadership
 from cluster._hold.store import HOLDS
-from cluster._reads import list_decoded
+from cluster._reads import if_permitted, list_decoded
 from cluster._registration.client import SERVICES, RegistrationClient
 from cluster._registration.faults import find_faults
 from cluster._registration.probe import GateAnswer, Probe

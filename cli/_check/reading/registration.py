@@ -4,10 +4,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Final
 
-from cli._preflight_inputs import if_permitted
 from cli.preflight._objects import ObjectWithSpec
 from cluster._patch_limits import MissingPolicy, find_missing_policies
-from cluster._reads import list_decoded
+from cluster._reads import if_permitted, list_decoded
 from cluster._registration.client import RegistrationClient
 from cluster._registration.faults import Registration
 from cluster._registration.webhooks import ConfigurationKey, Webhook

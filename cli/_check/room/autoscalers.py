@@ -11,8 +11,7 @@ from typing import Any, Final, NamedTuple
 import yaml
 from msgspec.structs import replace
 
-from cli._preflight_inputs import if_permitted
-from cluster._reads import list_decoded
+from cluster._reads import if_permitted, list_decoded
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CONFIG_MAPS, Resource
