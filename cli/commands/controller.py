@@ -10,7 +10,7 @@ from cli.settings.controller import ControllerOptions
 from cli.settings.model import typed_command
 from cluster.kubeconfig import ConfigurationError
 from cluster.listening import AddressError
-from controller._launch import launch
+from controller.app import _launch
 
 _EPILOG: Final = """\b
 Examples:
@@ -31,7 +31,7 @@ def command(options: ControllerOptions) -> None:
 
     options.configure_logs()
     settings = options.settings()
-    server = Server(partial(launch, settings), (options.log_format, options.log_level))
+    server = Server(partial(_launch, settings), (options.log_format, options.log_level))
     run_server(server, _explain_error, may_restart=settings.kubeconfig is None)
 
 
