@@ -18,7 +18,6 @@ from cli._check.findings import (
     preflight,
     protection,
     replacements,
-    room,
     stops,
     surge,
 )
@@ -36,7 +35,6 @@ FINDINGS: Final[dict[str, Finding]] = {
         *surge.FINDINGS,
         *cloudnative_pg.FINDINGS,
         *replacements.FINDINGS,
-        *room.FINDINGS,
         *order.FINDINGS,
         *stops.FINDINGS,
         *lost_holds.FINDINGS,
