@@ -21,7 +21,6 @@ from typing import Any, Final, NamedTuple
 from rules._disruption.pdb_outlook import needs_always_allow
 from rules._disruption.slot_requests import (
     PREEMPTION_ANNOTATION,
-    REFUSAL_ANNOTATIONS,
     REFUSAL_TIME_ANNOTATION,
     REFUSALS_ANNOTATION,
     is_backing_off,
@@ -30,7 +29,6 @@ from rules._disruption.slot_requests import (
 from rules._hold.clock import LONGEST_SILENCE
 from rules._hold.drain import drain_of_request, give_up_cause
 from rules._hold.limits import NOT_HELD, WaitDecision
-from rules._hold.old_format import HOLD_ANNOTATIONS
 from rules.api import EvictionRequest, Intent
 from rules.disruption_slots import EvictionBlocker, EvictionCandidate, find_blocker
 from rules.node_drain import NodeDrainState
@@ -49,6 +47,7 @@ from rules.request_metadata import (
     last_eviction_call_time,
     time_from_annotation,
     wants_eviction,
+    withdrawal_patch,
 )
 from rules.times import ZERO, format_time
 
@@ -59,9 +58,7 @@ CYCLE_TIME: Final = timedelta(seconds=15)
 """How long a periodic caller, such as the descheduler, may take from a queued pod to the pod that
 holds the slot. The slot is not taken away in between."""
 _LEAVE_QUEUE: Final[Mapping[str, None]] = dict.fromkeys(QUEUE_ANNOTATIONS)
-_GIVE_UP: Final[Mapping[str, None]] = dict.fromkeys(
-    (*QUEUE_ANNOTATIONS, *REFUSAL_ANNOTATIONS, *HOLD_ANNOTATIONS)
-)
+_GIVE_UP: Final[Mapping[str, None]] = withdrawal_patch()["metadata"]["annotations"]
 _REFUSAL_TIME: Final = timedelta(seconds=60)
 """How long after its last responder an unready pod may wait for its PDB."""
 _HOPELESS_REFUSAL_TIME: Final = timedelta(seconds=10)
