@@ -58,7 +58,7 @@ from cluster.resources import (
 )
 from cluster.responses import RequestAttributes
 from cluster.transport import HttpRequest
-from controller.eviction.planning._expired_requests import deadline_failure_time
+from controller.eviction.planning.deadline import _deadline_failure_time
 from rules._hold.node import node_state
 from rules.api import ApiType, Eviction, EvictionRequest, ObjectMeta
 from rules.decode import decode
@@ -155,7 +155,7 @@ class CheckClient(RegistrationClient):
         state = await self._with_services(state, denials)
         state = await self._with_releases(state, denials)
         state = await self._with_replacements(state, denials)
-        if any(map(deadline_failure_time, evictions)):
+        if any(map(_deadline_failure_time, evictions)):
             read = list_decoded(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
         state = await self._with_hold_storage(state)

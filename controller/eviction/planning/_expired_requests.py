@@ -9,13 +9,12 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from cluster.key import Key
-from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
-from controller.eviction.planning.deadline import skip_retry_after_deadline
+from controller.eviction.planning.deadline import _deadline_failure_time, skip_retry_after_deadline
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS
 from rules._disruption.slot_requests import SLOTS_ANNOTATION
-from rules.api import ConditionType, Eviction, EvictionRequest, Intent
+from rules.api import EvictionRequest, Intent
 from rules.current_eviction import relevant_eviction
 from rules.request_metadata import (
     DRAIN_REQUESTER,
@@ -23,23 +22,14 @@ from rules.request_metadata import (
     last_eviction_call_time,
     wants_eviction,
 )
-from rules.states import condition_of
 from rules.times import ZERO
-
-
-def deadline_failure_time(item: Eviction | EvictionRequest) -> datetime | None:
-    """Return when ``item`` failed with DeadlineExceeded, or None if it has not."""
-    failed = condition_of(item.status.conditions, ConditionType.FAILED)
-    if failed is None or failed.reason != DEADLINE_EXCEEDED:
-        return None
-    return failed.last_transition_time or ZERO
 
 
 def has_missed_deadline(request: EvictionRequest) -> bool:
     """Whether the request has failed with DeadlineExceeded, and still has the same intent."""
     return (
         wants_eviction(request)
-        and deadline_failure_time(request) is not None
+        and _deadline_failure_time(request) is not None
         and request.status.observed_generation == request.metadata.generation
     )
 
@@ -54,7 +44,7 @@ def time_until_withdrawal(key: Key, snapshot: Snapshot, now: datetime) -> timede
     if request is None or pod is None or not has_missed_deadline(request):
         return None
     eviction = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
-    failed = deadline_failure_time(eviction) if eviction else None
+    failed = _deadline_failure_time(eviction) if eviction else None
     if failed is None or not _is_from_command(request):
         return None
     idle = now - max(failed, last_eviction_call_time(request) or ZERO)

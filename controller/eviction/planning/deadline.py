@@ -92,15 +92,19 @@ def without_stale_requests(
     ]
 
 
+def _deadline_failure_time(item: Eviction | EvictionRequest) -> datetime | None:
+    """Return when ``item`` failed with DeadlineExceeded, or None if it has not."""
+    failed = condition_of(item.status.conditions, ConditionType.FAILED)
+    if failed is None or failed.reason != conditions.DEADLINE_EXCEEDED:
+        return None
+    return failed.last_transition_time or ZERO
+
+
 def has_request_expired(request: EvictionRequest, now: datetime) -> bool:
     """Whether the request failed with DeadlineExceeded over RETRY_WINDOW ago, without renewal."""
-    failed = condition_of(request.status.conditions, ConditionType.FAILED)
-    return (
-        failed is not None
-        and failed.reason == conditions.DEADLINE_EXCEEDED
-        and request.status.observed_generation == request.metadata.generation
-        and now - (failed.last_transition_time or ZERO) > RETRY_WINDOW
-    )
+    failed = _deadline_failure_time(request)
+    is_renewed = request.status.observed_generation != request.metadata.generation
+    return failed is not None and not is_renewed and now - failed > RETRY_WINDOW
 
 
 def skip_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
