@@ -11,7 +11,7 @@ from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from cli.conformance.simulated_controller import SimulatedController
 from cli.exits import InputError
 from cli.preflight.pods import DrainedPod
-from cluster._reads import get_or_none
+from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
@@ -64,11 +64,9 @@ class ScenarioRun:
     async def pick_pods(self, count: int) -> list[PodReference]:
         """Pick ``count`` matching pods that are not being evicted. Raises Skipped."""
         namespace, selector = self._responder.namespace, self._responder.selector
-        pages = self._cluster.pages(EVICTIONS, namespace)
-        evictions = [decode_model(Eviction, item) async for page in pages for item in page.items]
+        evictions = await list_decoded(self._cluster, EVICTIONS, Eviction, namespace)
         taken = {each.spec.target.pod for each in evictions if not has_ended(each)}
-        pages = self._cluster.pages(PODS, namespace, selector)
-        pods = [decode_model(DrainedPod, item) async for page in pages for item in page.items]
+        pods = await list_decoded(self._cluster, PODS, DrainedPod, namespace, selector=selector)
         found = [
             PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
             for pod in pods
