@@ -7,7 +7,7 @@ from typing import Final
 
 from cli._check.forecast import Forecast
 from cli._check.pods import subject_of
-from cli._finding import Finder, Finding, Occurrence
+from cli._finding import Finding, Occurrence
 from cli.preflight.catalog import REASONS
 from cli.preflight.pods import DrainedPod
 from cli.preflight.reasons import _paused, unheard_responders
@@ -16,16 +16,21 @@ from rules._warnings.policies import pod_warnings
 from rules.field import Path
 
 
-def _pod_occurrences(
-    finding: Finding, forecast: Forecast
-) -> Iterator[tuple[DrainedPod, Occurrence]]:
+def _remarks(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
     """Without Usher, or without its gate, only what ``kubectl drain`` would meet matters."""
     is_installed = forecast.state.is_installed
     for each in forecast.evictions:
         result = each.declared if is_installed and not each.is_excluded else each.result
         for remark in result.remarks:
-            if remark.reason == finding.name and remark.remedy and isinstance(remark, _Remark):
-                yield each.pod, Occurrence(each.subject, remark.summary, remark.remedy)
+            is_reported = remark.reason == finding.name and remark.remedy
+            if is_reported and isinstance(remark, _Remark) and not _is_covered(finding, each.pod):
+                yield Occurrence(each.subject, remark.summary, remark.remedy)
+
+
+def _is_covered(finding: Finding, pod: DrainedPod) -> bool:
+    """A misspelled responder never reports, and ``unknown-responder`` has the better remedy."""
+    warnings = (each.reason for each in pod_warnings(pod, Path()))
+    return finding is unheard_responders.REASON and "UnknownResponder" in warnings
 
 
 def _missing_flag(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
@@ -36,25 +41,8 @@ def _missing_flag(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(subject_of(pod), found.text, found.remedy)
 
 
-def _all_occurrences(finding: Finding, forecast: Forecast) -> Iterator[Occurrence]:
-    return (occurrence for _, occurrence in _pod_occurrences(finding, forecast))
-
-
-def _unheard_responders(forecast: Forecast) -> Iterator[Occurrence]:
-    """A misspelled responder never reports, and ``unknown-responder`` has the better remedy."""
-    for pod, occurrence in _pod_occurrences(unheard_responders.REASON, forecast):
-        if all(warning.reason != "UnknownResponder" for warning in pod_warnings(pod, Path())):
-            yield occurrence
-
-
-def _finder(finding: Finding) -> Finder:
-    if finding is unheard_responders.REASON:
-        return _unheard_responders
-    return partial(_missing_flag if finding.flag else _all_occurrences, finding)
-
-
 FINDINGS: Final = tuple(
-    replace(each, find=_finder(each))
+    replace(each, find=partial(_missing_flag if each.flag else _remarks, each))
     for each in REASONS
     if each is not _paused.REASON  # installation.py reports it once, for the controller
 )
