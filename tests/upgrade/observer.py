@@ -27,7 +27,7 @@ STUCK_SECONDS = 10
 """``atMost`` of the Job that never ends. No other limit is ever reached."""
 _KUBECTL_RETRY_SECONDS = 5
 _IN_FLIGHT_SECONDS = 2
-"""A removal may have been decided just before the pod became busy again."""
+"""A removal may have been decided just before the pod started, or became busy again."""
 _LIMIT = re.compile(r"until (\d{4}-\d\d-\d\dT[\d:]+Z) at most")
 
 
@@ -87,6 +87,8 @@ class Observer:
         self.timeline = []
         self._originals = set()
         self._protected_since = {}
+        self._unguarded_until = {}
+        """For a pod that started during its node's drain. The gate admits a Pending pod."""
         self._began = time.monotonic()
 
     @contextmanager
@@ -146,7 +148,10 @@ class Observer:
         elif uid not in self._protected_since:
             is_again = old and is_running(old)
             self._protected_since[uid] = now + (_IN_FLIGHT_SECONDS if is_again else 0)
-        is_held = now >= self._protected_since.get(uid, math.inf)
+        if old and not is_running(old) and is_running(pod) and node(pod) in self.drained:
+            self._unguarded_until[uid] = now + _IN_FLIGHT_SECONDS
+        is_guarded = now >= self._unguarded_until.get(uid, now)
+        is_held = is_guarded and now >= self._protected_since.get(uid, math.inf)
 
         if old and annotation(pod, STARTED) and not annotation(old, STARTED):
             self._check_disruption(pod, "got its responder's turn", is_held=is_held)
@@ -156,7 +161,8 @@ class Observer:
             is_surplus = uid not in self._originals and label(pod, "usher.dev/surge")
             is_allowed = is_surplus and not has_condition(pod, "DisruptionTarget")
             self._check_disruption(pod, "was removed", is_held=is_held, is_allowed=is_allowed)
-            if label(pod, "responder") and is_running(pod) and not annotation(pod, STARTED):
+            needs_turn = is_guarded and label(pod, "responder") and is_running(pod)
+            if needs_turn and not annotation(pod, STARTED):
                 self._violation(2, f"{name(pod)} was removed before its responder's turn")
         app = label(pod, "app")
         is_lost = old and is_ready(old) and (is_removed or not is_ready(pod))
