@@ -17,7 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: test-kubernetes-1-38 test-database
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
-.PHONY: slow-tests
+.PHONY: slow-tests test-models
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
 	bench-check bench-footprint bench-outage \
@@ -56,7 +56,7 @@ playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a loca
 
 test: check test-core ## Lint, types, unit tests and core end-to-end tests; needs no Go
 
-test-all: test test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
+test-all: test test-models test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -106,12 +106,18 @@ EXTENDED := needs_go or exhaustive or scaled
 test-prebuilt: setup ## The other end-to-end tests of .ci/run, on Kubernetes 1.30 and 1.34
 	$(DEFAULT_RUN) $(E2E) -m "e2e and not (core or needs_go)" --durations=20 $(E2E_FILES)
 
+# The first three use one core, and .ci/run builds the image on the other one meanwhile.
 test-offline: FUZZ_REQUESTS = 10000
-test-offline: slow-tests image-python site fuzz
+test-offline: image-python site fuzz slow-tests
+
+HOLD_MODELS := tests/gate/test_hold_model.py
 
 # The hold models repeat a schedule exactly only with the same hash seed.
+test-models: setup
+	PYTHONHASHSEED=0 $(BIN)/pytest $(HOLD_MODELS)
+
 slow-tests: setup
-	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile \
+	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
 		-m "slow and not (e2e or needs_go or real_nodes)"
 
 test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
@@ -174,7 +180,7 @@ REPOSITORIES ?= 2000
 soak: setup ## Random schedules of failures and holds, and GitOps repositories (SCHEDULES=…, REPOSITORIES=…)
 	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto tests/cli/gitops/test_generated_repositories.py
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
-	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/gate/test_hold_model.py
+	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto $(HOLD_MODELS)
 
 bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check ## Run all benchmarks
 

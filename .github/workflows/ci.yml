@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [test, offline, prebuilt, extended]
+        stage: [test, models, offline, prebuilt, extended]
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.stage == 'extended' && 150 || 45 }}
     steps:

@@ -14,7 +14,8 @@ from tests.nodes import objects
 from tests.nodes.cluster import SYSTEM, is_ready
 from tests.nodes.terminal import Terminal
 
-pytestmark = pytest.mark.real_nodes
+# tests/docs/test_e2e_upgrade_guide.py follows the same guide on a real API server.
+pytestmark = [pytest.mark.real_nodes, pytest.mark.exhaustive]
 
 
 @pytest.fixture

@@ -44,7 +44,7 @@ def make_targets(folder):
 
 def test_default_run_calls_make_test_and_no_extended_tests(ci, tmp_path):
     assert ci().returncode == 0
-    wanted = ["setup", "test", "test-nodes", "test-offline", "test-prebuilt"]
+    wanted = ["setup", "test", "test-models", "test-nodes", "test-offline", "test-prebuilt"]
     assert sorted(make_targets(tmp_path)) == wanted
 
 
@@ -53,7 +53,10 @@ def test_extended_stage_calls_the_named_command(ci, tmp_path):
     assert make_targets(tmp_path) == ["setup", "test-extended"]
 
 
-@pytest.mark.parametrize(("target", "stage"), [("test", "test"), ("test-offline", "offline")])
+@pytest.mark.parametrize(
+    ("target", "stage"),
+    [("test", "test"), ("test-models", "models"), ("test-offline", "offline")],
+)
 def test_failed_stage_fails_the_run_after_the_other_stages(ci, target, stage):
     done = ci(failing=target)
     assert done.returncode == 1

@@ -73,8 +73,11 @@ def drained(patroni, pods, *, switchovers):
 
 @pytest.mark.parametrize(
     ("positions", "switchovers"),
-    [([0], 1), ([1], 0), ([0, 1], 1)],
-    ids=["primary", "replica", "both"],
+    [
+        pytest.param([0], 1, id="primary"),
+        pytest.param([1], 0, id="replica"),
+        pytest.param([0, 1], 1, id="both", marks=pytest.mark.exhaustive),
+    ],
 )
 def test_drain_loses_no_write(patroni, positions, switchovers):
     before = members(patroni)
