@@ -16,8 +16,9 @@ from typing import Any, Final
 import pytest
 from structlog.testing import capture_logs
 
-from cluster import backoff
+from cluster import backoff, informer
 from cluster.event import EventLevel
+from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
@@ -105,11 +106,11 @@ class Process:
     def bugs(self) -> Iterator[str]:
         """Return the errors that the program itself logs as bugs."""
         for metrics in self.metrics:
-            for family in metrics.registry.collect():
-                for sample in family.samples:
-                    is_bug = sample.labels.get("kind") == "bug"
-                    if sample.value and (is_bug or "refused_writes_total" in sample.name):
-                        yield f"{sample.name} {sample.labels}"
+            (failures,), (refused,) = metrics.failures.collect(), metrics.refused_writes.collect()
+            bugs = [each for each in failures.samples if each.labels["kind"] == "bug"]
+            for sample in (*bugs, *refused.samples):
+                if sample.value:
+                    yield f"{sample.name} {sample.labels}"
 
 
 class Schedule:
@@ -535,6 +536,11 @@ _UNWATCHED_STEPS: Final = (
 )
 
 
+def _retry_after(failure: ClusterFailure) -> float:
+    """Ask rarely for resources that the world never serves. That saves a third of the run time."""
+    return 600.0 if isinstance(failure, NotFound) else backoff.retry_after(failure)
+
+
 def run_schedule(seed: int) -> Schedule:
     """Run the schedule of this ``seed``, which is deterministic."""
 
@@ -544,6 +550,7 @@ def run_schedule(seed: int) -> Schedule:
         with pytest.MonkeyPatch.context() as patch, capture_logs():
             patch.setattr(app, "WorkQueue", partial(WorkQueue, loop.time))
             patch.setattr(policies, "COUNT_SECONDS", 86_400.0)  # there are none
+            patch.setattr(informer, "retry_after", _retry_after)
             patch.setattr(backoff, "uniform", random.Random(seed).uniform)
             await schedule.run()
         return schedule
