@@ -209,8 +209,9 @@ class Store(Generic[ValueT]):
     def put(self, entry: Entry[ValueT]) -> list[Change[ValueT]]:
         """Apply an ADDED or MODIFIED watch event."""
         self.advance_version(entry.version)
-        if self.has_version(entry.key, entry.uid, entry.version):
-            return []  # already cached from the response to our own write
+        cached = self._entries.get(entry.key)
+        if cached is not None and -1 < entry.version <= cached.version:
+            return []  # a response has already delivered it, or a successor with the same name
         return self._put(entry)
 
     def delete(self, key: Key, uid: str, version: int) -> list[Change[ValueT]]:

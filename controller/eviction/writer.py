@@ -11,7 +11,7 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import BY_NAME, PODS
-from controller.eviction.planning.writes import EVICTIONS, Write
+from controller.eviction.planning.writes import Write
 from controller.eviction.verification import CacheUpdater
 from controller.metrics import Metrics
 from rules.api import ObjectMeta
@@ -153,9 +153,10 @@ class Writer:
 def _needs_version_precondition(write: Write) -> bool:
     """Whether the write needs a resourceVersion precondition.
 
-    An Eviction's status does: it can end the turn of a responder whose heartbeat is not cached yet.
+    A status does. An Eviction's can end the turn of a responder whose heartbeat is not cached yet.
+    A request's could reach a successor with the same name, because CRDs ignore its UID.
     """
-    return write.resource == EVICTIONS and write.subresource == STATUS
+    return write.subresource == STATUS
 
 
 def _with_precondition(write: Write, stored: ValidatedObject | None) -> Mapping[str, Any]:
@@ -168,8 +169,6 @@ def _with_precondition(write: Write, stored: ValidatedObject | None) -> Mapping[
         return write.apply
     if _needs_version_precondition(write):
         return _with_resource_version(write.apply, stored)
-    if write.subresource:
-        return write.apply
     return _with_metadata(write.apply, uid=stored.metadata.uid)
 
 

@@ -48,6 +48,16 @@ def test_own_write_is_cached_before_its_watch_event() -> None:
     assert known.put(entry(13)) == [Change(entry(12), entry(13))]
 
 
+def test_late_event_of_a_predecessor_does_not_replace_the_object_with_its_name() -> None:
+    known = store(entry(1))
+    successor = entry(14, uid="2")
+    known.cache_response(successor)
+    assert known.put(entry(11)) == []
+    assert known.delete(KEY, "1", 12) == []
+    assert known.get(KEY) == successor
+    assert not known.was_deleted("2")
+
+
 def test_stale_list_does_not_undo_an_own_write() -> None:
     known = store(entry(1), entry(2, name="b"))
     known.cache_response(entry(14))

@@ -9,14 +9,21 @@ import pytest
 from cluster.failures import ClusterFailure, Conflict, NotFound, Rejected
 from cluster.key import Key
 from cluster.server_time import ServerTime
-from controller.eviction.planning.writes import EVICTIONS, Write
+from controller.eviction.planning.writes import (
+    EVICTION_REQUESTS,
+    EVICTIONS,
+    Write,
+    request_status_write,
+)
 from controller.eviction.writer import Learn, Writer
 from controller.metrics import Metrics
-from rules.api import Eviction
+from rules.api import Eviction, EvictionRequest
 from rules.decode import decode_model
 from rules.request import Operation, Request
+from tests.controller import objects
 
 _KEY: Final = Key("db", "pod-1-web-0")
+_NOON: Final = "2026-07-01T12:00:00Z"
 _UID: Final = "11111111-2222-3333-4444-555555555555"
 _EVICTION: Final = {
     "apiVersion": "lifecycle.k8s.io/v1alpha1",
@@ -82,6 +89,29 @@ async def test_eviction_status_write_carries_the_cached_resource_version() -> No
         await _apply(cluster, "status", exists=True)
     (sent,) = cluster.sent
     assert sent["metadata"]["resourceVersion"] == "7"
+
+
+async def test_request_status_write_cannot_reach_a_successor_with_the_same_name() -> None:
+    """The gate reuses names. A successor that got this observedGeneration could never lower it."""
+    cluster, learned = _Cluster(Conflict("modified")), []
+    writer = Writer(cluster, Metrics(), {EVICTION_REQUESTS: learned.append}, lambda: True)
+    document = objects.request(
+        _KEY.name, _EVICTION["spec"]["target"], 1, _NOON, "a.io/b", "Eviction"
+    )
+    document["metadata"] |= {"generation": 2, "resourceVersion": "7"}
+    stored = decode_model(EvictionRequest, document)
+    judged = Request(
+        operation=Operation.UPDATE,
+        now=datetime.fromisoformat(_NOON),
+        object=stored,
+        old_object=stored,
+        subresource="status",
+    )
+    with pytest.raises(Conflict):
+        await writer.apply(request_status_write(_KEY, (), generation=2), judged, "me")
+    (sent,) = cluster.sent
+    assert sent["metadata"]["resourceVersion"] == "7"
+    assert learned == [_NEWER]
 
 
 async def test_conflict_refreshes_the_cached_object() -> None:
