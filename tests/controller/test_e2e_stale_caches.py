@@ -195,6 +195,32 @@ def test_eviction_with_only_uncached_requests_is_not_canceled(
         users.wait_for_reason("evictionrequests", "drain-db-0", "PodDeleted")
 
 
+def test_recreated_request_does_not_get_the_status_of_its_predecessor(
+    cluster: Cluster, proxy: Proxy, users: Users, tmp_path: Path
+) -> None:
+    """The predecessor's observedGeneration is higher, and no later write could lower it."""
+    with running(cluster, tmp_path, *proxied(proxy, tmp_path, "recreated")) as program:
+        program.wait_for_lead()
+        begin(users, "db-0")
+        pod = get(users, "pods", "db-0")
+        users.request(pod, "other-db-0")
+        users.withdraw("other-db-0")
+        users.wait_for(
+            "evictionrequests",
+            "other-db-0",
+            lambda request: request.get("status", {}).get("observedGeneration") == 2,
+        )
+        proxy.mutes = watches_of("evictionrequests")
+        users.delete("evictionrequests", "other-db-0")
+        users.request(pod, "other-db-0")
+
+        complete(users, "db-0")
+        successor = users.wait_for_reason("evictionrequests", "other-db-0", "PodDeleted")
+        assert successor["status"]["observedGeneration"] == 1
+        end_stalled_watches(proxy)
+        assert program.errors() == []
+
+
 # --- the garbage collector -----------------------------------------------------------------------
 
 
