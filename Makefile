@@ -178,9 +178,9 @@ chaos: setup ## 500 evictions while controller and API server are killed and res
 SCHEDULES ?= 10000
 REPOSITORIES ?= 2000
 soak: setup ## Random schedules of failures and holds, and GitOps repositories (SCHEDULES=…, REPOSITORIES=…)
-	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto tests/cli/gitops/test_generated_repositories.py
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto $(HOLD_MODELS)
+	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto tests/cli/gitops/test_generated_repositories.py
 
 bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check ## Run all benchmarks
 
