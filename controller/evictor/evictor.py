@@ -151,6 +151,7 @@ class Evictor:
             self._record(plan.stuck, involved_objects(eviction))
         if plan.claim is not None:
             await self._verifier.verify(key.namespace, [plan.claim])
+            plan = plan_at(self._now(), self._attempts.get(uid))  # the read may have taken long
         if plan.report is not None:
             admission = status_admission_request(key, plan.report, snapshot, self._now())
             await self._writer.apply(

@@ -158,9 +158,9 @@ def plan_evictor(
     target = ResolvedTarget.find(snapshot, key.namespace, reference)
     if target.pod is None or target.is_terminal:
         message = "The pod is gone." if target.pod is None else "The pod has ended."
-        report = _updated_status(stored, now, message=message, completion_time=now)
-        assumption = PodIsGone(reference) if target.pod is None else None
-        return EvictorPlan(report=report, claim=assumption)
+        plan = _plan_report(stored, now, message=message, completion_time=now)
+        is_claimed = plan.report is not None and target.pod is None
+        return plan._replace(claim=PodIsGone(reference)) if is_claimed else plan
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
         return _wait_for_termination(stored, end, now, termination_cause)
@@ -247,7 +247,7 @@ def _plan_heartbeat(stored: ResponderStatus, left: timedelta, now: datetime) -> 
     until_heartbeat = HEARTBEAT_INTERVAL - (now - last_heartbeat)
     if until_heartbeat > timedelta():
         return EvictorPlan(requeue_after=min(left, until_heartbeat))
-    return EvictorPlan(report=_updated_status(stored, now), requeue_after=left)
+    return _cap_requeue_delay(_plan_report(stored, now), left)
 
 
 def _plan_status_if_due(stored: ResponderStatus, now: datetime, **changes: Any) -> EvictorPlan:
@@ -257,20 +257,22 @@ def _plan_status_if_due(stored: ResponderStatus, now: datetime, **changes: Any) 
     left = (HEARTBEAT_SPACING if has_changed else HEARTBEAT_INTERVAL) - since
     if left > timedelta():
         return EvictorPlan(requeue_after=left)
-    report = _updated_status(stored, now, **changes)
-    return EvictorPlan(report=report, requeue_after=HEARTBEAT_INTERVAL)
+    return _cap_requeue_delay(_plan_report(stored, now, **changes), HEARTBEAT_INTERVAL)
 
 
-def _updated_status(stored: ResponderStatus, now: datetime, **changes: Any) -> ResponderStatus:
-    """Return the evictor's status entry with ``changes`` and, if allowed, a new heartbeat."""
+def _plan_report(stored: ResponderStatus, now: datetime, **changes: Any) -> EvictorPlan:
+    """Plan the evictor's status entry with ``changes`` and, if allowed, a new heartbeat."""
     start = stored.start_time or now
+    if start - now >= CLOCK_SKEW:
+        # The clock was set back. A new time must be the present one, but may not precede the start.
+        return EvictorPlan(requeue_after=start - now)
     timestamp = max(now, start)  # the clock that set the start time may be ahead
     if "completion_time" in changes:
         changes["completion_time"] = timestamp
     last_heartbeat = stored.heartbeat_time
     if last_heartbeat is None or timestamp - last_heartbeat >= HEARTBEAT_SPACING:
         changes["heartbeat_time"] = timestamp
-    return replace(stored, **changes)
+    return EvictorPlan(report=replace(stored, **changes))
 
 
 def responder_status_write(key: Key, report: ResponderStatus) -> Write:
