@@ -201,6 +201,19 @@ def test_recreated_pod_with_the_same_name_is_not_evicted() -> None:
     assert plan.report.completion_time is not None
 
 
+def test_report_waits_for_the_start_time_after_the_clock_was_set_back() -> None:
+    scene = Scene()
+    scene.pods = []
+    assert scene.plan(-300 * SECOND) == EvictorPlan(requeue_after=300 * SECOND)
+    assert scene.plan(timedelta()).report.completion_time == START
+
+
+def test_denial_is_not_reported_before_the_start_time_after_the_clock_was_set_back() -> None:
+    now = START - 300 * SECOND
+    attempts = EvictionAttempts().with_attempt(now, AttemptResult.REFUSED, REFUSAL)
+    assert Scene().plan(now - START, attempts) == EvictorPlan(requeue_after=FIRST_BACKOFF)
+
+
 def test_completion_time_is_not_before_start_time_when_the_clock_is_behind() -> None:
     scene = Scene()
     scene.pods = []
