@@ -198,7 +198,7 @@ class World:
                 (entry,) = bare.apply["status"]["responders"]
                 verdict = store.report(bare.key.name, entry["name"], entry)
             else:
-                verdict = store.apply(bare)
+                verdict = store.apply(bare, manager)
         if not verdict.allowed:
             self.refused(write, [f"{each.rule}: {each.error}" for each in verdict.denied])
             raise Rejected("admission refuses it")

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from rules.api import Eviction, EvictionRequest, PodReference
@@ -56,7 +57,8 @@ class Store:
         self.pods: dict[str, Document] = {}
         self.stored: dict[str, dict[str, Document]] = {EVICTIONS: {}, EVICTION_REQUESTS: {}}
         self.version = 0
-        self._applied: dict[tuple[str, str, str], Document] = {}
+        self._applied: dict[tuple[str, str], dict[tuple[str, str], Document]] = {}
+        """Resource and name → field manager and subresource → the last applied document."""
         self._numbers = itertools.count(1)
 
     @property
@@ -146,6 +148,7 @@ class Store:
             metadata["deletionTimestamp"] = format_time(self.now)
         else:
             del self.requests[name]
+            self._applied.pop((EVICTION_REQUESTS, name), None)
         self.version += 1
 
     def collect_garbage(self) -> None:
@@ -162,8 +165,7 @@ class Store:
 
     def delete_eviction(self, name: str) -> None:
         del self.evictions[name]
-        for subresource in ("", STATUS):
-            self._applied.pop((EVICTIONS, name, subresource), None)
+        self._applied.pop((EVICTIONS, name), None)
         self.version += 1
 
     def report(self, name: str, responder: str, changes: Document) -> Verdict:
@@ -184,16 +186,16 @@ class Store:
 
     # --- the controller -------------------------------------------------------------------------
 
-    def apply(self, write: Write) -> Verdict:
-        """Forced server-side apply as the controller's field manager, with every guard on deny."""
+    def apply(self, write: Write, manager: str = MANAGER) -> Verdict:
+        """Forced server-side apply by the controller, with every guard on deny."""
         resource, name, subresource = write.resource, write.key.name, write.subresource
         stored = self.stored[resource].get(name)
-        owner = (resource, name, subresource)
+        applied, owner = self._applied.setdefault((resource, name), {}), (manager, subresource)
         document = copy.deepcopy(dict(write.apply))
-        result = _merge(stored or {}, document, self._applied.get(owner, {}))
+        result = _merge(stored or {}, document, applied.get(owner, {}))
         verdict = self._judge(resource, result, stored, subresource, CONTROLLER)
         if verdict.allowed:
-            self._applied[owner] = document
+            applied[owner] = document
             if stored is None:
                 number = next(self._numbers)
                 result["metadata"] |= {"uid": objects.uid(number), "generation": 1}
