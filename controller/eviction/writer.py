@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from datetime import datetime
 from functools import cache
 from typing import Any
 
@@ -14,10 +15,12 @@ from cluster.resources import BY_NAME, PODS
 from controller.eviction.planning.writes import Write
 from controller.eviction.verification import CacheUpdater
 from controller.metrics import Metrics
-from rules.api import ObjectMeta
+from rules.api import Eviction, ObjectMeta
 from rules.decode import Encoded
 from rules.evaluate import evaluate
 from rules.request import STATUS, Request, ValidatedObject
+from rules.states import CLOCK_SKEW
+from rules.times import format_time
 
 _log = structlog.get_logger()
 
@@ -27,7 +30,7 @@ class NotLeadingError(Exception):
 
 
 class InvalidWriteError(Exception):
-    """A planned write is invalid, which is a bug. It has been logged and was not sent."""
+    """A planned write is invalid. It has been logged and was not sent."""
 
 
 class Writer:
@@ -136,18 +139,43 @@ class Writer:
         self._write_counter(resource, subresource, "ok").inc()
 
     def _validate(self, write: Write, admission: Request | None) -> None:
-        verdict = evaluate(admission) if admission else None
-        if verdict is None or verdict.allowed:
+        if admission is None or (verdict := evaluate(admission)).allowed:
             return
-        self._metrics.refused_writes.inc()
-        _log.error(
-            "a planned write failed validation and was not sent; please report this",
-            resource=write.resource,
-            namespace=write.key.namespace,
-            name=write.key.name,
-            violations=[f"{violation.rule}: {violation.error}" for violation in verdict.denied],
-        )
+        fields = {
+            "resource": write.resource,
+            "namespace": write.key.namespace,
+            "name": write.key.name,
+            "violations": [f"{each.rule}: {each.error}" for each in verdict.denied],
+        }
+        if recorded := _latest_future_time(admission):
+            _log.warning(
+                "the API server's clock was set back; the write must wait until it catches up",
+                recorded_time=format_time(recorded),
+                **fields,
+            )
+        else:
+            self._metrics.refused_writes.inc()
+            _log.error(
+                "a planned write failed validation and was not sent; please report this", **fields
+            )
         raise InvalidWriteError
+
+
+def _latest_future_time(admission: Request) -> datetime | None:
+    """Return the latest time that the stored Eviction records as past, if it is in the future.
+
+    Kubernetes compares these times with the clock in every status update, even if they are
+    unchanged. So after the clock was set back, there may be no valid update until it catches up.
+    """
+    if not isinstance(stored := admission.old_object, Eviction):
+        return None
+    times = (
+        time
+        for report in stored.status.responders
+        for time in (report.start_time, report.heartbeat_time, report.completion_time)
+        if time is not None and time - admission.now >= CLOCK_SKEW
+    )
+    return max(times, default=None)
 
 
 def _needs_version_precondition(write: Write) -> bool:

@@ -86,8 +86,8 @@ class WaitAddOn(AddOn):
             return None
         self._waiting.add(item)
         decision = await self._waits.attempt(Key(item.key.namespace, target.name), target.uid)
-        # No status may predate its turn.
-        now = max(stored.start_time, self._core.cluster.time.now().replace(microsecond=0))
+        server_time = self._core.cluster.time.now().replace(microsecond=0)
+        now = max(stored.start_time, server_time)  # no status may predate its turn
         end = decision.until or decision.limit
         if end and end <= now and (decision.holds or now - end < CLOCK_ERROR):
             return CLOCK_ERROR  # the gate checks the evictor's call, and must see the end too
@@ -95,7 +95,7 @@ class WaitAddOn(AddOn):
             return _FIRST_REPORT_DELAY  # most pods get a turn at once, and reports are rare
         if report := next_responder_status(stored, decision, now):
             snapshot = Snapshot(evictions=(eviction,))
-            request = status_admission_request(item.key, report, snapshot, now)
+            request = status_admission_request(item.key, report, snapshot, server_time)
             await self._core.writer.apply(
                 responder_status_write(item.key, report), request, _FIELD_MANAGER
             )

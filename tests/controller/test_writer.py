@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 import pytest
+from structlog.testing import capture_logs
 
 from cluster.failures import ClusterFailure, Conflict, NotFound, Rejected
 from cluster.key import Key
@@ -15,9 +16,9 @@ from controller.eviction.planning.writes import (
     Write,
     request_status_write,
 )
-from controller.eviction.writer import Learn, Writer
+from controller.eviction.writer import InvalidWriteError, Learn, Writer
 from controller.metrics import Metrics
-from rules.api import Eviction, EvictionRequest
+from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
 from rules.request import Operation, Request
 from tests.controller import objects
@@ -149,6 +150,60 @@ async def test_a_creation_under_a_name_that_was_taken_meanwhile_is_a_conflict() 
     with pytest.raises(Conflict):
         await _apply(cluster, "", exists=False, learn=learned.append)
     assert learned == [_NEWER]
+
+
+async def test_status_update_waits_for_a_clock_that_was_set_back_after_an_interruption() -> None:
+    """Each update checks again that the interrupted responder was silent for long enough."""
+    cluster, metrics = _Cluster(), Metrics()
+    with capture_logs() as logs, pytest.raises(InvalidWriteError):
+        await _add_requester(cluster, metrics, "a.io/c", now="2026-07-01T11:55:00Z")
+    (line,) = logs
+    assert (line["log_level"], line["recorded_time"]) == ("warning", _NOON)
+    assert line["violations"][0].startswith("silence-before-handover")
+    assert (cluster.sent, _refused_writes(metrics)) == ([], 0)
+    await _add_requester(cluster, metrics, "a.io/c", now=_NOON)
+    assert len(cluster.sent) == 1
+
+
+async def test_invalid_write_with_a_correct_clock_is_counted_as_a_bug() -> None:
+    cluster, metrics = _Cluster(), Metrics()
+    with capture_logs() as logs, pytest.raises(InvalidWriteError):
+        await _add_requester(cluster, metrics, "not a name", now=_NOON)
+    assert [line["log_level"] for line in logs] == ["error"]
+    assert (cluster.sent, _refused_writes(metrics)) == ([], 1)
+
+
+async def _add_requester(cluster: Any, metrics: Metrics, name: str, *, now: str) -> None:
+    """Update an Eviction whose first responder was interrupted at noon."""
+    status = {
+        "observedGeneration": 1,
+        "requesters": [{"name": "a.io/b", "intent": "Eviction"}],
+        "targetResponders": [
+            {"name": "a.io/silent", "priority": 1000, "state": "Interrupted"},
+            {"name": EVICTOR, "priority": 100, "state": "Active"},
+        ],
+        "responders": [
+            {"name": "a.io/silent", "startTime": "2026-07-01T11:40:00Z"},
+            {"name": EVICTOR, "startTime": _NOON},
+        ],
+    }
+    requesters = [*status["requesters"], {"name": name, "intent": "Eviction"}]
+    updated = {**_EVICTION, "status": {**status, "requesters": requesters}}
+    judged = Request(
+        operation=Operation.UPDATE,
+        now=datetime.fromisoformat(now),
+        object=decode_model(Eviction, updated),
+        old_object=decode_model(Eviction, {**_EVICTION, "status": status}),
+        subresource="status",
+    )
+    write = Write(resource=EVICTIONS, subresource="status", key=_KEY, apply=updated)
+    writer = Writer(cluster, metrics, {EVICTIONS: lambda _: None}, lambda: True)
+    await writer.apply(write, judged, "me")
+
+
+def _refused_writes(metrics: Metrics) -> float:
+    (counter,) = metrics.refused_writes.collect()
+    return counter.samples[0].value
 
 
 async def _apply(
