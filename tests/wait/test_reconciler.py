@@ -3,13 +3,17 @@
 import asyncio
 import random
 from contextlib import nullcontext
+from datetime import timedelta
 
 import pytest
 
 from cluster.leader_election import ElectionTimings
 from controller.wait import _http_probe
 from controller.wait.add_on import WaitSettings
-from tests.autoscaler.test_add_on import JOB, in_virtual_time, usher
+from rules.policies import WAIT_RESPONDER
+from tests.autoscaler.test_add_on import JOB, RUNNER, in_virtual_time, usher
+from tests.controller.objects import target_of
+from tests.controller.program import states
 from tests.gate.hold_world import HoldWorld
 from tests.gate.simulation import LEASE
 
@@ -78,3 +82,22 @@ async def test_stale_cached_node_from_before_the_cordon_does_not_abandon_the_hol
         world.cordon("first", is_cordoned=False)
         await asyncio.sleep(20)
         assert world.hold_status(uid)["phase"] == "Abandoned"
+
+
+@in_virtual_time
+async def test_wait_responder_sends_no_invalid_report_after_the_clock_was_set_back(world):
+    rejected = []
+    world.refused = lambda _, violations: rejected.append(violations)
+    world.add_pod("db", [RUNNER])
+    async with usher(world, LEASE, wait=WaitSettings()):
+        with world.change() as store:
+            store.create_request(target_of(store.pods["db"]), "ops.acme.io/drain", "Eviction")
+        await asyncio.sleep(60)
+        (eviction,) = world.store.evictions.values()
+        assert states(eviction)[WAIT_RESPONDER] == "Active"
+        world.jumped -= timedelta(minutes=10)
+        await asyncio.sleep(60)
+        world.set_busy("db", is_busy=False)
+        await asyncio.sleep(1200)
+    assert world.evictor_calls > 0
+    assert rejected == []
