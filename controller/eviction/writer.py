@@ -17,9 +17,8 @@ from controller.eviction.verification import CacheUpdater
 from controller.metrics import Metrics
 from rules.api import Eviction, ObjectMeta
 from rules.decode import Encoded
-from rules.evaluate import evaluate
+from rules.evaluate import Verdict, evaluate
 from rules.request import STATUS, Request, ValidatedObject
-from rules.states import CLOCK_SKEW
 from rules.times import format_time
 
 _log = structlog.get_logger()
@@ -30,7 +29,7 @@ class NotLeadingError(Exception):
 
 
 class InvalidWriteError(Exception):
-    """A planned write is invalid. It has been logged and was not sent."""
+    """A planned write is invalid, which is a bug. It has been logged and was not sent."""
 
 
 class Writer:
@@ -141,41 +140,47 @@ class Writer:
     def _validate(self, write: Write, admission: Request | None) -> None:
         if admission is None or (verdict := evaluate(admission)).allowed:
             return
-        fields = {
-            "resource": write.resource,
-            "namespace": write.key.namespace,
-            "name": write.key.name,
-            "violations": [f"{each.rule}: {each.error}" for each in verdict.denied],
-        }
-        if recorded := _latest_future_time(admission):
-            _log.warning(
-                "the API server's clock was set back; the write must wait until it catches up",
-                recorded_time=format_time(recorded),
-                **fields,
+        if recorded := _time_that_clears_violations(admission, verdict):
+            # The API server would reject the write too, so users are told as if it had.
+            raise Rejected(
+                "the API server's clock was set back, so the Eviction's status may not be "
+                f"writable before {format_time(recorded)}"
             )
-        else:
-            self._metrics.refused_writes.inc()
-            _log.error(
-                "a planned write failed validation and was not sent; please report this", **fields
-            )
+        self._metrics.refused_writes.inc()
+        _log.error(
+            "a planned write failed validation and was not sent; please report this",
+            resource=write.resource,
+            namespace=write.key.namespace,
+            name=write.key.name,
+            violations=[f"{violation.rule}: {violation.error}" for violation in verdict.denied],
+        )
         raise InvalidWriteError
 
 
-def _latest_future_time(admission: Request) -> datetime | None:
-    """Return the latest time that the stored Eviction records as past, if it is in the future.
+def _time_that_clears_violations(admission: Request, verdict: Verdict) -> datetime | None:
+    """Return a time that the stored Eviction records, if the clock's return to it ends the denial.
 
-    Kubernetes compares these times with the clock in every status update, even if they are
-    unchanged. So after the clock was set back, there may be no valid update until it catches up.
+    Such a denial is no bug: the clock was set back. For example, each status update checks again
+    that an interrupted responder was silent for long enough.
     """
     if not isinstance(stored := admission.old_object, Eviction):
         return None
-    times = (
+    future_times = [
         time
         for report in stored.status.responders
         for time in (report.start_time, report.heartbeat_time, report.completion_time)
-        if time is not None and time - admission.now >= CLOCK_SKEW
-    )
-    return max(times, default=None)
+        if time is not None and time > admission.now
+    ]
+    if not future_times:
+        return None
+    latest = max(future_times)
+    # The write's own timestamps are outdated by then, so only the present violations count.
+    later = evaluate(admission._replace(now=latest))
+    return None if _denying_rules(verdict) & _denying_rules(later) else latest
+
+
+def _denying_rules(verdict: Verdict) -> set[str]:
+    return {violation.rule for violation in verdict.denied}
 
 
 def _needs_version_precondition(write: Write) -> bool:

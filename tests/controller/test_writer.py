@@ -25,6 +25,7 @@ from tests.controller import objects
 
 _KEY: Final = Key("db", "pod-1-web-0")
 _NOON: Final = "2026-07-01T12:00:00Z"
+_BEFORE_NOON: Final = "2026-07-01T11:55:00Z"
 _UID: Final = "11111111-2222-3333-4444-555555555555"
 _EVICTION: Final = {
     "apiVersion": "lifecycle.k8s.io/v1alpha1",
@@ -155,20 +156,18 @@ async def test_a_creation_under_a_name_that_was_taken_meanwhile_is_a_conflict() 
 async def test_status_update_waits_for_a_clock_that_was_set_back_after_an_interruption() -> None:
     """Each update checks again that the interrupted responder was silent for long enough."""
     cluster, metrics = _Cluster(), Metrics()
-    with capture_logs() as logs, pytest.raises(InvalidWriteError):
-        await _add_requester(cluster, metrics, "a.io/c", now="2026-07-01T11:55:00Z")
-    (line,) = logs
-    assert (line["log_level"], line["recorded_time"]) == ("warning", _NOON)
-    assert line["violations"][0].startswith("silence-before-handover")
+    with pytest.raises(Rejected, match=f"clock was set back.* before {_NOON}"):
+        await _add_requester(cluster, metrics, "a.io/c", now=_BEFORE_NOON)
     assert (cluster.sent, _refused_writes(metrics)) == ([], 0)
     await _add_requester(cluster, metrics, "a.io/c", now=_NOON)
     assert len(cluster.sent) == 1
 
 
-async def test_invalid_write_with_a_correct_clock_is_counted_as_a_bug() -> None:
+@pytest.mark.parametrize("now", [_NOON, _BEFORE_NOON])
+async def test_write_that_is_invalid_at_any_time_is_counted_as_a_bug(now: str) -> None:
     cluster, metrics = _Cluster(), Metrics()
     with capture_logs() as logs, pytest.raises(InvalidWriteError):
-        await _add_requester(cluster, metrics, "not a name", now=_NOON)
+        await _add_requester(cluster, metrics, "not a name", now=now)
     assert [line["log_level"] for line in logs] == ["error"]
     assert (cluster.sent, _refused_writes(metrics)) == ([], 1)
 

@@ -10,6 +10,9 @@ import pytest
 from cluster.leader_election import ElectionTimings
 from controller.wait import _http_probe
 from controller.wait.add_on import WaitSettings
+from rules._controller_failure import controller_failure
+from rules.api import EvictionRequest
+from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER
 from tests.autoscaler.test_add_on import JOB, RUNNER, in_virtual_time, usher
 from tests.controller.objects import target_of
@@ -85,7 +88,9 @@ async def test_stale_cached_node_from_before_the_cordon_does_not_abandon_the_hol
 
 
 @in_virtual_time
-async def test_wait_responder_sends_no_invalid_report_after_the_clock_was_set_back(world):
+async def test_wait_responder_tells_the_requester_that_it_waits_for_a_clock_that_was_set_back(
+    world,
+):
     rejected = []
     world.refused = lambda _, violations: rejected.append(violations)
     world.add_pod("db", [RUNNER])
@@ -98,6 +103,14 @@ async def test_wait_responder_sends_no_invalid_report_after_the_clock_was_set_ba
         world.jumped -= timedelta(minutes=10)
         await asyncio.sleep(60)
         world.set_busy("db", is_busy=False)
-        await asyncio.sleep(1200)
+        await asyncio.sleep(60)
+        assert "clock was set back" in _controller_failure(world)
+        await asyncio.sleep(1140)
+        assert _controller_failure(world) == ""
     assert world.evictor_calls > 0
     assert rejected == []
+
+
+def _controller_failure(world):
+    requests = world.store.requests.values()
+    return controller_failure(decode_model(EvictionRequest, each) for each in requests)
