@@ -117,4 +117,8 @@ async def serving(
     try:
         yield runner.addresses[0][1]
     finally:
+        transports = [each.transport for each in runner.server.connections if each.transport]
         await runner.cleanup()
+        # A TLS connection closes only when its peer answers, which can outlast the event loop.
+        for transport in transports:
+            transport.abort()
