@@ -2,7 +2,7 @@
 
 import ssl
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
@@ -121,4 +121,5 @@ async def serving(
         await runner.cleanup()
         # A TLS connection closes only when its peer answers, which can outlast the event loop.
         for transport in transports:
-            transport.abort()
+            with suppress(AttributeError):  # Python 3.11 raises it after a second close()
+                transport.abort()
