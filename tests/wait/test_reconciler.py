@@ -105,6 +105,8 @@ async def test_wait_responder_tells_the_requester_that_it_waits_for_a_clock_that
         world.set_busy("db", is_busy=False)
         await asyncio.sleep(60)
         assert "clock was set back" in _controller_failure(world)
+        (event,) = (each for each in world.recorded if each["reason"] == "EvictionControllerError")
+        assert "clock was set back" in event["message"]
         await asyncio.sleep(1140)
         assert _controller_failure(world) == ""
     assert world.evictor_calls > 0
