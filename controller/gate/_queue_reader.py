@@ -61,10 +61,15 @@ class QueueReader:
         )
 
     async def read_fresh_facts(self, namespace: str, names: Collection[str]) -> FreshFacts:
-        """Raises ClusterFailure and DecodeError."""
+        """Read the pods and PDBs, and renew the cached state of the pods' nodes.
+
+        Raises ClusterFailure and DecodeError.
+        """
         cluster, mode = self._core.cluster, self._core.mode
         found = [await get_or_none(cluster, PODS, Key(namespace, name)) for name in names]
-        pods = (build_cache_entry(each, read_pod(each, mode)) for each in found if each)
+        pods = [build_cache_entry(each, read_pod(each, mode)) for each in found if each]
+        for node in sorted({pod.value.health.node for pod in pods}):
+            await self._core.waits.nodes.read(node)  # the cached state may predate an uncordon
         return FreshFacts({pod.uid: pod for pod in pods}, await read_pdbs(cluster, namespace))
 
     async def read(

@@ -42,11 +42,13 @@ WATCH_DELAY = 3
 
 
 class Model:
-    def __init__(self, seed, *, patience=timedelta(), plain=0.0):
+    def __init__(self, seed, *, patience=timedelta(), plain=0.0, losses=(0, 0.05)):
         self.chance = chance = random.Random(seed)
         self.world = StatefulWorld(chance, chance.randint(3, 5), chance.choice([None, 1, 1, 2]))
         self.world.changed = self._changed
         self.patience = patience
+        self.losses = losses
+        """Each controller loses one of these shares of its API requests."""
         self.deletes = chance.choice([0, 0.5, 1])
         """The chance that a responder deletes its pod."""
         self.replicas = [Replica(self.world) for _ in range(3)]
@@ -81,7 +83,7 @@ class Model:
     async def _lead(self):
         """Run one controller after another. Each crashes or shuts down at a random time."""
         for number in itertools.count():
-            link = GateLink(self.world, self.chance.choice([0, 0.05]))
+            link = GateLink(self.world, self.chance.choice(self.losses))
             settings = app.Settings(
                 None,
                 f"c{number}",
@@ -290,6 +292,12 @@ def _is_granted(request):
     return request is not None and request["spec"]["intent"] == "Eviction"
 
 
+async def _until(condition):
+    async with asyncio.timeout(60):
+        while not condition():  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+
+
 def play(seed, scenario, **options):
     async def main():
         with pytest.MonkeyPatch.context() as patch:
@@ -357,6 +365,34 @@ def test_abandoned_drain_leaves_nothing_behind(seed):
         assert QUEUED_ANNOTATION not in str(model.world.store.requests)
 
     play(seed, scenario, patience=timedelta(minutes=5))
+
+
+@pytest.mark.parametrize("seed", range(SEEDS))
+def test_queued_pod_starts_no_responder_right_after_an_uncordon(seed):
+    """The controller has just read the cordoned node, for the pod that it started first."""
+
+    async def scenario(model):
+        world = model.world
+        model.deletes, model.has_drained, world.max_unavailable = 0, True, 2
+        world.count_budget()
+        with world.change() as store:
+            for pod in store.pods.values():
+                pod["spec"]["nodeName"] = "a"
+        await asyncio.sleep(WATCH_DELAY)
+        first, second, *_ = model.pods("a").items()
+        world.cordoned.add("a")
+        async with asyncio.TaskGroup() as group:
+            group.create_task(model.evict("jane", *first))
+            await _until(model.started)
+            group.create_task(model.evict("jane", *second))
+            await _until(lambda: len(world.store.requests) == 2)
+            world.cordoned.clear()
+        await asyncio.sleep(120)
+        assert list(world.store.evictions) == ["pod-1-db-0"]
+        assert QUEUED_ANNOTATION not in str(world.store.requests)
+
+    # A node that cannot be read ends no drain.
+    play(seed, scenario, patience=timedelta(minutes=5), losses=[0])
 
 
 @pytest.mark.parametrize("seed", range(SEEDS // 3))
