@@ -26,6 +26,8 @@ _RAISED_REQUESTS: Final = (
 
 _Place = str | Pool
 _Pods = Sequence[tuple[DrainedPod, Shape]]
+_Arrivals = defaultdict[_Place, dict[Key, DrainedPod]]
+"""The pods whose replacements took a place in some trial that left others Pending."""
 
 
 class _Lack(NamedTuple):
@@ -57,16 +59,19 @@ class Room:
         """Return the ``pods`` whose replacements may stay Pending, with the missing resources."""
         capacity = self._capacity
         lacks: dict[Key, _Lack] = {}
+        arrivals: _Arrivals = defaultdict(dict)
         for trial in self._trials(drain, self._with_shapes(pods, capacity.wanted)):
             self.grown_pools |= dict.fromkeys(trial.grown_pools)
             self.doubts.update(self._on_unknown_nodes(drain, trial))
             for lack in self._lacks(drain, trial):
                 earlier = lacks.get(lack.pod.key, lack)
                 lacks[lack.pod.key] = max(earlier, lack, key=lambda each: each.missing)
+            for pod, _, place in trial.placed if trial.pending else ():
+                arrivals[place][pod.key] = pod
             if len(lacks) == len(pods):
                 break
         self._try_raised_requests(drain, pods, lacks)
-        saved = self._preempt(drain, [each.pod for each in lacks.values()])
+        saved = self._preempt(drain, [each.pod for each in lacks.values()], arrivals)
         return {key: capacity.describe(e.missing) for key, e in lacks.items() if key not in saved}
 
     def preempt_conflicts(self, drain: Drain, stranded: Iterable[DrainedPod]) -> None:
@@ -122,33 +127,37 @@ class Room:
             requests[shape.constraints.node_rules].append(shape.request)
         missing = {rules: self._missing(rules, requests) for rules in requests}
         losers = dict.fromkeys(shape for _, shape in trial.pending)
-        for pod, shape in (*trial.pending, *self._rivals(drain, trial, losers)):
+        contested = self._places_after_preemption(drain, trial.pending)
+        contested |= self._places_with_room(drain, losers)
+        for pod, shape in (*trial.pending, *_rivals(trial, contested)):
             yield _Lack(pod, missing[shape.constraints.node_rules])
 
     def _on_unknown_nodes(self, drain: Drain, trial: Trial) -> Iterator[tuple[Key, str]]:
         """Yield the pods that may need a node whose room is unknown, each with the reason."""
         pools = {shape: pool for _, shape, pool in trial.unchecked}
-        rivals = self._rivals(drain, trial, pools, must_be_checked=True)
+        rivals = _rivals(trial, self._places_with_room(drain, pools), must_be_checked=True)
         needing = [(pod, pools[shape]) for pod, shape in rivals]
         for pod, pool in needing + [(pod, pool) for pod, _, pool in trial.unchecked]:
             where = f"may need a node whose room was not checked in {pool.subject}"
             yield pod.key, f"{where}, because {pool.doubt}"
 
-    def _rivals(
-        self, drain: Drain, trial: Trial, losers: Iterable[Shape], *, must_be_checked: bool = False
-    ) -> Iterator[tuple[DrainedPod, Shape]]:
-        """Yield the pods that have no other place than one that a loser wants, with that loser."""
+    def _places_with_room(self, drain: Drain, losers: Iterable[Shape]) -> dict[_Place, Shape]:
+        """Return the places that a loser could have taken, each with that loser."""
         contested: dict[_Place, Shape] = {}
         for loser in losers:
             rules = loser.constraints.node_rules
             for node in self._capacity.nodes_with_room(rules, loser.request):
                 contested[node.name] = loser
             contested |= {pool: loser for pool, _ in drain.open_new_nodes(rules)}
-        for pod, shape, place in trial.placed if contested else ():
-            if place not in contested:
-                continue
-            if not trial.has_alternative(pod, shape, must_be_checked=must_be_checked):
-                yield pod, contested[place]
+        return contested
+
+    def _places_after_preemption(self, drain: Drain, losers: _Pods) -> dict[_Place, Shape]:
+        """A pod that preempts takes a node's free room too, which other replacements may need."""
+        return {
+            candidate.node: shape
+            for (shape, _, _), group in _equals(losers).items()
+            for candidate in self._preemption.candidates(group[0], drain.nodes)
+        }
 
     def _missing(self, rules: NodeRules, pending: Mapping[NodeRules, Sequence[Amounts]]) -> Amounts:
         nodes = self._placement.open_nodes(rules)
@@ -159,25 +168,44 @@ class Room:
             for request in requests
         )
 
-    def _preempt(self, drain: Drain, pods: Sequence[DrainedPod]) -> set[Key]:
+    def _preempt(self, drain: Drain, pods: Sequence[DrainedPod], arrivals: _Arrivals) -> set[Key]:
         """Record whom the ``pods`` may preempt, and return those that surely get room that way."""
-        equals: defaultdict[tuple[Shape, int, str], list[DrainedPod]] = defaultdict(list)
-        for pod in pods:
-            shape = self._shape(pod, self._capacity.wanted[pod.key])
-            equals[shape, pod.spec.priority, pod.spec.preemption_policy].append(pod)
+        wanted = self._capacity.wanted
         saved: set[Key] = set()
-        for (shape, priority, _), group in equals.items():
+        for (shape, priority, _), group in _equals(self._with_shapes(pods, wanted)).items():
             if not (candidates := self._preemption.candidates(group[0], drain.nodes)):
                 continue
             for victim in (pod for each in candidates for pod in each.victims):
                 if victim.key not in self.victims:
                     self.victims[victim.key] = Victim(victim, group[0])
-            rivals = [self._capacity.wanted[p.key] for p in pods if p.spec.priority >= priority]
+            contenders = {pod.key: pod for pod in pods}
+            for candidate in candidates:
+                contenders |= arrivals[candidate.node]
+            rivals = [wanted[p.key] for p in contenders.values() if p.spec.priority >= priority]
             # Anti-affinity, host ports or spread may rule out the nodes that have victims.
             is_free_to_go = not (shape.constraints.conflicts or shape.constraints.spreads)
             if is_free_to_go and has_room_for_all(candidates, rivals):
                 saved.update(pod.key for pod in group)
         return saved
+
+
+def _rivals(
+    trial: Trial, contested: Mapping[_Place, Shape], *, must_be_checked: bool = False
+) -> Iterator[tuple[DrainedPod, Shape]]:
+    """Yield the pods that have no other place than one that a loser wants, with that loser."""
+    for pod, shape, place in trial.placed if contested else ():
+        if place not in contested:
+            continue
+        if not trial.has_alternative(pod, shape, must_be_checked=must_be_checked):
+            yield pod, contested[place]
+
+
+def _equals(pods: _Pods) -> dict[tuple[Shape, int, str], list[DrainedPod]]:
+    """Group the pods whose replacements can preempt the same pods."""
+    groups: defaultdict[tuple[Shape, int, str], list[DrainedPod]] = defaultdict(list)
+    for pod, shape in pods:
+        groups[shape, pod.spec.priority, pod.spec.preemption_policy].append(pod)
+    return groups
 
 
 def _shuffled(pods: _Pods, number: int) -> _Pods:

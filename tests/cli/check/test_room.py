@@ -140,6 +140,27 @@ def test_replacement_may_preempt_a_pod_with_a_lower_priority(spec, down):
     assert report.verdict.may_go_down == (down,)
 
 
+@pytest.mark.parametrize(
+    ("api_priority", "taken", "down"),
+    [
+        (1000, "6", (API, OTHER, WEB)),
+        (0, "6", (API, OTHER)),
+        (1000, "4", (OTHER, WEB)),
+        (0, "4", (OTHER,)),
+    ],
+)
+def test_replacement_that_preempts_competes_for_the_free_room_too(api_priority, taken, down):
+    """Only node-2 can take web, but the scheduler may put api there first."""
+    nodes = sized("node-2", "4"), sized("node-3", "6")
+    residents = (
+        pod(OTHER, node="node-2", spec=needs("1")),
+        pod("shop/Deployment/critical", node="node-3", spec=needs(taken, priority=2000)),
+    )
+    api = pod(API, spec=needs("2", priority=api_priority))
+    web = pod(WEB, spec=needs("4", priority=1000))
+    assert drained(*nodes, *residents, api, web).verdict.may_go_down == down
+
+
 @pytest.mark.parametrize(("priority", "down"), [(0, ()), (1000, (OTHER,))])
 def test_replacement_may_preempt_a_pod_that_it_cannot_run_beside(priority, down):
     residents = pod(OTHER, node="node-2"), pod(WEB, node="node-2")
