@@ -21,6 +21,7 @@ from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._hold.pod_cache import HeldPodCache
+from controller._newly_ready import NewlyReadyPods
 from controller.eviction.caches import InformerCaches
 from controller.eviction.planning._policy_responders import policy_responders
 from controller.eviction.planning.deadline import has_request_expired
@@ -95,6 +96,7 @@ class WaitChecker:
         self.pods = HeldPodCache(cluster, view.pods)
         self.holds = holds
         self.nodes = NodeReader(cluster, settings.reclaim_taints)
+        self.newly_ready = NewlyReadyPods(holds, self.nodes)
         self.events = events
 
     def with_settings(self, settings: WaitSettings) -> "WaitChecker":

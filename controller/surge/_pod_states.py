@@ -1,6 +1,7 @@
 """Tells surge what holds a pod and who evicts it, from the controller's shared state."""
 
 import asyncio
+from collections.abc import Collection
 from contextlib import suppress
 from datetime import datetime
 from time import monotonic
@@ -67,6 +68,11 @@ class PodStates:
         except (ClusterFailure, DecodeError):
             return False
         return only_keep_available(policies.selecting(pod.metadata.labels))
+
+    async def find_doubtful(self, pods: Collection[ReplicaPod]) -> frozenset[str]:
+        """Return the UIDs of the ready pods that the gate may have admitted while unready."""
+        now = self._core.cluster.time.now()
+        return await self._core.waits.newly_ready.find_doubtful(pods, now)
 
     async def is_unneeded(self, pod: Key, uid: str) -> bool:
         """Whether ``keepAvailable`` has added surge to a pod that needs no replacement."""

@@ -1,6 +1,6 @@
 """Finds out which policies and PDBs protect a Deployment's pods, for the planner."""
 
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -11,7 +11,7 @@ from controller.surge._pdbs import PdbMargin, without_surge
 from controller.surge._pod_states import PodStates
 from controller.surge._turn import WaitingTurn
 from controller.surge.deployments import ReplicaPod
-from controller.surge.model import PodToReplace, ReplacementPhase, Surge
+from controller.surge.model import PodToReplace, ReplacementPhase, Replica, Surge
 from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.store import SurgeStore
 from rules.pdbs import find_pdb_denial, pdbs_for_pod
@@ -63,6 +63,20 @@ class ProtectionReader:
             if await self._states.find_hold(key, pod.uid, since, is_cache_enough=is_cache_enough):
                 held.add(pod.uid)
         return held
+
+    async def read_replicas(
+        self, surge: Surge | None, observed: ObservedDeployment
+    ) -> Sequence[Replica]:
+        """Return the Deployment's pods. One that a drain may be evicting is not available."""
+        deployment = observed.deployment
+        if not (surge and self._states):
+            return deployment.pods
+        staying = [observed.pods[pod.uid] for pod in surge.pods_to_keep(deployment)]
+        doubtful = await self._states.find_doubtful(staying)
+        return [
+            pod._replace(is_available=False) if pod.uid in doubtful else pod
+            for pod in deployment.pods
+        ]
 
     async def _is_abandoned(self, waiter: WaitingTurn, pod: ReplicaPod) -> bool:
         """Whether cluster-autoscaler has given up on the node, and nobody has called since."""

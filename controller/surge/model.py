@@ -187,7 +187,7 @@ class Replica(NamedTuple):
     name: str
     created: datetime
     is_available: bool
-    """Whether the pod has been ready for ``minReadySeconds``."""
+    """Whether the pod has been ready for ``minReadySeconds``, and surge can rely on it to stay."""
     cost: str | None = None
     trouble: ReplacementProblem | None = None
     """Why the pod is not ready, or None if it is."""

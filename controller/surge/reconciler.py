@@ -365,10 +365,12 @@ class SurgeReconciler:
             self._observer.allow_reuse(item)
         turns = [each for each in turns if not await self._stop_at_limit(item, each, observed)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
+        replicas = await self._protection.read_replicas(surge, observed)
         deployment = (
             self._scaler.interference[item]
             .observe(observed, owner.scaled_object)
             ._replace(
+                pods=replicas,
                 obstacle=observed.deployment.obstacle or owner.obstacle,
                 last_failure=self._store.last_failure(item.target, observed.revision),
                 is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),

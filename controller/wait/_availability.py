@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from copy import deepcopy
 from datetime import datetime, timedelta
 from functools import partial
@@ -176,7 +176,7 @@ class AvailabilityAddOn(AddOn):
         now, holds = self._core.cluster.time.now(), self._holds_of(key)
         pods = {pod.uid: pod for pod in facts.replicas}
         evicted = [hold for hold in holds if hold.metadata.name not in pods]
-        workload = self._workload(key, pods, holds)._replace(desired=facts.desired)
+        workload = self._workload(key, facts, holds)
         called = {
             uid: HeldPod(hold, facts.inputs[uid])
             for hold in holds
@@ -225,14 +225,19 @@ class AvailabilityAddOn(AddOn):
         pdbs = cached.pdbs
         if any(pdbs_for_pod(pod_for_pdb_check(pod), pdbs) for pod in cached.replicas):
             pdbs = await read_pdbs(self._core.cluster, key.namespace)
-        pods = await read_workload_pods(self._core, key, cached.replicas)
-        return cached._replace(replicas=list(filter(is_replica, pods)), pdbs=pdbs)
+        listed = await read_workload_pods(self._core, key, cached.replicas)
+        replicas = [pod for pod in listed if is_replica(pod.entry)]
+        facts = cached._replace(replicas=[pod.entry for pod in replicas], pdbs=pdbs)
+        if not any(each.has_turn for each in leaving):
+            return facts
+        details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
+        doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
+        return facts._replace(doubtful=doubtful)
 
-    def _workload(
-        self, key: Key, pods: dict[str, CachedPod], holds: list[EvictionHold]
-    ) -> Workload:
-        """Describe the workload of ``pods``, which may be newer than the cache."""
-        replicas, cached = [self._replica(pod) for pod in pods.values()], self._index.replicas(key)
+    def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
+        """Describe a workload from ``facts``, which may be newer than the cache."""
+        pods, cached = {pod.uid: pod for pod in facts.replicas}, self._index.replicas(key)
+        replicas = [self._replica(pod, facts.doubtful) for pod in pods.values()]
         own = [hold for hold in holds if hold.status.workload.name == key.name]
         sizes = [hold.status.workload.size for hold in own if hold.metadata.name not in pods]
         lost = self._lost_before_upgrade(key, pods)
@@ -251,6 +256,7 @@ class AvailabilityAddOn(AddOn):
             has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
             has_newly_ready_pod=bool(unseen) or self._index.has_newly_ready_pod(key),
             ready_before=ready_before,
+            desired=facts.desired,
         )
 
     def _lost_before_upgrade(self, key: Key, pods: dict[str, CachedPod]) -> LostPods:
@@ -308,7 +314,15 @@ class AvailabilityAddOn(AddOn):
         pod = await waits.pods.get(key, hold.spec.pod.uid) if hold.is_open else None
         return await waits.inputs(key, pod)
 
-    def _replica(self, pod: CachedPod) -> Replica:
+    def _replica(self, pod: CachedPod, doubtful: Collection[str]) -> Replica:
+        if pod.uid in doubtful:
+            return Replica(
+                pod.key.name,
+                pod.uid,
+                is_available=False,
+                template=template_of(pod),
+                is_doubtful=True,
+            )
         is_available = pod.value.health.is_ready and not self._is_leaving(pod)
         return Replica(
             pod.key.name, pod.uid, is_available, template_of(pod), self._unready.since(pod)

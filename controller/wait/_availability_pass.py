@@ -26,6 +26,8 @@ class Facts(NamedTuple):
     inputs: Mapping[str, HoldInputs]
     """By pod UID, like the mappings of a plan."""
     desired: int | None
+    doubtful: frozenset[str] = frozenset()
+    """The UIDs of the ready replicas that the gate may have admitted while they were unready."""
 
 
 class Tie(NamedTuple):

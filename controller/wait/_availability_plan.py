@@ -28,6 +28,8 @@ class Replica(NamedTuple):
     template: str = ""
     """Tells the old and the new pods of a rollout apart."""
     unready_since: datetime | None = None
+    is_doubtful: bool = False
+    """Whether it is ready, but the gate may have admitted its eviction before that."""
 
 
 class Applicant(NamedTuple):
@@ -262,6 +264,8 @@ def _problem(workload: Workload, ahead: str, places: int) -> str:
         return f"{limit} of its pods are already unavailable or being evicted"
     if places > 0:
         return f"pod {ahead} goes first"
+    if doubtful := [each.name for each in workload.replicas if each.is_doubtful]:
+        return f"pod {min(doubtful)} has only just become ready, on a node that is being drained"
     if unavailable := [each.name for each in workload.replicas if not each.is_available]:
         return f"pod {min(unavailable)} is unavailable"
     if len(workload.replicas) < workload.size:

@@ -120,7 +120,7 @@ class Prober:
         """A late watch may hide that the previous turn has been used."""
         known = [pod for pod in self._core.view.pods if workload_key(pod) == workload]
         if len(known) > 1:
-            pods = await read_workload_pods(self._core, workload, known)
+            pods = [pod.entry for pod in await read_workload_pods(self._core, workload, known)]
             turn.observe(self._state_of(pods, self._now()), self._now())
 
     def _state_of(self, pods: Collection[CachedPod], now: datetime) -> WorkloadState:

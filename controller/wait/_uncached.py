@@ -1,7 +1,7 @@
 """Reads a workload's pods from the API server, because the pod watch can lag or stall unnoticed."""
 
 from collections.abc import Collection
-from typing import Final
+from typing import Final, NamedTuple
 
 from cluster.key import Key
 from cluster.resources import PODS
@@ -9,14 +9,31 @@ from cluster.store import build_cache_entry
 from controller.add_on import AddOnContext
 from controller.eviction.caches import read_pod
 from controller.wait._workloads import CachedPod, template_of, workload_key
+from rules.api import ApiType, ObjectMeta
+from rules.decode import decode
+from rules.pod_parts import SpecWithNodeName, StatusWithConditions
 
 _INDEX_LABEL: Final = "apps.kubernetes.io/pod-index"
 
 
+class PodDetails(ApiType):
+    """What the cache leaves out to save memory: the timestamps of a pod's conditions."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: SpecWithNodeName = SpecWithNodeName()
+    status: StatusWithConditions = StatusWithConditions()
+
+
+class ListedPod(NamedTuple):
+    entry: CachedPod
+    """The pod as the cache would have it now."""
+    details: PodDetails
+
+
 async def read_workload_pods(
     core: AddOnContext, workload: Key, known: Collection[CachedPod]
-) -> list[CachedPod]:
-    """Return the workload's pods as the cache would have them now.
+) -> list[ListedPod]:
+    """List the workload's pods.
 
     Usher may not read the workload's selector, so it selects by the labels that the ``known`` pods
     share. A known pod that has lost one of them looks gone, which lets no other pod go.
@@ -24,10 +41,12 @@ async def read_workload_pods(
     """
     shared = set.intersection(*map(_workload_labels, known)) if known else set()
     selector = ",".join(f"{label}={value}" for label, value in sorted(shared))
-    pods: list[CachedPod] = []
+    pods: list[ListedPod] = []
     async for page in core.cluster.encoded_pages(PODS, workload.namespace, selector):
-        listed = (build_cache_entry(each, read_pod(each, core.mode)) for each in page.items)
-        pods += (pod for pod in listed if workload_key(pod) == workload)
+        for document in page.items:
+            entry = build_cache_entry(document, read_pod(document, core.mode))
+            if workload_key(entry) == workload:
+                pods.append(ListedPod(entry, decode(PodDetails, document)))
     return pods
 
 

@@ -9,19 +9,13 @@ from cachetools import LRUCache
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import PODS
+from controller.wait._uncached import PodDetails
 from controller.wait._workloads import CachedPod
-from rules.api import ApiType, ObjectMeta
 from rules.decode import DecodeError, decode
 from rules.pdbs import READY
-from rules.pod_parts import StatusWithConditions
 from rules.states import condition_of
 
 _MAX_PODS: Final = 20_000
-
-
-class _Pod(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-    status: StatusWithConditions = StatusWithConditions()
 
 
 class UnreadyTimes:
@@ -41,7 +35,7 @@ class UnreadyTimes:
         if not _is_unready(pod) or pod.uid in self._times:
             return
         with suppress(ClusterFailure, DecodeError):
-            stored = decode(_Pod, await self._cluster.get(PODS, pod.key))
+            stored = decode(PodDetails, await self._cluster.get(PODS, pod.key))
             ready = condition_of(stored.status.conditions, READY)
             changed = ready.last_transition_time if ready else None
             self._times[pod.uid] = changed or stored.metadata.creation_timestamp

@@ -1,6 +1,7 @@
 """How ``wait.keepAvailable`` keeps a workload up. The controller and ``usher check`` share this."""
 
 from collections.abc import Collection, Mapping
+from datetime import timedelta
 from enum import StrEnum
 from math import ceil
 from typing import Final
@@ -17,6 +18,10 @@ SURGE_LABEL: Final = "usher.dev/surge"
 
 WORKERS_KIND: Final = "DeploymentWorkers"
 """The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
+
+EVICTION_TIME: Final = timedelta(seconds=15)
+"""How long the API server may take to delete a pod that the gate has admitted. It also waits for
+other webhooks, whose default timeout is 10 seconds."""
 
 _COMPLETING_RESTART_POLICIES: Final = frozenset({"Never", "OnFailure"})
 _UNPROTECTED_KINDS: Final = frozenset({"", "Job", "DaemonSet"})

@@ -16,6 +16,7 @@ from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled
 from tests.gate.tools import KubectlDrain, UsherDrain, usher
+from tests.outage import late_readiness
 from tests.outage.history import recording
 from tests.outage.node_bound import DATABASES, NodeBoundPool, evict, protect
 
@@ -173,6 +174,7 @@ def scale_down_warning_is_only_for_a_held_pod(cluster, _folder):
     pool = Pool(cluster)
     node = pool.add_node()
     pool.deploy("web", 2)
+    pool.age_pods()
     protect(pool, "web", atMost="1h", keepAvailable=True)
     taint = {"key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule"}
     pool.change_node(node, taints=[pool.taint, taint])
@@ -195,6 +197,7 @@ SCENES = (
     healthy_pods_go_one_at_a_time_during_a_stuck_rollout,
     steps_of_a_workflow_are_not_held,
     scale_down_warning_is_only_for_a_held_pod,
+    *late_readiness.SCENES,
 )
 
 

@@ -145,6 +145,9 @@ class States:
     async def await_quick_stop(self, *_):
         pass
 
+    async def find_doubtful(self, _pods):
+        return frozenset()
+
     async def is_unneeded(self, *_):
         return False
 

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 from rules.api import RESPONDERS_ANNOTATION
 from tests.e2e.api import MERGE_PATCH
+from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tools.generate.check_scene import HOSTNAME, REQUIRED
 
@@ -197,6 +198,13 @@ class Pool:
     def set_ready(self, pod, status):
         body = {"status": {"conditions": [{"type": "Ready", "status": status}]}}
         self.call("PATCH", self.path("pods", pod) + "/status", body)
+
+    def age_pods(self, app=""):
+        """Make the ready pods look settled. On a drained node, Usher does not rely on a new one."""
+        ready = {"type": "Ready", "status": "True", "lastTransitionTime": ago(hours=1)}
+        for pod in filter(is_healthy, self.pods(app)):
+            path = self.path("pods", pod["metadata"]["name"]) + "/status"
+            self.call("PATCH", path, {"status": {"conditions": [ready]}})
 
     def autoscale(self, name, minimum, maximum, **metadata):
         target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}

@@ -1,0 +1,76 @@
+"""Finds the ready pods that a drain may be evicting already, so that no other pod relies on them.
+
+The gate admits an unready pod at once, and keeps no record of that. If the pod then becomes ready,
+the API server still deletes it, and nothing shows that until it has.
+"""
+
+import asyncio
+from collections.abc import Collection
+from datetime import datetime
+from itertools import compress
+from time import monotonic
+from typing import Final, Protocol
+
+from cachetools import TTLCache
+
+from cluster._hold.nodes import NodeReader
+from cluster._hold.store import HoldStore
+from rules._disruption.availability import EVICTION_TIME
+from rules._hold.record import Phase, is_recent
+from rules.api import ConditionStatus, ObjectMeta
+from rules.node_drain import NodeDrainState
+from rules.pdbs import READY
+from rules.pod_parts import SpecWithNodeName, StatusWithConditions
+from rules.states import condition_of
+
+_MAX_PODS: Final = 10_000
+
+
+class _Pod(Protocol):
+    @property
+    def metadata(self) -> ObjectMeta: ...
+    @property
+    def spec(self) -> SpecWithNodeName: ...
+    @property
+    def status(self) -> StatusWithConditions: ...
+
+
+class NewlyReadyPods:
+    def __init__(self, holds: HoldStore, nodes: NodeReader) -> None:
+        self._holds = holds
+        self._nodes = nodes
+        self._staying: TTLCache[str, datetime] = TTLCache(
+            _MAX_PODS, EVICTION_TIME.total_seconds(), monotonic
+        )
+        """By UID, when a pod became ready, if its node was not being drained after that."""
+
+    async def find_doubtful(self, pods: Collection[_Pod], now: datetime) -> frozenset[str]:
+        """Return the UIDs of the pods that have just become ready on a drained node.
+
+        A node that cannot be read may be drained too.
+        """
+        doubts = await asyncio.gather(*(self._is_doubtful(pod, now) for pod in pods))
+        return frozenset(pod.metadata.uid for pod in compress(pods, doubts))
+
+    async def _is_doubtful(self, pod: _Pod, now: datetime) -> bool:
+        uid, since = pod.metadata.uid, _ready_since(pod)
+        if since is None or not is_recent(EVICTION_TIME, since, now):
+            return False
+        if self._staying.get(uid) == since or self._is_accounted_for(pod, now):
+            return False
+        if await self._nodes.drain_state(pod.spec.node_name) is not NodeDrainState.NONE:
+            return True
+        self._staying[uid] = since
+        return False
+
+    def _is_accounted_for(self, pod: _Pod, now: datetime) -> bool:
+        """Whether the pod's record shows that Usher holds it, or that it goes on a turn."""
+        hold = self._holds.get(pod.metadata.namespace, pod.metadata.uid)
+        if hold is None or not hold.is_open:
+            return False
+        return hold.status.phase != Phase.RELEASED or hold.status.workload.has_turn(now)
+
+
+def _ready_since(pod: _Pod) -> datetime | None:
+    ready = condition_of(pod.status.conditions, READY)
+    return ready.last_transition_time if ready and ready.status == ConditionStatus.TRUE else None

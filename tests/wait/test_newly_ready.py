@@ -1,0 +1,92 @@
+"""Turns beside a replica that has just become ready, with the gate and controller in virtual time.
+
+tests/outage/late_readiness.py has the race that these rules prevent, and surge's part.
+"""
+
+import asyncio
+import random
+
+import pytest
+
+from rules.times import format_time
+from tests.controller.api_world import PODS
+from tests.gate.hold_node_schedules import CAP, PATIENCE
+from tests.gate.hold_usher import Usher, play
+from tests.gate.hold_world import BEGIN, HoldWorld, instant
+
+OWNER = {"kind": "StatefulSet", "name": "web", "controller": True}
+
+
+class Pair:
+    """A drain calls for the pod ``old`` every second. Each pod has a node of its own name."""
+
+    def __init__(self, *, is_drained=True, ready_seconds=0, earlier_calls=()):
+        self._is_drained, self._ready_seconds = is_drained, ready_seconds
+        self._earlier_calls = earlier_calls
+        self._world = HoldWorld(random.Random(0))
+        self._usher = Usher(self._world, cap=CAP, patience=PATIENCE, probes=False)
+        self.denials = []
+
+    async def play(self):
+        """Return how many seconds pass until the eviction of the old pod is admitted."""
+        world, usher = self._world, self._usher
+        world.add_policies("web", [{"atMost": "10m", "keepAvailable": True}])
+        for name in ("old", "new"):
+            world.add_node(name)
+            world.run_pod(name, name, "web", is_ready=False, ownerReferences=[OWNER])
+        world.cordon("old")
+        world.cordon("new", is_cordoned=self._is_drained)
+        async with asyncio.TaskGroup() as group:
+            gates = group.create_task(usher.run_gates())
+            controller = group.create_task(usher.run_controller())
+            await asyncio.sleep(BEGIN + 60 - world.seconds)
+            await self._call_for_new_pod()
+            self._set_ready("old", since_seconds=3600)
+            self._set_ready("new", since_seconds=self._ready_seconds)
+            start = world.seconds
+            while denial := await usher.answer("jane", "old"):
+                self.denials.append(denial)
+                await asyncio.sleep(1)
+            gates.cancel()
+            controller.cancel()
+            return world.seconds - start
+
+    async def _call_for_new_pod(self):
+        """As its workload's only ready pod, it is held. While it is unready, it is admitted."""
+        for is_ready in self._earlier_calls:
+            self._world.set_ready(self._world.store.pods["new"], str(is_ready))
+            await asyncio.sleep(1)
+            assert bool(await self._usher.answer("jane", "new")) is is_ready
+            await asyncio.sleep(1)
+
+    def _set_ready(self, name, since_seconds):
+        world = self._world
+        since = format_time(instant(world.seconds - since_seconds))
+        with world.change(PODS, name) as store:
+            ready = {"type": "Ready", "status": "True", "lastTransitionTime": since}
+            store.pods[name]["status"]["conditions"] = [ready]
+
+
+@pytest.mark.parametrize("earlier_calls", [(False,), (True, False)], ids=["never held", "held"])
+def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(earlier_calls):
+    pair = Pair(earlier_calls=earlier_calls)
+    assert 14 <= play(0, pair) <= 20
+    assert any("pod new has only just become ready" in each for each in pair.denials)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param({"is_drained": False}, id="its node stays"),
+        pytest.param({"ready_seconds": 15}, id="it has been ready for long enough"),
+        pytest.param({"ready_seconds": -3600}, id="its node's clock is far ahead"),
+    ],
+)
+def test_pod_is_admitted_at_once_if_no_drain_can_be_evicting_its_replica(options):
+    assert play(0, Pair(**options)) < 3
+
+
+def test_replica_that_usher_holds_is_not_in_doubt():
+    pair = Pair(earlier_calls=(True,))
+    play(0, pair)
+    assert not any("only just become ready" in each for each in pair.denials)
