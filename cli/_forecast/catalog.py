@@ -22,6 +22,7 @@ from cli._forecast.findings import (
     preflight,
     protection,
     replacements,
+    rollouts,
     stops,
     surge,
 )
@@ -37,6 +38,7 @@ FINDINGS: Final[dict[str, Finding]] = {
         *protection.FINDINGS,
         *object_quotas.FINDINGS,
         *owners.FINDINGS,
+        *rollouts.FINDINGS,
         *surge.FINDINGS,
         *clients.FINDINGS,
         *cloudnative_pg.FINDINGS,

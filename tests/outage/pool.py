@@ -137,7 +137,10 @@ class OldPool(Pool):
         metadata = {"annotations": {START_SECONDS: str(start_seconds)}, "labels": {"version": "2"}}
         for app in apps:
             path = self.path(self.workloads[app].resource, app)
-            self.call("PATCH", path, {"spec": {"template": {"metadata": metadata}}})
+            spec = {"template": {"metadata": metadata}}
+            if self.workloads[app].is_single_deployment:
+                spec["minReadySeconds"] = 15  # the remedy for the note unfinished-rollout
+            self.call("PATCH", path, {"spec": spec})
 
         def updated_apps():
             labels = (pod["metadata"]["labels"] for pod in self.pods())
