@@ -227,12 +227,10 @@ class AvailabilityAddOn(AddOn):
             pdbs = await read_pdbs(self._core.cluster, key.namespace)
         listed = await read_workload_pods(self._core, key, cached.replicas)
         replicas = [pod for pod in listed if is_replica(pod.entry)]
-        facts = cached._replace(replicas=[pod.entry for pod in replicas], pdbs=pdbs)
-        if not any(each.has_turn for each in leaving):
-            return facts
         details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
         doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
-        return facts._replace(doubtful=doubtful)
+        entries = [pod.entry for pod in replicas]
+        return cached._replace(replicas=entries, pdbs=pdbs, doubtful=doubtful)
 
     def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
         """Describe a workload from ``facts``, which may be newer than the cache."""
