@@ -18,7 +18,7 @@ from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
-from tests.chart.released import EIGHTH, FIFTH, FOURTH, NINTH, SEVENTH, SIXTH, THIRD
+from tests.chart.released import EIGHTH, FIFTH, FOURTH, NINTH, SEVENTH, SIXTH, TENTH, THIRD
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.shared_release import SMALL
@@ -213,7 +213,7 @@ def released_source(chart):
 
 def _from_last_release_and(*older):
     """Run a test with each of these charts. The default run takes only the last release."""
-    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), NINTH]
+    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), TENTH]
     return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
 
 
@@ -319,7 +319,7 @@ class _BusyRunner(Pods):
             raise AssertionError(f"{error}\n{eviction}\n{self._drain.tail()}") from None
 
 
-@_from_last_release_and(FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH)
+@_from_last_release_and(FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH)
 def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
 ):
@@ -442,7 +442,7 @@ class _Replicas(Pods):
         }
 
 
-@_from_last_release_and(SEVENTH, EIGHTH)
+@_from_last_release_and(SEVENTH, EIGHTH, NINTH)
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source
 ):

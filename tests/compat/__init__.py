@@ -19,6 +19,7 @@ RELEASES = (
     "a20ca2d8",
     "773fa55d",
     "9c0103e5",
+    "29065d37",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

@@ -20,10 +20,7 @@ from tests.gate.scene import FIRST
 
 pytestmark = pytest.mark.e2e
 
-DIFFERENCES = [
-    Difference("drain: denied replacement", "773fa55d", 1, 0, "Denied replacements"),
-    Difference("evict: denied replacement", "773fa55d", 1, 0, "Denied replacements"),
-]
+DIFFERENCES: list[Difference] = []
 
 
 def with_denied_replacement(workload):

@@ -98,33 +98,19 @@ SCENES = {
 }
 """The files in ``manifests/``, beside a valid drain.yaml."""
 
-V0_7, V0_7_LATER = "773fa55d", "9c0103e5"
+V0_7 = "9c0103e5"
 DIFFERENCES = [
-    Difference("remote base", V0_7, 1, 0, "Missing builds"),
-    Difference("Helm chart", V0_7, 1, 0, "Missing builds"),
-    Difference("unbuilt completion", V0_7, 0, 1, "Missing builds"),
-    Difference("deployed base", V0_7, 0, 1, "Errors in bases and overlays"),
-    Difference("known variable", V0_7, 1, 0, "Flux's variables"),
-    Difference("variable that nothing substitutes", V0_7, 0, 1, "Flux's variables"),
-    Difference("values in a string", V0_7, 0, 1, "Chart values and generators' inputs"),
-    Difference("generator input", V0_7, 0, 1, "Chart values and generators' inputs"),
-    *(
-        Difference(scene, release, old, new, area)
-        for release in (V0_7, V0_7_LATER)
-        for scene, old, new, area in [
-            ("placeholder", 1, 0, "Templates and placeholders"),
-            ("template", 2, 0, "Templates and placeholders"),
-            ("variable from the cluster", 1, 0, "Templates and placeholders"),
-            ("native list", 0, 1, "Responder lists"),
-        ]
-    ),
+    Difference("placeholder", V0_7, 1, 0, "Templates and placeholders"),
+    Difference("template", V0_7, 2, 0, "Templates and placeholders"),
+    Difference("variable from the cluster", V0_7, 1, 0, "Templates and placeholders"),
+    Difference("native list", V0_7, 0, 1, "Responder lists"),
 ]
 
 
 def documented_commands():
     """Return the commands on the page that need no cluster and no pipe."""
     command = r"(?:validate |test |replay --diff recording)[^|\n]*"
-    page = PAGE.replace(" --fail-on-unchecked", "")  # The last two releases lack it.
+    page = PAGE.replace(" --fail-on-unchecked", "")  # 0.7 lacks it.
     lines = re.findall(rf"^(?: *- (?:run: )?)?usher ({command})$", page, re.MULTILINE)
     return [shlex.split(line) for line in lines]
 

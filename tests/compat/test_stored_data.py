@@ -56,11 +56,15 @@ from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_mat
 from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
+from tests import compat
 from tests.chart.rendering import render
-from tests.compat import RELEASED, RELEASES, every_release
+from tests.compat import RELEASED
 from tests.surge.test_keda import KedaWorld
 from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader
 from webhook.gate.progress import read_gate_request
+
+RELEASES = [each for each in compat.RELEASES if (RELEASED / each / "objects.jsonl").exists()]
+every_release = pytest.mark.parametrize("release", RELEASES)
 
 
 def lines(release, file):

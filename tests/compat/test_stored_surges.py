@@ -8,8 +8,7 @@ from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
 from controller.surge._field_owners import FieldOwner, field_owners
 from rules._hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
-from tests.compat import RELEASES
-from tests.compat.test_stored_data import stored
+from tests.compat.test_stored_data import RELEASES, stored
 from tests.compat.test_stored_workloads import FORMAT_9, since_format_8
 from tests.surge.test_keda import ManagedWorld
 from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World

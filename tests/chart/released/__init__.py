@@ -19,4 +19,5 @@ SIXTH: Final = Path(__file__).parent / "760a0b45.tgz"
 SEVENTH: Final = Path(__file__).parent / "a20ca2d8.tgz"
 EIGHTH: Final = Path(__file__).parent / "773fa55d.tgz"
 NINTH: Final = Path(__file__).parent / "9c0103e5.tgz"
-RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH)
+TENTH: Final = Path(__file__).parent / "29065d37.tgz"
+RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH)
