@@ -13,7 +13,7 @@ from cluster.backoff import jittered
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
-from cluster.responses import RequestAttributes, decode, describe_error, raise_for_status
+from cluster.responses import RequestAttributes, decode, describe_error
 from cluster.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster.watch import WATCH_SECONDS, WatchEvent, read_events
 from rules.api import ApiType
@@ -146,7 +146,7 @@ class Cluster(Transport):
         request = HttpRequest("GET", call, resource.path(namespace), query, timeout=STREAM_TIMEOUT)
         response = await self.send_with_reauth(request)
         try:
-            await raise_for_status(response, call)
+            await self.check_status(response, call)
             opened()
             async with aclosing(read_events(response.content, call)) as events:
                 async for event in events:
@@ -284,7 +284,7 @@ class Cluster(Transport):
         request = self.eviction_probe(namespace)
         async with await self.send_with_reauth(request) as response:
             with suppress(NotFound, Rejected, ServerFailure, TooManyRequests):
-                await raise_for_status(response, request.call)
+                await self.check_status(response, request.call)
             return response.headers.getall("Warning", [])
 
     @staticmethod

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum, auto
+from math import inf
 from typing import Final
 
 _METRIC_LABELS: Final = {
@@ -49,7 +50,7 @@ class Gone(ClusterFailure):
 
 @dataclass
 class Forbidden(ClusterFailure):
-    """403 from the authorizer: an RBAC permission is missing."""
+    """403 from the authorizer: an RBAC permission is missing, or the API server is starting."""
 
     permission: str
     """The verb, resource and API group of the request."""
@@ -57,6 +58,10 @@ class Forbidden(ClusterFailure):
     """The cause is a terminating namespace, not a missing permission."""
     resource: str = field(default="", compare=False)
     """The resource in ``permission``, as in ``pods/eviction``."""
+    was_granted: bool = field(default=False, compare=False, repr=False)
+    """Whether this process has had the permission before."""
+    refused_seconds: float = field(default=inf, compare=False, repr=False)
+    """How long such requests have been refused. :mod:`cluster._permissions` interprets both."""
 
     @property
     def explanation(self) -> str:

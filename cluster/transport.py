@@ -13,6 +13,7 @@ import msgspec
 import structlog
 
 from cluster import clock
+from cluster._permissions import PermissionHistory
 from cluster.configuration import Configuration, ConnectionSettings
 from cluster.connections import make_connector
 from cluster.failures import (
@@ -79,6 +80,7 @@ class Transport:
         self._session: aiohttp.ClientSession
         self.time = ServerTime()
         """The API server's time, from the Date headers of its responses."""
+        self._permissions = PermissionHistory()
         self._was_clock_in_sync = True
         self._failing_since = inf
         """The monotonic time of the first request that failed since the last response."""
@@ -114,12 +116,17 @@ class Transport:
     async def _request_once(self, request: HttpRequest) -> bytes:
         response = await self.send_with_reauth(request)
         try:
-            await raise_for_status(response, request.call)
+            await self.check_status(response, request.call)
             return await response.read()
         except (aiohttp.ClientError, OSError) as error:
             raise Unreachable(describe_error(error)) from None
         finally:
             response.release()
+
+    async def check_status(self, response: aiohttp.ClientResponse, call: RequestAttributes) -> None:
+        """Raise the matching ClusterFailure if the response is an error."""
+        with self._permissions.tracking(call):
+            await raise_for_status(response, call)
 
     async def send_with_reauth(self, request: HttpRequest) -> aiohttp.ClientResponse:
         """Send a request. After a 401 or a certificate error, reload credentials and retry once."""
