@@ -10,6 +10,7 @@ from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
 from controller._autoscaler.add_on import AutoscalerAddOn
 from controller._autoscaler.warning import AutoscalerWarningAddOn
+from controller._availability.add_on import AvailabilityAddOn
 from controller._hold.checker import WaitSettings
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.extensions import PlanningOptions
@@ -21,7 +22,6 @@ from controller.node_health.reconciler import NodeHealthSettings
 from controller.policies import PolicyReconciler
 from controller.surge.add_on import SurgeAddOn
 from controller.surge.reconciler import SurgeSettings
-from controller.wait._availability import AvailabilityAddOn
 from controller.wait.add_on import WaitAddOn
 from rules._warnings.installation import Installation
 from rules.mutation import ApiMode

@@ -1,1 +1,1 @@
-"""Enforces a policy's ``wait``: the wait responder, probes, and turns under ``keepAvailable``."""
+"""Enforces a policy's ``wait``: the wait responder, probes, and the line for turns."""

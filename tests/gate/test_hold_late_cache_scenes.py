@@ -3,7 +3,7 @@
 import pytest
 
 from cluster.failures import ServerFailure
-from controller.wait import _availability
+from controller._availability import add_on as availability_add_on
 from tests.gate import hold_availability_model
 from tests.gate.hold_availability_schedules import (
     NEVER,
@@ -74,7 +74,7 @@ def test_no_pod_gets_a_turn_while_its_workload_cannot_be_read_and_the_limit_ends
     async def fail(*_):
         raise ServerFailure("etcd is slow")
 
-    monkeypatch.setattr(_availability, "read_workload_pods", fail)
+    monkeypatch.setattr(availability_add_on, "read_workload_pods", fail)
     web = play_without_judges(pair(at_most=60))["web"]
     assert departures(web) == pytest.approx([60, 60], abs=8)
     assert any("cannot read its state: etcd is slow" in call.denial for call in web.pods[0].calls)

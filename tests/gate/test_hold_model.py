@@ -11,10 +11,12 @@ from datetime import timedelta
 
 import pytest
 
+from controller._availability import add_on as availability_add_on
+from controller._availability import plan as availability_plan
+from controller._availability import ties, workload_pass
 from controller.surge import plan as surge_plan
 from controller.surge._karpenter import marker
 from controller.surge.model import Deployment
-from controller.wait import _availability, _availability_pass, _availability_plan, _ties
 from rules._hold import availability as product_availability
 from rules._hold import clock as product_clock
 from rules._hold.conditions import PolicyWait
@@ -83,7 +85,7 @@ def test_turns_hold_under_late_caches_passing_pdbs_and_local_volumes(seed, theme
 
 
 def test_model_check_fails_if_a_turn_rests_on_the_pod_cache(monkeypatch):
-    monkeypatch.setattr(_availability_pass, "needs_fresh_facts", lambda *_: False)
+    monkeypatch.setattr(workload_pass, "needs_fresh_facts", lambda *_: False)
     assert availability_model_reports(hold_availability_judges.EARLY, "caches", (2, 5, 7))
 
 
@@ -93,7 +95,7 @@ def test_model_check_fails_if_the_gate_leaves_a_pod_to_a_deleted_pdb(monkeypatch
 
 
 def test_model_check_fails_if_a_pod_on_a_local_volume_goes_first(monkeypatch):
-    monkeypatch.setattr(_ties, "is_tied", lambda *_: False)
+    monkeypatch.setattr(ties, "is_tied", lambda *_: False)
     seeds = AVAILABILITY_SEEDS
     assert availability_model_reports(hold_availability_downtime.AWAY, "standbys", seeds)
 
@@ -110,8 +112,8 @@ def test_model_notices_if_surge_gives_up_a_ready_replacement(monkeypatch):
 
 
 def test_model_check_fails_if_one_pod_too_many_gets_a_turn(monkeypatch):
-    allowed = _availability_plan.max_unavailable
-    monkeypatch.setattr(_availability_plan, "max_unavailable", lambda size: allowed(size) + 1)
+    allowed = availability_plan.max_unavailable
+    monkeypatch.setattr(availability_plan, "max_unavailable", lambda size: allowed(size) + 1)
     assert availability_model_reports(hold_availability_judges.EARLY)
 
 
@@ -119,7 +121,7 @@ def test_model_check_fails_if_one_pod_too_many_gets_a_turn(monkeypatch):
     "message", [hold_availability_downtime.WORSE, hold_availability_judges.NOT_LAST]
 )
 def test_model_check_fails_if_no_pod_is_held_to_be_evicted_last(monkeypatch, message):
-    monkeypatch.setattr(_availability, "plan_last_place", lambda *_, **__: None)
+    monkeypatch.setattr(availability_add_on, "plan_last_place", lambda *_, **__: None)
     assert availability_model_reports(message)
 
 
@@ -130,13 +132,13 @@ def test_model_check_fails_if_the_clock_runs_while_the_workload_can_spare_a_pod(
 
 
 def test_model_check_fails_if_a_broken_pod_blocks_other_replicas_too_long(monkeypatch):
-    monkeypatch.setattr(_availability_plan.Applicant, "has_waited_half", lambda *_: False)
+    monkeypatch.setattr(availability_plan.Applicant, "has_waited_half", lambda *_: False)
     assert availability_model_reports(hold_availability_judges.BLOCKED_BY_BROKEN_POD)
 
 
 def test_model_check_fails_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
-    monkeypatch.setattr(_availability_plan, "_stuck_pods", lambda *_: set())
-    monkeypatch.setattr(_availability_plan.Workload, "desired", None)
+    monkeypatch.setattr(availability_plan, "_stuck_pods", lambda *_: set())
+    monkeypatch.setattr(availability_plan.Workload, "desired", None)
     assert availability_model_reports(hold_availability_judges.BLOCKED_BY_ROLLOUT)
 
 

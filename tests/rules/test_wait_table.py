@@ -75,7 +75,7 @@ def test_only_http_probes_and_keep_available_are_evaluated_by_the_leading_contro
     """The leader stores its answers for these two, and for no other condition."""
     leader_kinds = {ConditionKind.PROBE, ConditionKind.AVAILABILITY}
     fields = [each.field for each in CONDITIONS if leader_kinds & each.checks.keys()]
-    assert fields == ["until.httpGet", "keepAvailable"], "teach controller/wait/ the new condition"
+    assert fields == ["until.httpGet", "keepAvailable"], "teach the controller the new condition"
 
 
 def test_wait_condition_kinds_are_ordered_time_then_work_then_availability():

@@ -4,8 +4,8 @@ from datetime import timedelta
 
 import pytest
 
+from controller._availability.plan import Applicant, Replica, Workload, plan_answers
 from controller.eviction.planning._policy_responders import policy_responders
-from controller.wait._availability_plan import Applicant, Replica, Workload, plan_answers
 from controller.wait._turns import WorkloadTurn
 from rules._disruption.availability import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER

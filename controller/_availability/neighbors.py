@@ -8,9 +8,9 @@ from typing import Final
 from cachetools import TTLCache
 
 from cluster.key import Key
+from controller._availability.ties import TiedPods
 from controller._hold.pods import read_pod
 from controller.add_on import AddOnContext
-from controller.wait._ties import TiedPods
 from rules._hold.order import HeldNeighbor, held_neighbor
 
 _ARRIVAL_SECONDS: Final = 2.5

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from controller.wait._availability_plan import Workload
+from controller._availability.plan import Workload
 from controller.wait._turns import WorkloadTurn
 from controller.wait._workloads import CachedPod
 from rules._hold.availability import WorkloadAnswer, needs_fresh_facts

@@ -13,25 +13,25 @@ from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.store import Change
+from controller._availability.neighbors import Neighbors
+from controller._availability.plan import Applicant, Replica, Workload, plan_answers
+from controller._availability.ties import TiedPods
+from controller._availability.unready import UnreadyTimes
+from controller._availability.virtual_records import (
+    LostPods,
+    count_lost_pods,
+    record_recovery,
+    virtual_cluster_pods,
+)
+from controller._availability.workload_pass import Facts, HeldPod, Plan, Tie
 from controller._deployments import read_replicas
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.routing import WorkItem
 from controller.gate.queue_inputs import to_eviction_candidate
-from controller.wait._availability_pass import Facts, HeldPod, Plan, Tie
-from controller.wait._availability_plan import Applicant, Replica, Workload, plan_answers
-from controller.wait._neighbors import Neighbors
-from controller.wait._ties import TiedPods
 from controller.wait._turns import WorkloadTurn, last_turn_call
 from controller.wait._uncached import read_workload_pods
-from controller.wait._unready import UnreadyTimes
-from controller.wait._virtual_records import (
-    LostPods,
-    count_lost_pods,
-    record_recovery,
-    virtual_cluster_pods,
-)
 from controller.wait._workloads import (
     CachedPod,
     WorkloadIndex,

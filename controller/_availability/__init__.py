@@ -1,0 +1,1 @@
+"""Enforces ``wait.keepAvailable``: which replicas take turns, are surged, or go last."""
