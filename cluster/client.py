@@ -261,7 +261,13 @@ class Cluster(Transport):
         await self._request_json("DELETE", call, key.name, body=body)
 
     async def evict(
-        self, pod: Key, uid: str, options: Mapping[str, Any] | None = None, *, dry_run: bool = False
+        self,
+        pod: Key,
+        uid: str,
+        options: Mapping[str, Any] | None = None,
+        *,
+        dry_run: bool = False,
+        annotations: Mapping[str, str] | None = None,
     ) -> None:
         """Call ``pods/<name>/eviction`` for the pod with that UID, with these ``deleteOptions``.
 
@@ -271,10 +277,13 @@ class Cluster(Transport):
         call = RequestAttributes("create", PODS, pod.namespace, "eviction")
         options = options or {}
         preconditions = {**options.get("preconditions", {}), "uid": uid}
+        metadata: Document = {"name": pod.name, "namespace": pod.namespace}
+        if annotations:
+            metadata["annotations"] = annotations
         body = {
             "apiVersion": "policy/v1",
             "kind": "Eviction",
-            "metadata": {"name": pod.name, "namespace": pod.namespace},
+            "metadata": metadata,
             "deleteOptions": {**options, "preconditions": preconditions},
         }
         await self._request_json("POST", call, pod.name, _dry_run_params(dry_run), body)

@@ -33,6 +33,8 @@ _log = structlog.get_logger()
 
 _RELOAD_SECONDS: Final = 60.0
 """How often files are checked for changes. The kubelet updates mounted files about as often."""
+_PLUGIN_RETRY_SECONDS: Final = 10.0
+"""The pause after a credential plugin has failed. Each run may prompt for a login."""
 
 
 class ConnectionSettings(NamedTuple):
@@ -75,6 +77,8 @@ class Configuration:
         self._proxy: Proxy | None = None
         self._next_check = 0.0
         self._last_error = ""
+        self._plugin_error = ""
+        self._next_plugin_run = 0.0
 
     async def load(self) -> ConnectionSettings:
         """Load the address and credentials. On ConfigurationError the old ones stay in use."""
@@ -149,7 +153,15 @@ class Configuration:
         async with self._lock:
             if self._current is not used:
                 return True
-            return await self.load() != used
+            if monotonic() < self._next_plugin_run:
+                raise ConfigurationError(self._plugin_error)
+            try:
+                return await self.load() != used
+            except ConfigurationError as error:
+                if self._loaded and "exec" in self._loaded.user:
+                    self._plugin_error = str(error)
+                    self._next_plugin_run = monotonic() + _PLUGIN_RETRY_SECONDS
+                raise
 
 
 # --- in-cluster ---------------------------------------------------------------------------------

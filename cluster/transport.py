@@ -13,6 +13,7 @@ import msgspec
 import structlog
 
 from cluster import clock
+from cluster._credential_failure import CredentialsUnavailable
 from cluster._permissions import PermissionHistory
 from cluster.configuration import Configuration, ConnectionSettings
 from cluster.connections import make_connector
@@ -148,7 +149,7 @@ class Transport:
         try:
             return await self._configuration.reload_credentials(used)
         except ConfigurationError as error:
-            raise Unreachable(f"{request.call}: {error}") from None
+            raise CredentialsUnavailable(f"{request.call}: {error}") from None
 
     async def _send_once(
         self, settings: ConnectionSettings, request: HttpRequest

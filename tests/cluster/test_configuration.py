@@ -17,6 +17,7 @@ from aiohttp import web
 from cryptography import x509
 
 from cluster import configuration as module
+from cluster._credential_failure import CredentialsUnavailable
 from cluster.client import Cluster
 from cluster.configuration import Configuration
 from cluster.failures import Unauthenticated, Unreachable, UntrustedCertificate
@@ -339,6 +340,25 @@ async def test_concurrent_401s_reload_credentials_once(
         use_token_plugin(client, "new")
         assert set(await asyncio.gather(*(ask(cluster) for _ in range(10)))) == {"Pod"}
     assert loads == 2  # at the start, and after the first 401
+
+
+async def test_failed_plugin_runs_again_only_after_a_pause(
+    server: Server, client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now = 0.0
+    monkeypatch.setattr("cluster.configuration.monotonic", lambda: now)
+    trusts(client, server.authority)
+    use_token_plugin(client, "secret")
+    async with Cluster(client.kubeconfig, "usher-test") as cluster:
+        server.token = "new"
+        (client.folder / "plugin").write_text('#!/bin/sh\necho run >> "$0.runs"; exit 1\n')
+        for _ in range(5):
+            with pytest.raises(CredentialsUnavailable, match="failed with exit code 1"):
+                await ask(cluster)
+        assert (client.folder / "plugin.runs").read_text() == "run\n"
+        use_token_plugin(client, "new")
+        now += 10
+        assert await ask(cluster) == "Pod"
 
 
 async def test_replaced_client_certificate_is_used(

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 import structlog
 
 from cluster._hold.nodes import NodeReader
+from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
 from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.event import EventLevel
@@ -64,6 +65,22 @@ class _PolicyV1Eviction(ApiType):
     delete_options: DeleteOptions = DeleteOptions()
 
 
+def _is_permission_check(review: Review) -> bool:
+    if not review.dry_run:
+        return False
+    return PERMISSION_CHECK_ANNOTATION in read(_PolicyV1Eviction, review.raw).metadata.annotations
+
+
+def _admit(review: Review, began: float, reason: str, metrics: WebhookMetrics) -> PendingReview:
+    """Admit a call without reading its pod."""
+
+    def respond(_: Facts) -> bytes:
+        metrics.record_request(GATE, review, _DECISION_LABELS[Answer.ADMIT], perf_counter() - began)
+        return encode(review, Decision(Answer.ADMIT, reason), "")
+
+    return PendingReview({}, respond)
+
+
 class DisabledGate:
     """A disabled gate: it admits every call."""
 
@@ -84,14 +101,7 @@ class DisabledGate:
         read_only: bool = False,  # noqa: ARG002
     ) -> PendingReview:
         """Admit the eviction. ``began`` is its arrival time, for the latency metric."""
-        decision = Decision(Answer.ADMIT, GateMode.OFF)
-
-        def respond(_: Facts) -> bytes:
-            label = _DECISION_LABELS[decision.answer]
-            self._metrics.record_request(GATE, review, label, perf_counter() - began)
-            return encode(review, decision, "")
-
-        return PendingReview({}, respond)
+        return _admit(review, began, GateMode.OFF, self._metrics)
 
 
 class _Outcome(NamedTuple):
@@ -160,6 +170,8 @@ class Gate:
 
         A ``read_only`` call gets the same answer, but is not recorded.
         """
+        if _is_permission_check(review):
+            return _admit(review, began, "permission-check", self._metrics)
         call = self._read_call(review, read_only=read_only)
         conclude = partial(self._conclude, call)
         respond = partial(self._respond, review, began, call)

@@ -258,6 +258,14 @@ def test_evictor_is_held_when_the_pod_cannot_be_read(world, site):
     assert "connection refused" in denial(call(site, userInfo=USHER))
 
 
+def test_permission_check_passes_only_as_a_dry_run(world, site):
+    put_runner(world)
+    check = {"usher.dev/permission-check": "true"}
+    assert call(site, annotations=check, dryRun=True).response["allowed"]
+    assert world.writes() == []
+    assert denial(call(site, annotations=check))
+
+
 def test_break_glass_warn_mode_and_dry_run_start_no_clock(world, site, tmp_path):
     put_runner(world)
     assert is_admitted(site, userInfo={"username": "jane", "groups": ["on-call"]})
