@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import socket
 import ssl
 import sys
 from datetime import UTC, datetime, timedelta
@@ -15,9 +16,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from kubernetes_asyncio import client, config
 from kubernetes_asyncio.config import incluster_config
-from usher_responder import connect, connection, election
+from usher_responder import _client, connect, connection, election
+from usher_responder._interface import UndecidedForbiddenError
 from usher_responder.election import LeaseElection, LeaseLostError
-from usher_responder.evictions import ClusterError, ClusterEvictions
+from usher_responder.evictions import ClusterError, ClusterEvictions, ForbiddenError, MissingError
+from usher_responder.protocol import Pod
 
 
 def write_certificates(folder):
@@ -48,6 +51,9 @@ class ApiServer:
         self.lease = {"metadata": {"resourceVersion": "1"}, "spec": {}}
         self.is_hanging = False
         self.headers = []
+        self.answers = []
+        """The next responses. None never comes."""
+        self.peers = []
         self.set_token("first")
 
     def set_token(self, token):
@@ -66,6 +72,10 @@ class ApiServer:
 
     async def handle(self, request):
         self.headers += request.headers.items()
+        self.peers.append(request.transport.get_extra_info("peername"))
+        if self.answers:
+            answer = self.answers.pop(0)
+            return await asyncio.Event().wait() if answer is None else answer
         if self.is_hanging:
             await asyncio.Event().wait()
         if "watch" in request.query:
@@ -159,6 +169,80 @@ async def test_truncated_watch_event_is_a_retryable_error(server):
     ):
         with pytest.raises(ClusterError, match="truncated"):
             await anext(events)
+
+
+@pytest.mark.parametrize("body", [{"type": "ERROR", "object": {"code": 500}}, {"error": "proxy"}])
+async def test_watch_error_of_any_shape_is_retryable(server, body):
+    async with (
+        connect(server.kubeconfig()) as api,
+        ClusterEvictions(client.CustomObjectsApi(api), "db").follow("a.io/b") as (_, events),
+    ):
+        server.answers = [web.json_response(body)]
+        with pytest.raises(ClusterError):
+            await anext(events)
+
+
+async def test_connections_detect_a_dead_peer(server):
+    async with connect(server.kubeconfig()) as api:
+        await token_sent(api)
+        (pooled,) = api.rest_client.pool_manager.connector._connections
+        sock = pooled.transport.get_extra_info("socket")
+        assert sock.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
+        if sys.platform == "linux":
+            assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) == 20
+            assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 40_000
+
+
+@pytest.mark.parametrize(("status", "is_reused"), [(409, True), (500, False), (None, False)])
+async def test_no_connection_is_reused_after_a_server_error_or_timeout(
+    server, monkeypatch, status, is_reused
+):
+    async with connect(server.kubeconfig()) as api:
+        await asyncio.gather(*(token_sent(api) for _ in range(3)))
+        server.answers = [web.Response(status=status, text="error") if status else None]
+        with monkeypatch.context() as patch:
+            patch.setattr(_client, "REQUEST_SECONDS", 30 if status else 0.2)
+            with pytest.raises(ClusterError):
+                await token_sent(api)
+        server.answers = []
+        await token_sent(api)
+    assert (server.peers[-1] in server.peers[:-1]) is is_reused
+
+
+@pytest.mark.parametrize(
+    ("body", "is_missing"),
+    [
+        (json.dumps({"message": 'evictions.lifecycle.k8s.io "a" not found'}), True),
+        (json.dumps({"message": "the server could not find the requested resource"}), False),
+        ("404 page not found", False),
+    ],
+)
+async def test_unserved_resource_is_no_missing_object(server, body, is_missing):
+    server.answers = [web.Response(status=404, text=body)]
+    async with connect(server.kubeconfig()) as api:
+        with pytest.raises(ClusterError) as raised:
+            await token_sent(api)
+    assert isinstance(raised.value, MissingError) is is_missing
+
+
+@pytest.mark.parametrize("was_granted", [False, True])
+async def test_permission_is_missing_if_never_granted_and_refused_for_seconds(
+    server, monkeypatch, was_granted
+):
+    pod, is_undecided = Pod("db", "db-0", "u"), []
+    async with connect(server.kubeconfig()) as api:
+        evictions = ClusterEvictions(client.CustomObjectsApi(api), "db")
+        if was_granted:
+            stored = {"metadata": {"uid": "u"}, "spec": {"containers": []}, "status": {}}
+            server.answers = [web.json_response(stored)]
+            await evictions.get_pod(pod)
+        for seconds in (0, 4, 5):
+            monkeypatch.setattr(_client, "monotonic", lambda now=seconds: now)
+            server.answers = [web.Response(status=403)]
+            with pytest.raises(ForbiddenError) as raised:
+                await evictions.get_pod(pod)
+            is_undecided.append(isinstance(raised.value, UndecidedForbiddenError))
+    assert is_undecided == [True, True, was_granted]
 
 
 @pytest.mark.parametrize("cause", ["taken over", "API server hangs"])

@@ -1,10 +1,12 @@
 """Reads, watches and updates Evictions with kubernetes-asyncio."""
 
 import json
+import re
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from datetime import datetime
 from http import HTTPStatus
+from time import monotonic
 from typing import Any, Final
 
 import aiohttp
@@ -18,6 +20,7 @@ from usher_responder._interface import (
     Listing,
     MissingError,
     ServerTime,
+    UndecidedForbiddenError,
 )
 from usher_responder.protocol import (
     GROUP,
@@ -30,8 +33,34 @@ from usher_responder.protocol import (
     status_patch,
 )
 
-_WATCH_SECONDS: Final = 240
-"""The API server closes a watch after this long, and the SDK lists again."""
+_WATCH_SECONDS: Final = 100
+"""The API server closes a watch after this long, and the SDK lists again.
+
+Only that list reveals an API server that has lost etcd, or an etcd that was restored.
+"""
+_STARTUP_SECONDS: Final = 5.0
+"""A starting API server answers 403 until it has loaded the RBAC rules, usually within a second."""
+_is_unserved: Final = re.compile("404 page not found|could not find the requested resource").search
+"""Matches the 404 for a whole resource, which a starting API server may not serve yet."""
+
+
+class _PermissionHistory:
+    """Tells whether one permission is missing: never granted, and refused for some seconds."""
+
+    def __init__(self) -> None:
+        self._granted: set[str] = set()
+        self._first_refusals: dict[str, float] = {}
+
+    @contextmanager
+    def tracking(self, namespace: str) -> Iterator[None]:
+        try:
+            yield
+        except ForbiddenError as error:
+            since = self._first_refusals.setdefault(namespace, monotonic())
+            if namespace in self._granted or monotonic() - since < _STARTUP_SECONDS:
+                raise UndecidedForbiddenError(*error.args) from None
+            raise
+        self._granted.add(namespace)
 
 
 class ClusterEvictions:
@@ -42,6 +71,7 @@ class ClusterEvictions:
         self._api = api
         self._namespace = namespace
         self._time = ServerTime()
+        self._pod_permission = _PermissionHistory()
 
     def now(self) -> datetime:
         """Return the API server's time."""
@@ -95,7 +125,7 @@ class ClusterEvictions:
     async def get_pod(self, pod: Pod) -> PodDetails:
         """Fetch a pod. Raises MissingError if its name now belongs to another pod."""
         core = client.CoreV1Api(self._api.api_client)  # type: ignore[attr-defined]
-        with raise_as_cluster_error():
+        with self._pod_permission.tracking(pod.namespace), raise_as_cluster_error():
             found = await core.read_namespaced_pod(
                 pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
             )
@@ -116,12 +146,21 @@ class ClusterEvictions:
         return document
 
 
+def _as_event(event: object) -> Event:
+    if not isinstance(event, dict):  # the library yields undecodable lines as text
+        raise ClusterError("the watch returned a truncated or malformed event")
+    return Event(event["object"], event["type"] == "DELETED")
+
+
 async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event, None]:
-    with raise_as_cluster_error():
-        async for event in events:
-            if not isinstance(event, dict):  # the library yields undecodable lines as text
-                raise ClusterError("the watch returned a truncated or malformed event")
-            yield Event(event["object"], event["type"] == "DELETED")
+    try:
+        with raise_as_cluster_error():
+            async for event in events:
+                yield _as_event(event)
+    except ClusterError:
+        raise
+    except Exception as error:  # as for a Status without a reason, or a proxy's own error
+        raise ClusterError(f"the watch returned an unreadable error: {error!r}") from error
 
 
 @contextmanager
@@ -131,7 +170,7 @@ def raise_as_cluster_error() -> Iterator[None]:
         yield
     except client.ApiException as error:
         message = _status_message(error)
-        if error.status == HTTPStatus.NOT_FOUND:
+        if error.status == HTTPStatus.NOT_FOUND and not _is_unserved(message):
             raise MissingError(message) from None
         if error.status == HTTPStatus.FORBIDDEN:
             raise ForbiddenError(message) from None

@@ -23,6 +23,10 @@ class ForbiddenError(ClusterError):
     """The API server denied the request with 403 Forbidden."""
 
 
+class UndecidedForbiddenError(ForbiddenError):
+    """A 403 that may come from a starting API server, and so proves no missing permission."""
+
+
 class Event(NamedTuple):
     """A watch event for one Eviction."""
 

@@ -55,8 +55,10 @@ async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client
         # The library takes no TLS context and reads the proxy variables itself, so
         # replace its session.
         await api.rest_client.pool_manager.close()
+        connector = Connector(_tls_context(configuration), proxy)
         api.rest_client.pool_manager = aiohttp.ClientSession(
-            connector=Connector(_tls_context(configuration), proxy),
+            connector=connector,
+            trace_configs=[connector.failure_hooks()],
             headers=impersonation,
             read_bufsize=_READ_BUFFER_BYTES,
         )

@@ -25,7 +25,9 @@ from usher_responder.protocol import Document
 _LEASE_SECONDS: Final = 15
 _RENEW_DEADLINE_SECONDS: Final = 10.0
 _RETRY_SECONDS: Final = 2.0
-_REQUEST_SECONDS: Final = 5.0
+_FAILED_RENEWAL_SECONDS: Final = 0.5
+_REQUEST_SECONDS: Final = 3.0
+"""Leaves time for a whole second attempt, on a new connection, before the renew deadline."""
 _STOP_SECONDS: Final = 3.0
 """Time for handlers to clean up between the renew deadline and the expiry of the Lease."""
 _GROUP: Final = "coordination.k8s.io"
@@ -80,12 +82,13 @@ class LeaseElection:
 
     async def _renew(self) -> None:
         """Renew the Lease, and return when it is lost."""
+        is_renewed = True
         with suppress(TimeoutError):
             while self.is_leader:
                 remaining = self._renewed_at + _RENEW_DEADLINE_SECONDS - monotonic()
                 async with asyncio.timeout(remaining):
-                    await asyncio.sleep(_RETRY_SECONDS)
-                    await self._acquire_or_renew()
+                    await asyncio.sleep(_RETRY_SECONDS if is_renewed else _FAILED_RENEWAL_SECONDS)
+                    is_renewed = await self._acquire_or_renew()
 
     async def _acquire_or_renew(self) -> bool:
         try:

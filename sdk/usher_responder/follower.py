@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Final
 
+from usher_responder._interface import UndecidedForbiddenError
 from usher_responder.evictions import ClusterError, Evictions, ForbiddenError, MissingError
 from usher_responder.metrics import ACTIVE, TURNS
 from usher_responder.protocol import (
@@ -43,9 +44,12 @@ class _TurnTask:
     """Whether the Eviction shows the responder's ``completionTime``."""
     is_final: bool = False
     """Whether the Eviction has ended, so that further updates are ignored."""
+    is_over: bool = False
+    """Whether the API server has shown or stored the end of the turn."""
 
     def cancel(self) -> None:
         """Cancel the task only once: a second cancellation would interrupt its cleanup."""
+        self.is_over = True
         if self.task and self.turn.stop():
             self.task.cancel()
 
@@ -61,6 +65,7 @@ class ResponderRunner:
         self._running: dict[Pod, dict[asyncio.Task[None], _TurnTask]] = {}
         self._undoable: dict[Pod, tuple[Document, Work]] = {}
         """Each pod's latest Eviction, and the hook to run if that Eviction is deleted."""
+        self._watch_limit: asyncio.Timeout | None = None
         self.trouble: str | None = f"the Evictions of {responder.name} are not listed yet"
         """Why the watch is not working, or None if it is."""
 
@@ -70,7 +75,7 @@ class ResponderRunner:
         try:
             while True:
                 try:
-                    await self._list_and_watch()
+                    await self._follow_until_interrupted()
                     backoff = backoff_delays()
                 except ClusterError as error:
                     self.trouble = f"cannot watch the Evictions of {self._responder.name}: {error}"
@@ -82,11 +87,34 @@ class ResponderRunner:
                 job.cancel()
             await asyncio.gather(*running, return_exceptions=True)
 
+    async def _follow_until_interrupted(self) -> None:
+        try:
+            async with asyncio.timeout(None) as limit:
+                self._watch_limit = limit
+                await self._list_and_watch()
+        except TimeoutError:
+            if not limit.expired():
+                raise
+        finally:
+            self._watch_limit = None
+
+    def _on_missed_end(self, job: _TurnTask) -> None:
+        """Cancel a handler whose end the watch has not delivered, and replace that watch."""
+        if job.is_over:
+            return
+        job.cancel()
+        if self._watch_limit and not self._watch_limit.expired():
+            self._watch_limit.reschedule(0)
+
     async def _list_and_watch(self) -> None:
+        # A turn that ends while the list is under way may rightly be listed as active.
+        over = {uid for uid, job in self._jobs.items() if job.is_over}
         async with self._evictions.follow(self._responder.name) as (listed, events):
             self.trouble = None
             for uid in self._jobs.keys() - {each["metadata"]["uid"] for each in listed}:
                 self._on_deleted(uid)
+            for eviction in listed:
+                self._forget_restored_turn(eviction, over)
             superseded = superseded_uids(listed, self._responder.name)
             # Oldest first: a pod's earlier turn is undone before its next turn starts.
             for eviction in sorted(listed, key=creation_order):
@@ -96,6 +124,14 @@ class ResponderRunner:
                     self._on_deleted(eviction["metadata"]["uid"])
                 else:
                     self._on_changed(eviction)
+
+    def _forget_restored_turn(self, eviction: Document, over: set[str]) -> None:
+        """Let a turn run again if an etcd restore has taken back its start or its end."""
+        uid, state = eviction["metadata"]["uid"], state_of(eviction, self._responder.name)
+        if state is State.WAITING:
+            self._on_deleted(uid)
+        elif state is State.ACTIVE and uid in over:
+            del self._jobs[uid]
 
     def _on_changed(self, eviction: Document, *, may_undo: bool = True) -> None:
         name, uid = self._responder.name, eviction["metadata"]["uid"]
@@ -168,11 +204,14 @@ class ResponderRunner:
 
     async def _run_handler(self, job: _TurnTask) -> None:
         name, turn = self._responder.name, job.turn
+        turn.on_over = lambda: self._on_missed_end(job)
         _log.info("%s: turn started", turn)
         outcome = "ended early"
         with ACTIVE.labels(name).track_inprogress():
             try:
                 outcome = await turn.run(self._responder.work, _HANDLER_ATTEMPTS)
+                if outcome != "failed":
+                    job.is_over = True
             finally:
                 # The watch can deliver our completion, and cancel us, before the write returns.
                 if turn.outcome and (job.is_completed or turn.outcome == "failed"):
@@ -190,6 +229,9 @@ async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:
                 _log.info("%s: the pod stays; undo hook finished", turn)
         except GiveUp:
             break
+        except UndecidedForbiddenError as error:
+            _log.warning("%s: cannot read the pod, retrying the undo hook: %s", turn, error)
+            await asyncio.sleep(delay)
         except Exception:  # noqa: BLE001 - user code can raise anything
             _log.exception("%s: undo hook failed", turn)
             await asyncio.sleep(delay)
@@ -205,6 +247,8 @@ async def _pod_still_exists(turn: Turn, *, is_deleted: bool) -> bool:
         return False
     except (ForbiddenError, NotImplementedError) as error:
         # A withdrawn Eviction says that the pod stays. A deleted one may have gone with its pod.
+        if is_deleted and isinstance(error, UndecidedForbiddenError):
+            raise
         if is_deleted:
             _log.warning("%s: skipping the undo hook, cannot read the pod: %s", turn, error)
         return not is_deleted

@@ -64,6 +64,8 @@ class Turn:
         """When the turn began, by the API server's clock. Restarts do not change it."""
         self.outcome: str | None = None
         """Result of the handler's last attempt: "completed", "given up" or "failed"."""
+        self.on_over: Callable[[], None] = lambda: None
+        """Called when a read shows that the turn has ended early. Used by the SDK."""
         self._evictions = evictions
         self._responder = responder
         self._uid = eviction["metadata"]["uid"]
@@ -161,7 +163,10 @@ class Turn:
         await asyncio.wait([reporter])
         if self._stopped.is_set():  # the handler's cleanup swallowed the cancellation
             raise asyncio.CancelledError
-        await self._write_status(message_entry if self.outcome == "failed" else completion_entry)
+        if self.outcome != "failed":
+            await self._write_status(completion_entry)
+        elif not await self._write_status(message_entry):
+            self.on_over()
         return self.outcome
 
     async def _send_reports(self, delay: float) -> None:
@@ -174,29 +179,32 @@ class Turn:
             end = self._progress.expected_end
             if self._progress_changed.is_set() or (end and self._evictions.now() < end):
                 self._progress_changed.clear()
-                await self._write_status(progress_entry)
+                if not await self._write_status(progress_entry):
+                    self.on_over()
                 await asyncio.sleep(REPORT_SPACING)
 
     async def _write_status(
         self, build: Callable[[Document, Progress, datetime], Document]
-    ) -> None:
-        """Write the responder's status entry, retrying until it is stored or the turn has ended."""
-        for delay in backoff_delays():
+    ) -> bool:
+        """Write the responder's status entry, with retries. Return False if the turn is over."""
+        delays = backoff_delays()
+        while True:
             try:
                 # Read before every attempt: the last one may have failed because the turn ended.
                 eviction = await self._evictions.get(self.pod.namespace, self.eviction)
                 is_same = eviction["metadata"]["uid"] == self._uid
-                if is_same and state_of(eviction, self._responder) is State.ACTIVE:
-                    entry = responder_status(eviction, self._responder)
-                    report = build(entry, self._progress, self._evictions.now())
-                    await self._evictions.report(eviction, report)
+                if not is_same or state_of(eviction, self._responder) is not State.ACTIVE:
+                    return False
+                entry = responder_status(eviction, self._responder)
+                report = build(entry, self._progress, self._evictions.now())
+                await self._evictions.report(eviction, report)
             except MissingError:
-                return
+                return False
             except ClusterError as error:
                 _log.warning("%s: cannot update the status, retrying: %s", self, error)
-                await asyncio.sleep(delay)
+                await asyncio.sleep(next(delays))
             else:
-                return
+                return True
 
 
 def backoff_delays() -> Iterator[float]:
