@@ -13,6 +13,7 @@ import click
 
 from cli.exits import ClusterError, InputError
 from cli.settings.model import Option, Options
+from cluster._credential_failure import CredentialsUnavailable
 from cluster.failures import ClusterFailure, Forbidden, Gone, NotFound, Unauthenticated
 from cluster.kubeconfig import (
     DEFAULT_NAMESPACE,
@@ -144,4 +145,6 @@ def explain_failure(failure: ClusterFailure, *, page: str) -> str:
         role = "" if isinstance(failure, Unauthenticated) else f" {page} has a complete Role."
         return printable(f"{failure.explanation}: {str(failure).rstrip('.')}.{role}")
     reason = str(failure).rstrip(".")
+    if isinstance(failure, CredentialsUnavailable):
+        return printable(f"{reason}. Renew your credentials, then try again.")
     return printable(f"{reason}. Is the API server up, and its address right? Then try again.")

@@ -91,7 +91,7 @@ class DrainRemarks:
         return problems if problems or hang.is_certain else causes
 
     def _lacks_controller(self) -> bool:
-        """This drain needs neither the gate nor, beside Kubernetes' own controller, a leader."""
+        """This drain needs no gate secret and, beside Kubernetes' own controller, no leader."""
         is_standing_down = self._forecast.state.context.settings.is_standing_down
         return bool(self._causes[CONTROLLER]) and not is_standing_down
 

@@ -12,6 +12,7 @@ from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
 from cluster.client import Document
 from cluster.controller_lease import PAUSED, PAUSED_TIME
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from rules.times import ZERO
 
@@ -70,6 +71,8 @@ class FoundLeases:
     """See :func:`registered_lease`."""
     list_error: str = ""
     """Why the Leases of all namespaces could not be listed."""
+    list_failure: ClusterFailure | None = None
+    """The failure that ``list_error`` describes."""
 
     @property
     def named(self) -> Key | None:

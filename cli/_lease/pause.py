@@ -3,11 +3,13 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 from cli._lease.choice import FoundLeases, lease_name
 from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
+from cluster._permissions import retry_until_decided
 from cluster.client import Cluster
 from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster.failures import ClusterFailure, Forbidden
@@ -89,8 +91,9 @@ async def _annotate(
     changes, denials = [], []
     for before, annotations in writes:
         key = before.lease
+        write = partial(cluster.merge, LEASES, key, {"metadata": {"annotations": annotations}})
         try:
-            lease = await cluster.merge(LEASES, key, {"metadata": {"annotations": annotations}})
+            lease = await retry_until_decided(write)
         except Forbidden as denied:
             denials.append(denied)
         else:

@@ -25,16 +25,19 @@ async def search_leases(cluster: Cluster, expected: Sequence[Key]) -> FoundLease
     documents = await _get_leases(cluster, expected, denials)
     listed: dict[Key, Document] = {}
     list_error = ""
+    list_failure: ClusterFailure | None = None
     try:
         listed = await _list_controller_leases(cluster)
     except Forbidden as denied:
-        list_error = denied.explanation
+        list_error, list_failure = denied.explanation, denied
     except ClusterFailure as failure:  # the search must not keep anyone from pausing
-        list_error = printable(f"cannot list Leases: {failure}")
+        list_error, list_failure = printable(f"cannot list Leases: {failure}"), failure
     # The list comes from a cache, which may lack a pause that has just been stored.
     current = await _get_leases(cluster, listed.keys() - documents.keys(), [])
     documents = listed | current | documents
-    found = FoundLeases(expected, documents, cluster.time.now(), list_error=list_error)
+    found = FoundLeases(
+        expected, documents, cluster.time.now(), list_error=list_error, list_failure=list_failure
+    )
     if len(found.leaders) != 1:
         registered = await _list_registered_leases(cluster)
         unread = (key for key in registered if key.namespace and key not in documents)

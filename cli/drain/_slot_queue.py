@@ -88,6 +88,10 @@ class SlotQueue:
         if queues:
             self._queued.add(uid)
 
+    def restart_answer_time(self) -> None:
+        """Give the leader its full time again, because the cache may have missed its answers."""
+        self._unanswered_since = {}
+
     def has_queued(self, pod: DrainedPod) -> bool:
         """Whether this run has queued the pod's request, and it is still in the queue."""
         return self._own_queued(pod) is not None

@@ -10,9 +10,10 @@ from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 from cli.drain.planning import DrainState
+from cluster._permissions import is_permission_missing
 from cluster._reads import list_decoded
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Forbidden, NotFound
+from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import PODS, Resource
 from rules.api import TERMINAL_PHASES, ApiType, ObjectMeta
@@ -105,14 +106,12 @@ class DetachWait:
         self._last_poll = now
         try:
             awaited = await self._describe_attached_volumes(empty)
-        except Forbidden as denied:
-            for node in empty:
-                self._warn(
-                    node, f"cannot check that its volumes are detached: {denied.explanation}"
-                )
-            awaited = {}
         except ClusterFailure as failure:
             awaited = dict.fromkeys(empty, f"{_UNKNOWN} ({failure})")
+            if is_permission_missing(failure):
+                awaited, cause = {}, failure.explanation
+                for node in empty:
+                    self._warn(node, f"cannot check that its volumes are detached: {cause}")
         for node in empty:
             self._update(node, awaited.get(node, ""), now)
         return not self.unconfirmed.issuperset(empty)

@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Final
 
 import click
@@ -27,7 +28,7 @@ def run_drain(
     async def connect_and_run() -> int:
         async with connect(kubeconfig, "usher-drain") as cluster:
             action = course.withdraw if withdraw else course.run
-            return await action(cluster, await find(cluster))
+            return await action(cluster, await course.attempt(partial(find, cluster)))
 
     try:
         return run(connect_and_run(), page="docs/draining.md")

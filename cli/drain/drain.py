@@ -13,6 +13,8 @@ from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.order import with_last_places
 from cli._forecast.preflight.results import PreflightResult, check_pod
 from cli.drain import _out_of_order
+from cli.drain._authorization import authorize_eviction
+from cli.drain._retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
 from cli.drain._slot_queue import SlotQueue
 from cli.drain._volumes import DetachWait
 from cli.drain.pdb_limits import list_pdbs
@@ -22,19 +24,11 @@ from cli.drain.targets import list_pods
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._hold.store import HoldStore
+from cluster._permissions import is_permission_missing
 from cluster._reads import list_decoded
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
-from cluster.failures import (
-    ClusterFailure,
-    Conflict,
-    Forbidden,
-    NotFound,
-    Rejected,
-    ServerFailure,
-    TooManyRequests,
-    TooManyRequestsCause,
-)
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
@@ -85,6 +79,10 @@ class Drain:
         self._authorized: set[str] = set()
         """The UIDs of the pods that passed a dry-run eviction."""
         self._last_order_check = ZERO
+        self._pod_failures = FailureTracker()
+        """By pod UID. A final failure leaves that pod on its node."""
+        self._failures = FailureTracker()
+        """Of all other calls. A final failure ends the drain."""
 
     async def select_pods(self) -> None:
         """Record which pods match ``--pod-selector`` now. Raises InputError or ClusterFailure.
@@ -131,6 +129,14 @@ class Drain:
                 if is_complete:
                     await self._authorize_eviction(pod)
 
+    async def wait_for_watches(self) -> None:
+        """Wait until every watch is established. Raises ClusterFailure."""
+        while True:
+            with suppress(Forbidden, NotFound, Rejected):
+                return await self._cache.wait_for_watches()
+            self._check_cache()
+            await asyncio.sleep(_DEBOUNCE_SECONDS)
+
     async def cordon(self) -> None:
         """Cordon all nodes. Raises ClusterFailure."""
         await self._cordon()
@@ -152,18 +158,59 @@ class Drain:
         """Show the progress and request the next evictions. Return False if the drain is over."""
         progress = self.progress()
         show(progress)
-        with suppress(*TRANSIENT):  # the pods stay due
+        self._check_cache()
+        self._check_credentials()
+        with self._retrying("requests"):  # the pods stay due
             await self._request_due_evictions(progress)
-            await self._start_awaited_pods(progress)
+        if progress.overview.now - self._last_order_check >= _ORDER_CHECK_INTERVAL:
+            self._last_order_check = progress.overview.now
+            with self._retrying("order"):
+                await self._start_awaited_pods(progress)
         await self._withdraw_remaining_requests(progress)
         await self._evict_after_deadline(progress)
         with suppress(ClusterFailure):  # the next pass tries again
             await self._queue.keep_after_deadline(progress.standing.waiting)
+        if self._cache.pods_failure is not None:  # a pod may have arrived unseen
+            return True
         if self._volumes is None:
             return not progress.standing.is_over
         if await self._volumes.check(progress.standing):
             show(progress)
         return self._volumes.is_waiting or not progress.standing.is_over
+
+    def raise_if_cut_off(self) -> None:
+        """Raise the ClusterFailure that keeps the drain from acting, or from seeing its pods."""
+        for failure in self._cache.failures().values():
+            if isinstance(failure, INVALID_CREDENTIALS):
+                raise failure
+        if self._cache.pods_failure is not None:
+            raise self._cache.pods_failure
+
+    def _check_cache(self) -> None:
+        """Raise the ClusterFailure of a watch or poll that the API server keeps refusing."""
+        for call, failure in self._cache.failures().items():
+            self._record(call, failure)
+
+    def _check_credentials(self) -> None:
+        """End the drain if a pod's calls keep failing for a cause that all pods share."""
+        for uid, failure in self._pod_failures.failures().items():
+            if isinstance(failure, INVALID_CREDENTIALS) and self._pod_failures.is_final(uid):
+                raise failure
+
+    @contextmanager
+    def _retrying(self, call: str) -> Iterator[None]:
+        """Leave a failed step to a later pass, unless its failure is final."""
+        try:
+            yield
+        except ClusterFailure as failure:
+            self._record(call, failure)
+        else:
+            self._record(call, None)
+
+    def _record(self, call: str, failure: ClusterFailure | None) -> None:
+        self._failures.record(call, failure)
+        if failure is not None and self._failures.is_final(call):
+            raise failure
 
     def progress(self) -> DrainProgress:
         overview, history = self._cache.overview(PodFilter()), self._history
@@ -191,15 +238,18 @@ class Drain:
         due = await self._skip_uncordoned_nodes(
             [p for p in due if p.metadata.uid in self._authorized]
         )
-        ready, history.blockers = await self._queue.plan(due, progress.overview.leadership)
+        if any(self._cache.failures().values()):
+            self._queue.restart_answer_time()
+        ready, blockers = await self._queue.plan(due, progress.overview.leadership)
         await self._call_api_for_each_pod(self._request_eviction, ready)
+        history.blockers = blockers | {
+            uid: printable(f"retrying after an error: {failure}")
+            for uid, failure in self._pod_failures.failures().items()
+        }
 
     async def _start_awaited_pods(self, progress: DrainProgress) -> None:
         """Let the pods of later nodes go early if the current nodes wait for them."""
         state, now = progress.standing, progress.overview.now
-        if now - self._last_order_check < _ORDER_CHECK_INTERVAL:
-            return
-        self._last_order_check = now
         held = {uid for uid, result in self._preflight_cache.items() if result.wait.holds_now}
         started = {pod.metadata.namespace for pod in state.started}
         for namespace in started & {pod.metadata.namespace for pod in state.later}:
@@ -234,7 +284,7 @@ class Drain:
         """Give up on the pods whose node has been uncordoned, and return the others."""
         refusals = self._history.refusals
         for name in {pod.spec.node_name for pod in due if self._spec.is_node_drain}:
-            with suppress(NotFound):
+            with ignoring_missing_object(name):
                 node = await self._cluster.get(NODES, Key("", name))
                 if not node["spec"].get("unschedulable"):
                     uids = (pod.metadata.uid for pod in due if pod.spec.node_name == name)
@@ -245,32 +295,29 @@ class Drain:
         self, call: Callable[[DrainedPod], Awaitable[None]], pods: Iterable[DrainedPod]
     ) -> None:
         """Make an API call for each pod in a batch, and give up on pods that fail permanently."""
+        failures = self._pod_failures
 
         async def call_or_give_up(pod: DrainedPod) -> None:
+            uid = pod.metadata.uid
             try:
-                with suppress(*TRANSIENT), _ignoring_terminating_namespace():
+                with _ignoring_terminating_namespace():
                     await call(pod)
             except ClusterFailure as failure:
-                cause = failure.explanation if isinstance(failure, Forbidden) else failure
-                self._history.refusals[pod.metadata.uid] = printable(f"cannot be evicted: {cause}")
+                failures.record(uid, failure)
+                if failures.is_final(uid) and not isinstance(failure, INVALID_CREDENTIALS):
+                    reason = f"cannot be evicted: {failure.explanation}"
+                    self._history.refusals[uid] = printable(reason)
+            else:
+                failures.record(uid, None)
 
-        await asyncio.gather(*map(call_or_give_up, islice(pods, _BATCH_SIZE)))
+        due = (pod for pod in pods if failures.is_due(pod.metadata.uid))
+        await asyncio.gather(*map(call_or_give_up, islice(due, _BATCH_SIZE)))
 
     async def _authorize_eviction(self, pod: DrainedPod) -> None:
-        """Check with a dry-run eviction that the user may evict ``pod``. Raises ClusterFailure.
-
-        The real eviction uses the controller's identity, which would bypass RBAC rules and
-        admission policies that stop this user's ``kubectl drain``.
-        """
-        uid = pod.metadata.uid
-        try:
-            await self._cluster.evict(pod.key, uid, self._spec.delete_options, dry_run=True)
-        except TooManyRequests as busy:
-            if busy.source is TooManyRequestsCause.SERVER:  # throttled before admission ran
-                raise
-        except (Conflict, NotFound, ServerFailure):
-            pass  # the pod is gone, or the evictor will report the same error (several PDBs)
-        self._authorized.add(uid)
+        # The watch will show that the pod is gone, or that another one has its name.
+        with suppress(Conflict), ignoring_missing_object(pod.metadata.name):
+            await authorize_eviction(self._cluster, pod, self._spec.delete_options)
+            self._authorized.add(pod.metadata.uid)
 
     async def _request_eviction(self, pod: DrainedPod) -> None:
         with suppress(Conflict):  # the pod stays due
@@ -288,7 +335,11 @@ class Drain:
             if pod.is_terminating or now - history.attempts.get(uid, ZERO) < _RETRY_INTERVAL:
                 continue
             history.attempts[uid] = now
-            with suppress(Conflict, NotFound), _ignoring_terminating_namespace():
+            with (
+                self._retrying(uid),
+                suppress(Conflict, NotFound),
+                _ignoring_terminating_namespace(),
+            ):
                 try:
                     if uid in waiting:
                         await self._override_wait(pod)
@@ -301,6 +352,8 @@ class Drain:
         try:
             await HoldStore(self._cluster).override(pod.metadata.namespace, uid)
         except Forbidden as denied:
+            if not is_permission_missing(denied):
+                raise
             self._history.refusals[uid] = f"is held by a policy: {denied.explanation}"
 
 

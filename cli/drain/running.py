@@ -1,7 +1,6 @@
 """Run a drain from start to finish: preflight checks, cordon, evictions and summary."""
 
 import asyncio
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -14,10 +13,11 @@ from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.denials import with_denied_surges
 from cli._forecast.preflight.results import PreflightResult, responders_that_reported
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
-from cli._forecast.reading.preflight import complete_context, explain_denials
+from cli._forecast.reading.preflight import Attempt, complete_context, explain_denials, once
 from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.state import ClusterState
 from cli._upstream import find_ungated_namespaces
+from cli.drain._retries import retry_during_startup
 from cli.drain._volumes import DetachWait
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
@@ -30,6 +30,7 @@ from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
+from cluster._permissions import is_permission_missing
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
@@ -53,6 +54,8 @@ class DrainRun:
         self.has_written = False
         """Whether the run has changed the cluster."""
         self.is_finished = False
+        self.attempt: Attempt = retry_during_startup if wish.dry_run is DryRun.NONE else once
+        """Makes the calls before the first eviction. A dry run reports a refusal at once."""
 
     async def run(self, cluster: Cluster, targets: Targets) -> int:
         """Run the preflight and, if it passes, the drain. Return the exit code."""
@@ -64,10 +67,9 @@ class DrainRun:
             _summarize_pod,
             pod_fields=_field_selectors(targets.nodes),
         )
-        await observer.list_once()
-        observer.raise_if_failing()
+        await self.attempt(partial(self._fill_cache, observer))
         spec = self._drain_spec(cluster, targets)
-        context = await self._preflight_context(cluster, observer, spec)
+        context = await self.attempt(partial(self._preflight_context, cluster, observer, spec))
         if context.settings.is_standing_down and (flags := spec.flags_that_upstream_ignores):
             raise InputError(
                 f"{' and '.join(flags)} would be ignored, because Kubernetes' own controller "
@@ -76,7 +78,7 @@ class DrainRun:
             )
         volumes = DetachWait(cluster, spec.whole_nodes, self._printer.print_volume_wait)
         drain = Drain(cluster, observer, spec, context, volumes=volumes)
-        await drain.select_pods()
+        await self.attempt(drain.select_pods)
         results = drain.preflight_results()
         is_refused = any(result.has_effect(DrainEffect.REFUSE) for result in results)
         dry_run = self._settings.dry_run
@@ -88,12 +90,12 @@ class DrainRun:
             self._printer.print_preflight(results, overview, is_dry_run=dry_run is not DryRun.NONE)
             self._printer.warn_of_suspended_deadline(spec.deadline, overview)
         if not is_refused and dry_run is not DryRun.CLIENT:
-            await _server_dry_run(drain, is_complete=dry_run is DryRun.SERVER)
+            await _server_dry_run(drain, self.attempt, is_complete=dry_run is DryRun.SERVER)
         if is_refused or dry_run is not DryRun.NONE:
             return VIOLATIONS if is_blocked else CLEAN
         self._printer.print_findings(results)
         async with observer.run_informers():
-            await observer.wait_for_watches()
+            await drain.wait_for_watches()
             return await self._cordon_and_evict(drain, spec, volumes)
 
     async def withdraw(self, cluster: Cluster, targets: Targets) -> int:
@@ -103,11 +105,22 @@ class DrainRun:
         self._printer.print_withdrawal(result, is_dry_run=dry_run is not DryRun.NONE)
         return VIOLATIONS if result.left else CLEAN
 
+    async def _fill_cache(self, observer: StatusCache[DrainedPod]) -> None:
+        await observer.list_once()
+        observer.raise_if_failing()
+        if self._settings.dry_run is not DryRun.NONE:
+            return
+        try:
+            observer.raise_if_stand_down_is_unknown()
+        except Forbidden as denied:
+            if not is_permission_missing(denied):
+                raise
+
     async def _cordon_and_evict(self, drain: Drain, spec: DrainSpec, volumes: DetachWait) -> int:
         self.has_written = True
-        await drain.cordon()
+        await self.attempt(drain.cordon)
         display = self._printer.progress(spec.whole_nodes, unconfirmed=volumes.unconfirmed)
-        with display as show_progress, suppress(TimeoutError):
+        with display as show_progress:
 
             def show(progress: DrainProgress) -> None:
                 self._printer.warn_of_suspended_deadline(spec.deadline, progress.overview)
@@ -116,8 +129,12 @@ class DrainRun:
 
             await drain.reconcile_once(show)  # even the shortest timeout starts the first evictions
             duration = self._settings.timeout
-            async with asyncio.timeout(duration.total_seconds() if duration is not None else None):
-                await drain.run_until_done(show)
+            seconds = duration.total_seconds() if duration is not None else None
+            try:
+                async with asyncio.timeout(seconds):
+                    await drain.run_until_done(show)
+            except TimeoutError:
+                drain.raise_if_cut_off()
         progress = drain.progress()
         self.is_finished = progress.standing.is_over
         volumes.warn_of_timeout(progress.standing)
@@ -153,10 +170,12 @@ class DrainRun:
             holds={each.spec.pod.uid: each for each in observer.holds()},
             is_requested=True,
         )
-        # Policies only inform the preflight, so a drain works without the permission to read them.
+        # Usher's controller enforces the policies, so a drain works without reading them.
+        # Kubernetes' own does not, and then only the preflight protects a held pod.
+        attempt = self.attempt if context.settings.is_standing_down else once
         denials: list[Forbidden] = []
         pods = observer.pods().values()
-        context = await complete_context(cluster, context, pods, self.namespace, denials)
+        context = await complete_context(cluster, context, pods, self.namespace, denials, attempt)
         drained = [pod for pod in pods if spec.includes_pod(pod)]
         context = await self._with_replacements(cluster, context, drained)
         if context.settings.is_standing_down:
@@ -209,10 +228,10 @@ def _summarize_pod(pod: DrainedPod) -> PodSummary:
     return PodSummary(pod.metadata.uid, pod.spec.node_name, pod.is_terminating)
 
 
-async def _server_dry_run(drain: Drain, *, is_complete: bool) -> None:
+async def _server_dry_run(drain: Drain, attempt: Attempt, *, is_complete: bool) -> None:
     """Send the drain's writes as dry runs. Raise ClusterError if admission denies one."""
     try:
-        await drain.server_dry_run(is_complete=is_complete)
+        await attempt(partial(drain.server_dry_run, is_complete=is_complete))
     except Rejected as refused:
         message = f"nothing was changed, because the API server rejected a dry run: {refused}"
         raise ClusterError(printable(message)) from None

@@ -3,18 +3,21 @@
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 
 import click
 
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.reading.preflight import list_holds
+from cli._forecast.reading.preflight import Attempt, list_holds, once
+from cli.drain._retries import ignoring_missing_object, retry_during_startup
 from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
 from cluster._hold.store import HoldStore
+from cluster._permissions import is_permission_missing
 from cluster.client import Cluster, Document
-from cluster.failures import Conflict, Forbidden, NotFound, Rejected
+from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
@@ -50,9 +53,10 @@ async def withdraw_requests(
     With a pod selector the nodes stay cordoned, because their other pods are still being drained.
     """
     result = WithdrawalResult()
-    listed = await list_pods(cluster, spec.nodes, spec.pod_selector, namespace)
+    attempt: Attempt = retry_during_startup if dry_run is DryRun.NONE else once
+    listed = await attempt(partial(list_pods, cluster, spec.nodes, spec.pod_selector, namespace))
     pods = {(p.metadata.namespace, p.metadata.uid): p for p in listed if spec.includes_pod(p)}
-    requests = await _list_unfinished_requests(cluster, pods, namespace)
+    requests = await attempt(partial(_list_unfinished_requests, cluster, pods, namespace))
     for pod, request in requests:
         key, requester = Key(pod.metadata.namespace, request.metadata.name), request.spec.requester
         remains = f"is still requested by {requester}"
@@ -62,9 +66,8 @@ async def withdraw_requests(
             )
             continue
         try:
-            await _patch(cluster, EVICTION_REQUESTS, key, withdrawal_patch(), dry_run)
-        except NotFound:
-            continue
+            if not await attempt(partial(_withdraw_request, cluster, key, dry_run)):
+                continue
         except Rejected as refused:  # usually the requester-identity guard
             result.left.append(RemainingPod.from_pod(pod, f"{remains}: {refused}"))
         else:
@@ -74,25 +77,42 @@ async def withdraw_requests(
     counted = {pod.metadata.uid for pod, each in requests if each.spec.requester == GATE_REQUESTER}
     remaining = {each.uid for each in result.left}  # another requester's clock goes on
     ours = {uid for _, uid in pods} - remaining
-    for hold in await _delete_holds(cluster, ours, namespace, dry_run):
+    for hold in await _delete_holds(cluster, ours, namespace, dry_run, attempt):
         if hold.is_open and hold.status.callers and hold.spec.pod.uid not in counted:
             result.count += 1
             result.callers.add(hold.status.last_caller)
     for node in spec.whole_nodes:
-        await _patch(cluster, NODES, Key("", node), {"spec": {"unschedulable": None}}, dry_run)
+        uncordon = {"spec": {"unschedulable": None}}
+        await attempt(partial(_patch, cluster, NODES, Key("", node), uncordon, dry_run))
         result.uncordoned.append(node)
     return result
 
 
+async def _withdraw_request(cluster: Cluster, key: Key, dry_run: DryRun) -> bool:
+    """Return False if the request has been deleted."""
+    with ignoring_missing_object(key.name):
+        await _patch(cluster, EVICTION_REQUESTS, key, withdrawal_patch(), dry_run)
+        return True
+    return False
+
+
+async def _delete_hold(cluster: Cluster, hold: EvictionHold) -> None:
+    with suppress(Conflict), ignoring_missing_object(hold.metadata.name):
+        await HoldStore(cluster).withdraw(hold)
+
+
 async def _delete_holds(
-    cluster: Cluster, uids: set[str], namespace: str, dry_run: DryRun
+    cluster: Cluster, uids: set[str], namespace: str, dry_run: DryRun, attempt: Attempt
 ) -> list[EvictionHold]:
     try:
-        holds = [h for uid, h in (await list_holds(cluster, namespace)).items() if uid in uids]
+        listed = await list_holds(cluster, namespace, attempt)
+        holds = [hold for uid, hold in listed.items() if uid in uids]
         for hold in holds if dry_run is DryRun.NONE else ():
-            with suppress(Conflict, NotFound):
-                await HoldStore(cluster).withdraw(hold)
-    except Forbidden as denied:  # a role that was written for an earlier release
+            await attempt(partial(_delete_hold, cluster, hold))
+    except Forbidden as denied:
+        # A role that was written for an earlier release lacks these permissions.
+        if dry_run is DryRun.NONE and not is_permission_missing(denied):
+            raise
         click.echo(f"Warning: the clocks of held pods stay: {denied.explanation}", err=True)
         return []
     return holds

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
@@ -15,8 +15,9 @@ from cli.exits import InputError
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
+from cluster._permissions import is_permission_missing
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
+from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated, WatchStalled
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
@@ -64,6 +65,9 @@ class StatusCache(Generic[PodT]):
         self.leadership: Leadership | None = None
         self._found_leases: FoundLeases | None = None
         self._lease_doubts: list[str] = []
+        self._lease_failure: ClusterFailure | None = None
+        """Why the last poll may have missed the controller's Lease."""
+        self._poll_failure: ClusterFailure | None = None
         self._namespace = namespace
         self._upstream_doubt = ""
         self._changed = asyncio.Event()
@@ -112,7 +116,7 @@ class StatusCache(Generic[PodT]):
     async def run_informers(self) -> AsyncIterator[None]:
         """Run the informers and poll the Lease for the duration of the ``with`` block."""
         work = [self._keep_polling(), *(informer.run() for informer in self._informers)]
-        work += [] if self._holds.failure else [self._holds.run()]
+        work.append(self._holds.run())
         self._tasks = [asyncio.create_task(each) for each in work]
         try:
             yield
@@ -126,6 +130,21 @@ class StatusCache(Generic[PodT]):
         for informer in self._informers:
             if informer.failure is not None:
                 raise informer.failure
+
+    def raise_if_stand_down_is_unknown(self) -> None:
+        """Raise the ClusterFailure that hides whether Kubernetes' own controller is in charge."""
+        if self._upstream_doubt and self._lease_failure is not None:
+            raise self._lease_failure
+
+    def failures(self) -> dict[str, ClusterFailure | None]:
+        """Return the current failure of the poll and of each required watch, by a stable name."""
+        watches = {f"watch {number}": _unread(each) for number, each in enumerate(self._informers)}
+        return {"poll": self._poll_failure, **watches}
+
+    @property
+    def pods_failure(self) -> ClusterFailure | None:
+        """Why the cached pods may be out of date."""
+        return next(filter(None, map(_unread, self._pods)), None)
 
     async def wait_for_watches(self) -> None:
         """Wait until every watch is established. Raises ClusterFailure."""
@@ -146,30 +165,35 @@ class StatusCache(Generic[PodT]):
 
     async def _keep_polling(self) -> None:
         while True:
-            with suppress(ClusterFailure):  # the informers report the same failure
+            try:
                 await self.poll()
+                self._poll_failure = None
+            except ClusterFailure as failure:
+                self._poll_failure = failure
             self._changed.set()
             await asyncio.sleep(_LEASE_SECONDS)
 
     async def poll(self) -> None:
-        """Read the state that is not watched."""
-        leadership = None
+        """Read the state that is not watched. What a failed read hides stays as it was."""
         try:
             if self._found_leases is None:
-                self._found_leases = await search_leases(self.cluster, self._leases)
+                found = await search_leases(self.cluster, self._leases)
             else:
-                self._found_leases = await refresh_leases(self.cluster, self._found_leases)
-            leadership = self._found_leases.choose()
+                found = await refresh_leases(self.cluster, self._found_leases)
+            self._found_leases = found
+            self._lease_failure = None if found.leaders else found.list_failure
+            self.leadership = found.choose()
+            self._lease_doubts = list(found.doubts())
         except Unauthenticated:
             raise  # every other call would fail too
         except Forbidden as denied:
-            doubts = [f"controller state: {denied.explanation}"]
+            self._lease_failure = denied
+            self._lease_doubts = [f"controller state: {denied.explanation}"]
         except InputError as error:
-            doubts = [f"controller state: {error.message}"]
-        else:
-            doubts = list(self._found_leases.doubts())
-        self.leadership, self._lease_doubts = leadership, doubts
-        cause = await why_upstream_is_unknown(self.cluster, leadership, self._namespace)
+            if self._lease_failure is None or is_permission_missing(self._lease_failure):
+                self.leadership = None
+            self._lease_doubts = [f"controller state: {error.message}"]
+        cause = await why_upstream_is_unknown(self.cluster, self.leadership, self._namespace)
         self._upstream_doubt = f"{QUESTION}: {cause}" if cause else ""
 
     @property
@@ -226,3 +250,8 @@ class StatusCache(Generic[PodT]):
     def cache_own_write(self, request: Encoded) -> None:
         """Cache an EvictionRequest that this process wrote, ahead of its watch event."""
         self._requests.cache_response(request)
+
+
+def _unread(informer: Informer[Any]) -> ClusterFailure | None:
+    """Return why a resource cannot be read. Behind a proxy that cuts watches, lists still work."""
+    return None if isinstance(informer.failure, WatchStalled) else informer.failure

@@ -1,10 +1,11 @@
 """Read what the preflight needs besides the drained pods and their PDBs."""
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, NamedTuple
+from functools import partial
+from typing import Final, NamedTuple, Protocol, TypeVar
 
 from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
@@ -39,6 +40,17 @@ from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
+_T = TypeVar("_T")
+
+
+class Attempt(Protocol):
+    """Makes an API call, and decides whether to repeat it after a failure."""
+
+    async def __call__(self, call: Callable[[], Awaitable[_T]]) -> _T: ...
+
+
+async def once(call: Callable[[], Awaitable[_T]]) -> _T:
+    return await call()
 
 
 def explain_denials(denials: Iterable[Forbidden]) -> list[str]:
@@ -56,14 +68,14 @@ class ListedPolicies(NamedTuple):
 
 
 async def list_policies(
-    cluster: Cluster, namespace: str, denials: list[Forbidden]
+    cluster: Cluster, namespace: str, denials: list[Forbidden], attempt: Attempt = once
 ) -> ListedPolicies:
     """List the policies of the cluster and of ``namespace``, or of all if it is empty.
 
     Invalid ones are included, because the gate applies their ``wait``.
     """
-    own = await if_permitted(_list(cluster, POLICIES, namespace), denials)
-    shared = await if_permitted(_list(cluster, CLUSTER_POLICIES, ""), denials)
+    own = await if_permitted(_list(cluster, POLICIES, namespace, attempt), denials)
+    shared = await if_permitted(_list(cluster, CLUSTER_POLICIES, "", attempt), denials)
     stored = _read_policies(ResponderPolicy, own or [])
     stored += _read_policies(ClusterResponderPolicy, shared or [])
     return ListedPolicies(stored, is_complete=own is not None and shared is not None)
@@ -77,9 +89,11 @@ def _read_policies(model: type[AnyPolicy], documents: list[Document]) -> tuple[S
     return tuple(sorted(stored, key=lambda each: each.policy.metadata.name))
 
 
-async def list_holds(cluster: Cluster, namespace: str) -> dict[str, EvictionHold]:
+async def list_holds(
+    cluster: Cluster, namespace: str, attempt: Attempt = once
+) -> dict[str, EvictionHold]:
     """List the EvictionHolds of ``namespace``, or of all if it is empty, by pod UID."""
-    documents = await _list(cluster, HOLDS, namespace)
+    documents = await _list(cluster, HOLDS, namespace, attempt)
     holds = (decode_hold(each, cluster.time.now()) for each in documents)
     return {each.spec.pod.uid: each for each in holds}
 
@@ -96,13 +110,18 @@ async def complete_context(
     pods: Collection[DrainedPod],
     namespace: str,
     denials: list[Forbidden],
+    attempt: Attempt = once,
 ) -> PreflightContext:
-    """Add the policies, nodes and other pods that decide what happens to ``pods``."""
-    policies = await list_policies(cluster, namespace, denials)
+    """Add the policies, nodes and other pods that decide what happens to ``pods``.
+
+    ``attempt`` makes the reads that decide whether a policy selects a pod.
+    """
+    policies = await list_policies(cluster, namespace, denials, attempt)
+    labels = await if_permitted(attempt(partial(list_namespace_labels, cluster)), denials)
     nodes = {pod.spec.node_name for pod in pods} - {""}
     context = replace(
         policies.add_to(context),
-        namespace_labels=await if_permitted(list_namespace_labels(cluster), denials) or {},
+        namespace_labels=labels or {},
         node_states={name: await _read_node(cluster, name, context, denials) for name in nodes},
     )
     closed = [each for each in context.budgets if each.status.disruptions_allowed <= 0]
@@ -188,7 +207,12 @@ async def list_volumes(
     return volumes_by_claim(volumes or ())
 
 
-async def _list(cluster: Cluster, resource: Resource, namespace: str) -> list[Document]:
-    with suppress(NotFound):  # the CRD is not installed
+async def _list(
+    cluster: Cluster, resource: Resource, namespace: str, attempt: Attempt
+) -> list[Document]:
+    async def read() -> list[Document]:
         return [item async for page in cluster.pages(resource, namespace) for item in page.items]
+
+    with suppress(NotFound):  # the CRD is not installed
+        return await attempt(read)
     return []

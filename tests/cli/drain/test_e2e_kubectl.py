@@ -230,6 +230,18 @@ def test_usher_drain_has_the_same_result_as_kubectl_drain(cluster, case):
         kubectl.result()
 
 
+def test_gate_does_not_hide_a_ban_on_the_users_evictions(cluster):
+    scene = Scene(cluster)
+    scene.create_pod("db-0", FIRST, labels={"app": "db"})
+    user_is_denied(scene)
+    for flags, code in ((["--dry-run=server"], 3), ([], 1)):
+        run = scene.drain("--pod-selector=app=db", *flags)
+        assert run.returncode == code, run.stdout + run.stderr
+        assert "ValidatingAdmissionPolicy" in run.stdout + run.stderr
+    assert scene.users.list("evictionrequests") == []
+    assert scene.users.get("pods", "db-0") is not None
+
+
 def test_drain_waits_for_a_terminating_namespace(cluster):
     """No control: kubectl retries until the namespace is gone if it misses the pod's deletion."""
     scene = Scene(cluster)

@@ -1,0 +1,52 @@
+"""Ask with a dry run whether the user may evict a pod.
+
+The real eviction uses the controller's identity, which would bypass the RBAC rules and admission
+rules that stop this user's ``kubectl drain``.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import click
+
+from cli._forecast.objects.pods import DrainedPod
+from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
+from cluster.client import Cluster
+from cluster.failures import ServerFailure, TooManyRequests, TooManyRequestsCause
+from rules.texts import printable
+
+_GATE_DENIAL: Final = 'gate.usher.dev" denied the request'
+_SEVERAL_PDBS: Final = "has more than one PodDisruptionBudget"
+"""The only 500 that is known to come after admission (pkg/registry/core/pod/storage)."""
+
+
+async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:
+    """Return if the eviction passes authorization and admission. Otherwise raise ClusterFailure."""
+    try:
+        await _dry_run_past_gate(cluster, pod, options)
+    except ServerFailure as failure:
+        if _SEVERAL_PDBS not in failure.message:
+            raise
+    except TooManyRequests as denial:
+        if denial.source is TooManyRequestsCause.SERVER or _GATE_DENIAL in denial.message:
+            raise
+        if denial.source is TooManyRequestsCause.ADMISSION:
+            # An operator that moves the pod itself starts only at a real call, so waiting for a
+            # better answer would never end.
+            warning = (
+                f"Warning: {'/'.join(pod.key)}: another webhook delays your eviction, and the "
+                f"controller retries it under its own identity: {denial}"
+            )
+            click.echo(printable(warning), err=True)
+
+
+async def _dry_run_past_gate(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:
+    uid, annotations = pod.metadata.uid, {PERMISSION_CHECK_ANNOTATION: "true"}
+    try:
+        await cluster.evict(pod.key, uid, options, dry_run=True, annotations=annotations)
+    except TooManyRequests as denial:
+        if _GATE_DENIAL not in denial.message:
+            raise
+        # A gate before 0.9 admits only the form of kubectl drain --dry-run=server. That is second
+        # choice: it leaves request.dryRun false, so some webhooks take it for a real call.
+        await cluster.evict(pod.key, uid, {**options, "dryRun": ["All"]})
