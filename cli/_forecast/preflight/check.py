@@ -1,10 +1,10 @@
 """A preflight check, which the CLI's output calls a "reason", with its input and its result."""
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.settings import ControllerSettings
@@ -133,6 +133,14 @@ class SummarizedFinding(ExtendedTuple, CheckFinding):
     """What ``usher check`` prints in place of ``text``, so that several workloads share a line."""
 
 
+def _no_result(_pod: DrainedPod, _context: PreflightContext) -> None:
+    return None
+
+
+def _no_occurrences(_forecast: object) -> tuple[()]:
+    return ()
+
+
 @dataclass(frozen=True, slots=True)
 class PreflightCheck:
     """What one pod decides. ``usher check`` reports its results as a finding of the same name."""
@@ -140,9 +148,9 @@ class PreflightCheck:
     name: str
     doc: str
     """The text for ``usher explain``: a docstring like a rule's."""
-    effects: tuple[DrainEffect, ...]
+    effects: tuple[DrainEffect, ...] = ()
     """Every effect that ``look`` can report."""
-    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None]
+    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None] = _no_result
     ends_look: bool = False
     """Whether a result skips all later checks. Only these checks run on terminating pods."""
     is_note: bool = False
@@ -151,3 +159,7 @@ class PreflightCheck:
     """The flag that accepts the risk, in ``usher drain`` and in ``kubectl drain``."""
     explains_hang: bool = False
     """Whether its result can be why the forecast expects the pod to stay."""
+    _: KW_ONLY
+    # Usher reads these two from a ``Finding``. They remain here for programs written for 0.7.
+    find: Callable[[Any], Iterable[object]] = _no_occurrences
+    is_abridged: bool = False
