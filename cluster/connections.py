@@ -1,33 +1,11 @@
-"""TLS trust and TCP keepalive for connections to the API server."""
+"""TLS trust for connections to the API server."""
 
-import asyncio
-import socket
 import ssl
-from contextlib import suppress
-from typing import Final, NamedTuple
-from weakref import WeakSet
+from typing import NamedTuple
 
 import aiohttp
 
-from cluster._socks import SocksConnector
-
-_MAX_CONNECTIONS: Final = 100
-"""Enough for one connection per watch and per worker."""
-_CLOSING_ITERATIONS: Final = 5
-"""Of the event loop, in which it reads the end of a stream and closes its socket."""
-_IDLE_SECONDS: Final = 20
-_PROBE_SECONDS: Final = 10
-_PROBES: Final = 2
-_DEAD_SECONDS: Final = _IDLE_SECONDS + _PROBES * _PROBE_SECONDS
-"""How soon a dead peer is detected. client-go takes 45 s, using HTTP/2 pings."""
-_TCP_OPTIONS: Final = {
-    "TCP_KEEPIDLE": _IDLE_SECONDS,
-    "TCP_KEEPINTVL": _PROBE_SECONDS,
-    "TCP_KEEPCNT": _PROBES,
-    # The same timeout for unacknowledged data, in ms. Linux's default is about 15 minutes.
-    "TCP_USER_TIMEOUT": _DEAD_SECONDS * 1000,
-}
-"""Looked up by name, because not every platform has all of them."""
+from cluster._connection_pool import ConnectionPool
 
 
 class TlsSettings(NamedTuple):
@@ -64,41 +42,4 @@ def tls_context(trust: TlsSettings) -> ssl.SSLContext:
 
 def make_connector() -> aiohttp.TCPConnector:
     """Create the connection pool. It needs a running event loop and must be closed."""
-    return _Connector()
-
-
-class _Connector(SocksConnector):
-    """A pool that leaves no socket open when it is closed.
-
-    aiohttp forgets the connection of a cancelled request or watch, whose TLS shutdown then waits
-    for the server. If the event loop ends first, the socket leaks.
-    """
-
-    def __init__(self) -> None:
-        super().__init__(limit=_MAX_CONNECTIONS, socket_factory=self._open_socket)
-        self._sockets: WeakSet[socket.socket] = WeakSet()
-
-    def _open_socket(self, address: aiohttp.AddrInfoType) -> socket.socket:
-        family, kind, protocol, _, _ = address
-        sock = socket.socket(family, kind, protocol)
-        self.adopt_socket(sock)
-        return sock
-
-    def adopt_socket(self, sock: socket.socket) -> None:
-        _enable_keepalive(sock)
-        self._sockets.add(sock)
-
-    async def close(self, *, abort_ssl: bool = False) -> None:
-        await super().close(abort_ssl=abort_ssl)
-        for sock in self._sockets:
-            with suppress(OSError):  # it is closed already
-                sock.shutdown(socket.SHUT_RDWR)
-        for _ in range(_CLOSING_ITERATIONS):
-            await asyncio.sleep(0)
-
-
-def _enable_keepalive(sock: socket.socket) -> None:
-    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    for name, value in _TCP_OPTIONS.items():
-        if (option := getattr(socket, name, None)) is not None:
-            sock.setsockopt(socket.IPPROTO_TCP, option, value)
+    return ConnectionPool()

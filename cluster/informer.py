@@ -10,6 +10,7 @@ from typing import Any, Final, Generic, TypeVar
 import structlog
 from prometheus_client import Counter
 
+from cluster._watch_check import WatchOutdated, check_watch, watch_connection
 from cluster.backoff import jittered, retry_after
 from cluster.client import Cluster
 from cluster.failures import (
@@ -19,6 +20,7 @@ from cluster.failures import (
     NotFound,
     ServerFailure,
     TooManyRequests,
+    Unreachable,
     WatchStalled,
 )
 from cluster.resources import Resource
@@ -49,6 +51,7 @@ _CATCH_UP_SECONDS: Final = 10.0
 """How long a larger cache waits for its watch to catch up. Large resources change constantly."""
 _SHORT_WATCH: Final = 1.0
 """An empty watch shorter than this many seconds was cut off. A normal watch lasts minutes."""
+_STALLED: Final = "the watch of {resource} has stalled"
 
 
 class Informer(Generic[ValueT]):
@@ -111,9 +114,8 @@ class Informer(Generic[ValueT]):
         """List and watch forever, retrying every failure with backoff."""
         while True:
             try:
-                if not self._version:
-                    await self._list()
-                await self._watch_until_interrupted()
+                async with watch_connection(self._cluster):
+                    await self._follow()
             except Gone as failure:
                 self._version = ""
                 if not self._is_watchable:  # repeated 410s must not cause a busy loop
@@ -174,7 +176,28 @@ class Informer(Generic[ValueT]):
         if (entry := self._decode_entry(document, metadata)) is not None:
             self._notify(self.store.cache_response(entry))
 
+    async def _follow(self) -> None:
+        """List if necessary, and renew the watch until a request fails."""
+        while True:
+            if self.is_watching:
+                await self._check_watch()
+            if not self._version:
+                await self._list()
+            await self._watch_until_interrupted()
+
+    async def _check_watch(self) -> None:
+        """Check the API server, and that etcd has reached the version to resume from, if any."""
+        seen = parse_resource_version(self._version)
+        try:
+            await check_watch(self._cluster, self.resource, self._namespace, seen)
+        except Unreachable:
+            # etcd may be restored during an outage, and pass that version before the next check.
+            self._version = ""
+            raise
+
     async def _list(self) -> None:
+        # A list is at least as new as every response that arrived before it began.
+        seen = max((entry.version for entry in self.store), default=-1)
         entries: list[Entry[ValueT]] = []
         version = ""
         pages = self._cluster.encoded_pages(
@@ -185,7 +208,11 @@ class Informer(Generic[ValueT]):
                 version = page.version
                 # Decode page by page, so that only one raw page is in memory.
                 entries += filter(None, map(self._reuse_or_decode_entry, page.items))
-        self._notify(self.store._replace(entries, parse_resource_version(version)))
+        listed_version = parse_resource_version(version)
+        is_restored = listed_version < seen or self.store.is_restored(entries, listed_version)
+        if is_restored and not isinstance(self.failure, WatchOutdated):
+            self._report(WatchOutdated("etcd was restored: a list is older than the cache"))
+        self._notify(self.store._replace(entries, listed_version, is_restored=is_restored))
         self._version = version
         self._mark_healthy()
         self.synced.set()
@@ -278,22 +305,26 @@ class Informer(Generic[ValueT]):
         self.failure = None
 
     async def _back_off(self, failure: ClusterFailure) -> None:
-        self._count_failure(failure)
-        self.is_served = not isinstance(failure, NotFound)
-        reason = _describe_failure(failure, self.resource)
-        if isinstance(failure, WatchStalled) and self._is_watchable:  # only the first in a row
-            self._is_watchable, reason = False, f"the watch of {self.resource} has stalled"
+        self._report(failure)
         if isinstance(failure, (NotFound, ServerFailure, WatchStalled)):
             # The API may have changed, so relist. Keep the cache: an API server that has just
             # started briefly serves no custom resources.
             self._version = ""
-        self.failure, self.not_ready_reason = failure, reason
-        self.stale_reason = None if isinstance(failure, WatchStalled) else self.not_ready_reason
-        if self.not_ready_reason != self._last_logged:  # log each problem once
-            _log.warning(self.not_ready_reason, resource=str(self.resource), error=str(failure))
-            self._last_logged = self.not_ready_reason
         await sleep(jittered(max(self._backoff, retry_after(failure))))
         self._backoff = min(self._backoff * 2, _MAX_BACKOFF)
+
+    def _report(self, failure: ClusterFailure) -> None:
+        self._count_failure(failure)
+        self.is_served = not isinstance(failure, NotFound)
+        reason = _describe_failure(failure, self.resource)
+        can_list = isinstance(failure, WatchStalled) and not isinstance(failure, WatchOutdated)
+        if can_list and self._is_watchable:  # only the first in a row
+            self._is_watchable, reason = False, _STALLED.format(resource=self.resource)
+        self.failure, self.not_ready_reason = failure, reason
+        self.stale_reason = None if can_list else reason
+        if reason != self._last_logged:  # log each problem once
+            _log.warning(reason, resource=str(self.resource), error=str(failure))
+            self._last_logged = reason
 
     def _count_failure(self, failure: ClusterFailure) -> None:
         self._failures.labels(str(self.resource), failure.metric_label).inc()
@@ -316,6 +347,8 @@ def _describe_failure(failure: ClusterFailure, resource: Resource) -> str:
         return failure.explanation
     if isinstance(failure, TooManyRequests):
         return f"the API server is too busy to read {resource}"
+    if isinstance(failure, WatchOutdated):
+        return _STALLED.format(resource=resource)
     if isinstance(failure, WatchStalled):
         return f"{resource} can't be watched, only listed"
     return f"{resource} can't be read"

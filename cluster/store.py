@@ -176,11 +176,26 @@ class Store(Generic[ValueT]):
         Newer entries, from our own writes during the list, are kept. A list older than the cache
         means that the cluster was restored from a backup, and then it replaces everything.
         """
-        return list(self._replace(list(entries), version))
+        listed = list(entries)
+        return list(self._replace(listed, version, is_restored=self.is_restored(listed, version)))
 
-    def _replace(self, listed: Sequence[Entry[ValueT]], version: int) -> Iterator[Change[ValueT]]:
+    def is_restored(self, listed: Iterable[Entry[ValueT]], version: int) -> bool:
+        """Whether a list at ``version`` undoes changes that the cache has seen.
+
+        A restore can raise the list's version, but each object keeps the one from the backup.
+        """
+        return version < self.synced_version or any(map(self._is_rolled_back, listed))
+
+    def _is_rolled_back(self, listed: Entry[ValueT]) -> bool:
+        if cached := self._entries.get(listed.key):
+            return listed.version < cached.version <= self.synced_version
+        # With a newer version, the object merely matches a label selector again.
+        return self.was_deleted(listed.uid) and -1 < listed.version < self.synced_version
+
+    def _replace(
+        self, listed: Sequence[Entry[ValueT]], version: int, *, is_restored: bool
+    ) -> Iterator[Change[ValueT]]:
         """Like :meth:`replace`, but yield each change as it is made, which takes less memory."""
-        is_restored = version < self.synced_version
         self.synced_version = version
 
         def is_newer(cached: Entry[ValueT] | None) -> bool:
@@ -195,6 +210,7 @@ class Store(Generic[ValueT]):
         for entry in listed:
             cached = self._entries.get(entry.key)
             if cached is not entry and not is_newer(cached):
+                self._deleted.pop(entry.uid, None)
                 yield from self._put(entry)
 
     def advance_version(self, version: int) -> None:

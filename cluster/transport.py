@@ -1,7 +1,8 @@
 """Send HTTP requests to the API server: credentials, retries, metrics and clock tracking."""
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from http import HTTPStatus
 from math import inf
@@ -13,6 +14,7 @@ import msgspec
 import structlog
 
 from cluster import clock
+from cluster._connection_pool import ConnectionPool
 from cluster._credential_failure import CredentialsUnavailable
 from cluster._permissions import PermissionHistory
 from cluster.configuration import Configuration, ConnectionSettings
@@ -79,6 +81,7 @@ class Transport:
         self._observe = observe
         self._retries = retries
         self._session: aiohttp.ClientSession
+        self._own_sessions: dict[asyncio.Task[Any] | None, aiohttp.ClientSession] = {}
         self.time = ServerTime()
         """The API server's time, from the Date headers of its responses."""
         self._permissions = PermissionHistory()
@@ -88,15 +91,27 @@ class Transport:
 
     async def __aenter__(self) -> Self:
         await self._configuration.load()
-        self._session = aiohttp.ClientSession(
-            connector=make_connector(),
-            cookie_jar=aiohttp.DummyCookieJar(),
-            read_bufsize=_BUFFER_BYTES,
-        )
+        self._session = _open_session()
         return self
 
     async def __aexit__(self, *_: object) -> None:
         await self._session.close()
+
+    @asynccontextmanager
+    async def own_connection(self) -> AsyncIterator[None]:
+        """Send the current task's requests over one new connection, and so to one API server."""
+        task = asyncio.current_task()
+        session = self._own_sessions[task] = _open_session()
+        try:
+            yield
+        finally:
+            del self._own_sessions[task]
+            await session.close()
+
+    def close_shared_connections(self) -> None:
+        """Make all other requests connect again. Those in flight fail."""
+        if isinstance(pool := self._session.connector, ConnectionPool):
+            pool.shut_down_sockets()
 
     async def response_body(self, request: HttpRequest) -> bytes:
         """Return the body of a successful response, retrying as ``Retry-After`` asks."""
@@ -155,9 +170,10 @@ class Transport:
         self, settings: ConnectionSettings, request: HttpRequest
     ) -> aiohttp.ClientResponse:
         sent_at, proxy = monotonic(), self._configuration.proxy
+        session = self._own_sessions.get(asyncio.current_task(), self._session)
         try:
             async with asyncio.timeout(_TIMEOUT_SECONDS):
-                response = await self._session.request(
+                response = await session.request(
                     request.method,
                     settings.server + request.path,
                     params=request.query,
@@ -228,3 +244,9 @@ class Transport:
                 "the machine's clock differs from the API server's, whose time is used instead",
                 seconds_ahead=ahead,
             )
+
+
+def _open_session() -> aiohttp.ClientSession:
+    return aiohttp.ClientSession(
+        connector=make_connector(), cookie_jar=aiohttp.DummyCookieJar(), read_bufsize=_BUFFER_BYTES
+    )

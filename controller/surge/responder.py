@@ -10,10 +10,12 @@ from usher_responder import GiveUp, Turn, respond, responder
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
 from usher_responder.protocol import Document, State, field_manager, state_of, status_patch
 
+from cluster._watch_check import check_watch, watch_connection
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Gone, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS
+from cluster.store import parse_resource_version
 from controller.surge._turn import INTERIM_MESSAGES
 from controller.surge.reconciler import SurgeReconciler
 from controller.surge.registration import NAME
@@ -82,15 +84,16 @@ class SdkEvictionClient:
         """List and watch the Evictions that are labelled with the responder's name."""
         evictions: list[Document] = []
         version = ""
-        with _raise_as_sdk_errors(), self._count_failures():
-            async for page in self._cluster.pages(EVICTIONS, selector=responder):
-                evictions += page.items
-                version = page.version
-        self._watched.clear()
-        for eviction in evictions:
-            self._remember(eviction, responder)
-        async with aclosing(self._watch_events(responder, version)) as events:
-            yield Listing(evictions, events)
+        async with watch_connection(self._cluster):
+            with _raise_as_sdk_errors(), self._count_failures():
+                async for page in self._cluster.pages(EVICTIONS, selector=responder):
+                    evictions += page.items
+                    version = page.version
+            self._watched.clear()
+            for eviction in evictions:
+                self._remember(eviction, responder)
+            async with aclosing(self._watch_events(responder, version)) as events:
+                yield Listing(evictions, events)
 
     async def _watch_events(self, responder: str, version: str) -> AsyncGenerator[Event, None]:
         # The SDK starts all listed turns before it reads the first event.
@@ -107,6 +110,7 @@ class SdkEvictionClient:
                             if not is_deleted:
                                 self._remember(eviction, responder)
                             yield Event(eviction, is_deleted)
+                await check_watch(self._cluster, EVICTIONS, "", parse_resource_version(version))
 
     @contextmanager
     def _count_failures(self) -> Iterator[None]:

@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 from typing import IO, Final
 from unittest.mock import patch
 
-from cluster import connections
+from cluster import _connection_pool
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.kubeconfig import find_kubeconfig
@@ -58,7 +58,7 @@ def main() -> None:
         _ip("link", "set", _OTHER_END, "netns", str(server.pid))
         _tell(server.stdin, server.stdout)
         with (
-            patch.object(connections, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
+            patch.object(_connection_pool, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
             TemporaryDirectory() as folder,
         ):
             kubeconfig = Path(folder, "kubeconfig")

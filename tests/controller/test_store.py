@@ -138,3 +138,18 @@ def test_cache_entry_is_built_from_object_metadata() -> None:
         "metadata": {"namespace": "n", "name": "a", "uid": "1", "resourceVersion": "5"}
     }
     assert build_cache_entry(document, "5") == entry(5)
+
+
+@pytest.mark.parametrize("revision", [5, 1_000_000], ids=["lower revision", "raised revision"])
+def test_object_that_a_restore_brings_back_no_longer_counts_as_deleted(revision):
+    known = store(entry(1))
+    known.delete(KEY, "1", 11)
+    assert known.is_restored([entry(1)], revision)
+    assert known.replace([entry(1)], revision) == [Change(None, entry(1))]
+    assert not known.was_deleted("1")
+
+
+def test_object_that_matches_a_selector_again_is_no_sign_of_a_restore():
+    known = store(entry(1))
+    known.delete(KEY, "1", 11)
+    assert not known.is_restored([entry(12)], 12)
