@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from time import monotonic
 from typing import Final, NamedTuple, Protocol
 
+from cluster._lease_memory import LeaseMemory
 from cluster._lease_times import parse_lease_time, renew_time
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
@@ -157,6 +158,7 @@ class ControllerElector(LeaderElector):
         self._rate_limits = budgets
         self._annotations = annotations
         self._pause_changes = asyncio.Event()
+        self._memory = LeaseMemory()
         self.takeovers = 0
         self.pause: Pause | None = None
         """The pause as of the last renewal."""
@@ -189,6 +191,13 @@ class ControllerElector(LeaderElector):
         if not await self.try_renew():
             raise ClusterFailure("cannot update the Lease; state for the next leader was not saved")
 
+    def after_read(self, lease: Document) -> Document:
+        """Put back a pause that was lost because the Lease was deleted or etcd was restored."""
+        annotations = self._memory.observe(lease)["metadata"].get("annotations") or {}
+        for name in (PAUSED, PAUSED_TIME):
+            lease = with_annotation(lease, name, annotations.get(name))
+        return lease
+
     def before_takeover(self, lease: Document) -> None:
         """Read from the previous leader's Lease when the API server's clock last jumped."""
         self.takeovers += 1
@@ -205,6 +214,7 @@ class ControllerElector(LeaderElector):
         return with_annotation(lease, STEADY_SINCE, format_time(since) if since else None)
 
     def after_write(self, lease: Document) -> None:
+        self._memory.observe(lease)
         if (pause := read_pause_state(lease)) != self.pause:
             self.pause = pause
             self._pause_changes.set()

@@ -186,10 +186,13 @@ class LeaderElector:
             await step()
 
     async def _reread_own_lease(self) -> Document | None:
-        """Read the Lease again, and return None if it has another holder."""
+        """Read the Lease again, and return None if it was deleted or has another holder."""
         try:
             async with asyncio.timeout(max(self._renew_deadline - monotonic(), 0.0)):
-                lease = await self.cluster.get(LEASES, self.key)
+                lease = self.after_read(await self.cluster.get(LEASES, self.key))
+        except NotFound:
+            _log.warning("the Lease was deleted", lease=self.key.name)
+            return None
         except (ClusterFailure, TimeoutError):
             return self.held_lease
         holder = (lease.get("spec") or {}).get("holderIdentity")
@@ -198,14 +201,16 @@ class LeaderElector:
     async def _try_acquire(self) -> None:
         started = monotonic()
         try:
-            lease = await self.cluster.get(LEASES, self.key)
+            lease = self.after_read(await self.cluster.get(LEASES, self.key))
         except NotFound:
+            if not can_acquire(self._observed, self._identity, monotonic()):
+                return  # its holder may still be writing, and knows best what it stored
             body: Document = {
                 "apiVersion": "coordination.k8s.io/v1",
                 "kind": "Lease",
                 "metadata": {"namespace": self.key.namespace, "name": self.key.name},
             }
-            body = self._updated_lease(body)
+            body = self._updated_lease(self.after_read(body))
             body["spec"]["leaseTransitions"] = 0
             stored = await self.cluster.create(LEASES, self.key.namespace, body)
         else:
@@ -244,6 +249,10 @@ class LeaderElector:
             self._last_logged = str(failure)
 
     # --- hooks for subclasses that store state in the Lease -------------------------------------
+
+    def after_read(self, lease: Document) -> Document:
+        """Subclass hook that returns the Lease to build on. A missing one is passed blank."""
+        return lease
 
     def before_takeover(self, lease: Document) -> None:
         """Subclass hook, called with the previous leader's Lease before acquiring it."""
