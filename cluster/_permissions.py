@@ -13,7 +13,7 @@ from typing import Final, TypeVar
 
 from cachetools import LRUCache
 
-from cluster.failures import Conflict, Forbidden, NotFound, Unauthenticated
+from cluster.failures import Conflict, Forbidden, NotFound, ServerFailure, Unauthenticated
 from cluster.responses import RequestAttributes
 
 _MOMENT_SECONDS: Final = 5.0
@@ -23,6 +23,10 @@ _RETRY_SECONDS: Final = 0.5
 _MAX_PERMISSIONS: Final = 16_384
 
 _T = TypeVar("_T")
+
+
+class AuthorizerFailure(ServerFailure):
+    """No authorizer allowed a SubjectAccessReview, and one of them could not be asked."""
 
 
 class PermissionHistory:

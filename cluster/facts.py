@@ -7,7 +7,7 @@ The time and size limits here are Usher's own, not Kubernetes'.
 """
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from functools import partial
@@ -15,12 +15,13 @@ from hashlib import blake2b
 from itertools import count
 from math import inf
 from time import monotonic
-from typing import Any, Final, NamedTuple, Protocol, TypeAlias, cast
+from typing import Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar, cast
 
 import msgspec
 import structlog
 from cachetools import TLRUCache, TTLCache
 
+from cluster._permissions import AuthorizerFailure, is_refusal_new
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.failures import ClusterFailure
 from cluster.lookups import LookupClient
@@ -81,6 +82,7 @@ MAX_CACHED: Final = 8192
 """Maximum number of cached results: about 8 MB plus the policies, as keys are bounded in size."""
 _UNKNOWN: Final[Any] = object()
 """Marks a missing result, because None is a result too."""
+_T = TypeVar("_T")
 _log = structlog.get_logger()
 
 
@@ -270,7 +272,7 @@ class CachingStateFinder:
         # A read that is already in flight may predate the state that the request claims.
         fresh = required and isinstance(key, PodLookup)
         fetch = partial(self._fetch_uncached, key)
-        return await self._fetch_with_retry(batch, key, fetch, fresh=fresh)
+        return await _retry(batch, partial(self._fetch, key, fetch, fresh=fresh))
 
     async def _fetch_uncached(self, key: _SharedLookup) -> LookupResult:
         match key:
@@ -290,14 +292,24 @@ class CachingStateFinder:
 
     async def _has_permission(self, batch: _LookupBatch, permission: Permission) -> bool:
         """Return whether RBAC grants the user ``permission`` for any of its resource names."""
+        return await _retry(batch, partial(self._review_access, batch.user, permission))
+
+    async def _review_access(self, user: User, permission: Permission) -> bool:
+        """A grant for one name counts even if the review of another name has failed."""
+        failures = []
         for name in permission.names:  # the full name is first, because most roles list it
-            key = _access_review_key(batch.user, permission, name)
-            cached = self._cache.get(key)
-            if cached is None:
-                fetch = partial(self._cluster.has_permission, batch.user, permission, name)
-                cached = await self._fetch_with_retry(batch, key, fetch)
-            if cached is True:
+            key = _access_review_key(user, permission, name)
+            granted = self._cache.get(key)
+            if granted is None:
+                fetch = partial(self._cluster.has_permission, user, permission, name)
+                try:
+                    granted = await self._fetch(key, fetch)
+                except AuthorizerFailure as failure:
+                    failures.append(failure)
+            if granted is True:
                 return True
+        if failures:
+            raise failures[0]
         return False
 
     async def _find_eviction_permission(
@@ -334,33 +346,21 @@ class CachingStateFinder:
         if (running := self._in_flight.get(key)) is not None:
             await asyncio.wait([running])
         fetch = partial(self._cluster.list_pods, namespace)
-        return cast("Mapping[str, str]", await self._fetch_with_retry(batch, key, fetch))
+        return cast("Mapping[str, str]", await _retry(batch, partial(self._fetch, key, fetch)))
 
-    async def _fetch_with_retry(
+    async def _fetch(
         self,
-        batch: _LookupBatch,
         key: _Key,
         fetch: Callable[[], Coroutine[Any, Any, LookupResult]],
         *,
         fresh: bool = False,
     ) -> LookupResult:
-        """Call the API server, sharing an identical call in flight unless ``fresh`` is set.
-
-        Lookups have no side effects, so transient failures are retried until the deadline.
-        """
-        for wait in backoff_delays():
-            task = None if fresh else self._in_flight.get(key)
-            if task is None:
-                task = self._in_flight[key] = asyncio.create_task(fetch())
-                task.add_done_callback(partial(self._cache_result, key))
-            try:
-                return await asyncio.shield(task)
-            except TRANSIENT as failure:
-                seconds = retry_delay(failure, wait)
-                if monotonic() + seconds >= batch.deadline:
-                    raise
-                await asyncio.sleep(seconds)
-        raise AssertionError("backoff_delays() never ends")
+        """Call the API server, sharing an identical call in flight unless ``fresh`` is set."""
+        task = None if fresh else self._in_flight.get(key)
+        if task is None:
+            task = self._in_flight[key] = asyncio.create_task(fetch())
+            task.add_done_callback(partial(self._cache_result, key))
+        return await asyncio.shield(task)
 
     def _cache_result(self, key: _Key, task: asyncio.Task[LookupResult]) -> None:
         is_latest = self._in_flight.get(key) is task
@@ -393,6 +393,21 @@ class CachingStateFinder:
             # The list comes from the watch cache, so an existing entry may be newer.
             self._cache.setdefault(lookup, pod)
         self._metrics.asked(failed=False)
+
+
+async def _retry(batch: _LookupBatch, attempt: Callable[[], Awaitable[_T]]) -> _T:
+    """Lookups have no side effects, so transient failures are retried until the deadline."""
+    for wait in backoff_delays():
+        try:
+            return await attempt()
+        except ClusterFailure as failure:
+            if not (isinstance(failure, TRANSIENT) or is_refusal_new(failure)):
+                raise
+            seconds = retry_delay(failure, wait)
+            if monotonic() + seconds >= batch.deadline:
+                raise
+            await asyncio.sleep(seconds)
+    raise AssertionError("backoff_delays() never ends")
 
 
 def _add_target_pod_lookups(lookups: Mapping[Lookup, bool]) -> dict[Lookup, bool]:

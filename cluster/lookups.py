@@ -5,9 +5,10 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Final
 
+from cluster._permissions import AuthorizerFailure
 from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster, Document
-from cluster.failures import NotFound, ServerFailure
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import (
@@ -112,7 +113,7 @@ class LookupClient:
             return True
         if error := status.get("evaluationError"):
             # The failed authorizer might have allowed the request, so this is not a denial.
-            raise ServerFailure(f"SubjectAccessReview evaluation failed: {error}")
+            raise AuthorizerFailure(f"SubjectAccessReview evaluation failed: {error}")
         return False
 
     async def find_pod(self, lookup: PodLookup) -> LivePod | None:

@@ -278,3 +278,30 @@ async def test_authorizer_failure_is_retried_and_not_cached(
     assert facts.recall(JANE, {RESPOND: True}) is None
     assert (await facts.find(JANE, {RESPOND: True}, 30)).permits(RESPOND)
     assert len(pauses) == 2
+
+
+class HalfBrokenReviewer:
+    """RBAC grants one name. The authorizer that is asked about all other names is down."""
+
+    def __init__(self, granted):
+        self._granted = granted
+
+    async def create(self, _resource, _namespace, review):
+        if review["spec"]["resourceAttributes"]["name"] == self._granted:
+            return {"status": {"allowed": True}}
+        return {"status": {"allowed": False, "evaluationError": "webhook authorizer is down"}}
+
+
+async def test_grant_for_the_domain_counts_while_another_authorizer_is_down(pauses):
+    assert await found(LookupClient(HalfBrokenReviewer("db.acme.io/*")), RESPOND) is True
+    assert pauses == []
+
+
+async def test_lookup_fails_without_a_grant_while_another_authorizer_is_down():
+    with pytest.raises(ClusterLookupError, match="authorizer is down"):
+        await found(LookupClient(HalfBrokenReviewer("web.acme.io/*")), RESPOND, seconds=0)
+
+
+async def test_refusal_of_a_starting_api_server_is_retried(pauses):
+    assert await found(Cluster(Forbidden("no", "create", refused_seconds=0)), RESPOND) is True
+    assert len(pauses) == 1
