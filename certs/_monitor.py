@@ -6,8 +6,9 @@ still serve other configurations. So they appear in the log and in a metric.
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import aclosing, suppress
+from functools import partial
 from typing import Final, TypeVar
 
 import structlog
@@ -15,8 +16,16 @@ import structlog
 from certs.agent import describe_failure
 from certs.injection import ConfigurationRef
 from certs.metrics import AgentMetrics
+from cluster._permissions import is_refusal_final, retry_until_decided
 from cluster._registration.client import RegistrationClient
-from cluster._registration.faults import Fault, Registration, find_faults, probe_fault
+from cluster._registration.faults import (
+    NO_ANSWER,
+    WRONG_SECRET,
+    Fault,
+    Registration,
+    find_faults,
+    probe_fault,
+)
 from cluster._registration.probe import GateAnswer, Probe
 from cluster._registration.webhooks import (
     START_WEBHOOK,
@@ -76,8 +85,9 @@ class RegistrationMonitor:
             gate = next(filter(_sees_every_eviction, webhooks), None)
             if gate is None or key in faults:
                 continue
-            answer = await self._if_permitted(self._probe(gate))
-            if fault := probe_fault(answer or GateAnswer()):
+            answer = await self._if_permitted(partial(self._probe, gate)) or GateAnswer()
+            is_unknown = answer.probe is Probe.DENIED
+            if fault := self._reported_probe_fault(key) if is_unknown else probe_fault(answer):
                 faults[key] = fault
         self._report(faults)
 
@@ -91,7 +101,7 @@ class RegistrationMonitor:
         services = {
             key: service
             for key in registration.called_services
-            if (service := await self._if_permitted(self._client.read_service(key)))
+            if (service := await self._if_permitted(partial(self._client.read_service, key)))
         }
         return registration._replace(services=services)
 
@@ -116,11 +126,18 @@ class RegistrationMonitor:
                         return str(namespace["metadata"]["name"])
         return ""
 
-    async def _if_permitted(self, call: Awaitable[_T]) -> _T | None:
+    def _reported_probe_fault(self, key: ConfigurationKey) -> Fault | None:
+        """A dry run that fails before it reaches the gate does not show that a fault has ended."""
+        faults = (NO_ANSWER, WRONG_SECRET)
+        return next((each for each in faults if str(key) in self._reported.get(each, ())), None)
+
+    async def _if_permitted(self, call: Callable[[], Awaitable[_T]]) -> _T | None:
         try:
-            return await call
+            return await retry_until_decided(call)
         except Forbidden as denied:
-            if not denied.is_terminating and denied.permission not in self._logged_denials:
+            if not is_refusal_final(denied):
+                raise
+            if denied.permission not in self._logged_denials:
                 self._logged_denials.add(denied.permission)
                 _log.warning(
                     "cannot check that API servers reach the webhook",

@@ -8,7 +8,6 @@ from cluster.client import Cluster, Document
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests
 from cluster.key import Key
 from cluster.resources import Resource
-from cluster.responses import raise_for_status
 from rules.decode import decode
 
 SERVICES: Final = Resource("", "v1", "services")
@@ -56,7 +55,7 @@ async def probe_gate(cluster: Cluster, namespace: str) -> GateAnswer:
     async with await cluster.send_with_reauth(request) as response:
         answer = read_gate_answer(response.headers.getall("Warning", ()))
         try:
-            await raise_for_status(response, request.call)
+            await cluster.check_status(response, request.call)
         except NotFound:
             pass  # admission let it pass
         except (Rejected, ServerFailure, TooManyRequests) as failure:

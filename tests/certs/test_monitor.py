@@ -1,0 +1,53 @@
+"""An API error does not end the report of a broken webhook configuration."""
+
+from contextlib import suppress
+from types import SimpleNamespace
+
+import pytest
+
+from certs._monitor import RegistrationMonitor
+from certs.injection import ConfigurationRef
+from cluster._registration.faults import NO_ANSWER
+from cluster._registration.probe import GateAnswer, Probe
+from cluster._registration.webhooks import KINDS, START_WEBHOOK
+from cluster.client import Page
+from cluster.failures import ClusterFailure, Forbidden, Unauthenticated
+
+
+class UnreachableGate:
+    result = Probe.FAILED_OPEN
+
+    async def get(self, *_):
+        return {"webhooks": [{"name": START_WEBHOOK}]}
+
+    async def pages(self, *_, **__):
+        yield Page([{"metadata": {"name": "default"}}], "1")
+
+    async def probe_gate(self, _namespace):
+        if isinstance(self.result, ClusterFailure):
+            raise self.result
+        return GateAnswer(self.result)
+
+
+@pytest.mark.parametrize(
+    ("result", "causes"),
+    [
+        (Probe.ANSWERED, set()),
+        (Probe.DENIED, {NO_ANSWER.cause}),
+        (Unauthenticated("no", "evict"), {NO_ANSWER.cause}),
+        (Forbidden("no", "evict", was_granted=True, refused_seconds=10), {NO_ANSWER.cause}),
+    ],
+    ids=["answer", "500", "401", "403"],
+)
+async def test_only_an_answer_of_the_gate_ends_its_fault(result, causes):
+    client, reports = UnreachableGate(), []
+    target = ConfigurationRef(next(iter(KINDS)), "usher-gate")
+    metrics = SimpleNamespace(record_faults=reports.append)
+    monitor = RegistrationMonitor(client, [target], (), metrics)
+    for _ in range(4):
+        await monitor.check()
+    assert reports[-1] == {NO_ANSWER.cause}
+    client.result = result
+    with suppress(ClusterFailure):
+        await monitor.check()
+    assert reports[-1] == causes
