@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from cachetools import TTLCache
 
 from cluster._keyed_locks import KeyedLocks
+from cluster._permissions import is_refusal_final
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
@@ -74,8 +75,10 @@ class NodeReader:
     async def _request(self, name: str) -> NodeState:
         try:
             return node_state(await self._cluster.get(NODES, Key("", name)), self._reclaim_taints)
+        except NotFound:
+            return DELETED_NODE
         except ClusterFailure as failure:
-            return DELETED_NODE if isinstance(failure, NotFound) else NodeState()
+            return NodeState() if is_refusal_final(failure) else NodeState(read_error=str(failure))
 
 
 def _shows_current_drain(read: _Read) -> bool:

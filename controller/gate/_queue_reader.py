@@ -11,6 +11,7 @@ from cachetools import TTLCache
 
 from cluster._hold.pdbs import read_pdbs
 from cluster._reads import get_or_none
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import PODS
 from cluster.store import Entry, build_cache_entry
@@ -50,6 +51,8 @@ class FreshFacts(NamedTuple):
     pods: Mapping[str, Entry[PodCacheEntry]]
     """By UID."""
     pdbs: Sequence[DisruptionBudget]
+    drains: Mapping[str, NodeDrainState | None]
+    """By node. None if Usher may not read it."""
 
 
 class QueueReader:
@@ -61,16 +64,18 @@ class QueueReader:
         )
 
     async def read_fresh_facts(self, namespace: str, names: Collection[str]) -> FreshFacts:
-        """Read the pods and PDBs, and renew the cached state of the pods' nodes.
-
-        Raises ClusterFailure and DecodeError.
-        """
+        """Read the pods, their nodes and the PDBs. Raises ClusterFailure and DecodeError."""
         cluster, mode = self._core.cluster, self._core.mode
         found = [await get_or_none(cluster, PODS, Key(namespace, name)) for name in names]
         pods = [build_cache_entry(each, read_pod(each, mode)) for each in found if each]
-        for node in sorted({pod.value.health.node for pod in pods}):
-            await self._core.waits.nodes.read(node)  # the cached state may predate an uncordon
-        return FreshFacts({pod.uid: pod for pod in pods}, await read_pdbs(cluster, namespace))
+        drains = {}
+        for name in sorted({pod.value.health.node for pod in pods}):
+            node = await self._core.waits.nodes.read(name)
+            if node.read_error:
+                raise ClusterFailure(f"cannot read node {name}: {node.read_error}")
+            drains[name] = node.drain
+        pdbs = await read_pdbs(cluster, namespace)
+        return FreshFacts({pod.uid: pod for pod in pods}, pdbs, drains)
 
     async def read(
         self,
@@ -81,6 +86,8 @@ class QueueReader:
     ) -> QueueSnapshot:
         """Describe the pods of ``requests``. Those of ``unconfirmed`` may have been granted."""
         drains, replicas = await self._read_uncached(namespace, requests)
+        if fresh:
+            drains |= fresh.drains
         waits = {each.metadata.name: await self._check_wait(each) for each in requests}
         # Nothing is awaited from here on, so pods and PDBs are counted at the same moment.
         now = self._core.cluster.time.now()

@@ -26,6 +26,8 @@ class NodeState(NamedTuple):
     not_ready_since: datetime | None = None
     lost: str = ""
     """Why its pods cannot stay."""
+    read_error: str = ""
+    """Why it cannot be read, if a later read may succeed."""
 
     @property
     def is_known(self) -> bool:

@@ -42,12 +42,11 @@ WATCH_DELAY = 3
 
 
 class Model:
-    def __init__(self, seed, *, patience=timedelta(), plain=0.0, losses=(0, 0.05)):
+    def __init__(self, seed, *, patience=timedelta(), plain=0.0):
         self.chance = chance = random.Random(seed)
         self.world = StatefulWorld(chance, chance.randint(3, 5), chance.choice([None, 1, 1, 2]))
         self.world.changed = self._changed
         self.patience = patience
-        self.losses = losses
         """Each controller loses one of these shares of its API requests."""
         self.deletes = chance.choice([0, 0.5, 1])
         """The chance that a responder deletes its pod."""
@@ -83,7 +82,7 @@ class Model:
     async def _lead(self):
         """Run one controller after another. Each crashes or shuts down at a random time."""
         for number in itertools.count():
-            link = GateLink(self.world, self.chance.choice(self.losses))
+            link = GateLink(self.world, self.chance.choice([0, 0.05]))
             settings = app.Settings(
                 None,
                 f"c{number}",
@@ -391,8 +390,7 @@ def test_queued_pod_starts_no_responder_right_after_an_uncordon(seed):
         assert list(world.store.evictions) == ["pod-1-db-0"]
         assert QUEUED_ANNOTATION not in str(world.store.requests)
 
-    # A node that cannot be read ends no drain.
-    play(seed, scenario, patience=timedelta(minutes=5), losses=[0])
+    play(seed, scenario, patience=timedelta(minutes=5))
 
 
 @pytest.mark.parametrize("seed", range(SEEDS // 3))
