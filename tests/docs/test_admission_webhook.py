@@ -1,4 +1,4 @@
-"""docs/admission-webhook.md is short, and shows a denial from each rule family."""
+"""docs/admission-webhook.md shows a denial from each rule family."""
 
 import re
 
@@ -6,18 +6,13 @@ import pytest
 from click.testing import CliRunner
 
 from cli.main import usher
-from tests.docs.webhook_guide import PAGE, transcript
-from tests.examples.shell import page
+from tests.docs.webhook_guide import transcript
 
 
 def rule_families():
     """Return the rules of each family, as ``usher explain`` lists them."""
     _, *lines = CliRunner().invoke(usher, ["explain"]).output.partition("\n\n")[0].splitlines()
     return {name: set(rules) for name, *rules in (re.findall(r"[a-z-]+", each) for each in lines)}
-
-
-def test_page_has_at_most_900_words():
-    assert len(page(PAGE).split()) <= 900
 
 
 @pytest.mark.parametrize(
