@@ -3,22 +3,25 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from copy import copy
 from functools import partial
 from itertools import chain
 from operator import attrgetter
 from time import monotonic
-from typing import Any, Final
+from typing import Any, Final, NamedTuple, Self
 
 from cachetools import LRUCache, TTLCache
 from prometheus_client import Counter
 
 from cluster._keyed_locks import KeyedLocks
+from cluster._permissions import is_refusal_final
 from cluster.client import Cluster
+from cluster.failures import ClusterFailure, NotFound
 from cluster.informer import Informer
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from cluster.store import Change, Index, Store
+from rules._hold.limits import NOT_HELD, WaitDecision
 from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.api import ApiType
 from rules.decode import Encoded, decode, decode_model
@@ -31,6 +34,9 @@ _FALLBACK_SECONDS: Final = 2.0
 
 class WaitPolicies:
     """The policies with a ``wait`` that apply in one namespace, indexed by a label they require."""
+
+    failure: ClusterFailure | None = None
+    """Why these are only the last policies that were read, and not the current ones."""
 
     def __init__(self, policies: Iterable[AnyPolicy], namespace_labels: Mapping[str, str]) -> None:
         self._by_label: dict[tuple[str, str] | None, list[AnyPolicy]] = defaultdict(list)
@@ -51,6 +57,27 @@ class WaitPolicies:
         return tuple(
             each for each in candidates if selector_matches(each.spec.pod_selector, labels)
         )
+
+    def after(self, failure: ClusterFailure) -> Self:
+        recalled = copy(self)
+        recalled.failure = failure
+        return recalled
+
+    def require_current(self, decision: WaitDecision = NOT_HELD) -> None:
+        """Raise the ClusterFailure if ``decision`` may not rest on the last policies read.
+
+        They keep holding their pods up to their limits. Any other pod may have a newer policy, and
+        waits for a successful read, unless the permission for that is gone for good.
+        """
+        if self.failure is None or is_refusal_final(self.failure):
+            return
+        if not (decision.holds or decision.is_expired):
+            raise self.failure
+
+
+class _LastList(NamedTuple):
+    time: float
+    policies: WaitPolicies
 
 
 class _Labels(ApiType):
@@ -73,6 +100,7 @@ class PolicyCache:
         self._listed: TTLCache[str, WaitPolicies] = TTLCache(
             _MAX_NAMESPACES, _FALLBACK_SECONDS, monotonic
         )
+        self._last_lists: LRUCache[str, _LastList] = LRUCache(_MAX_NAMESPACES)
         self._locks = KeyedLocks()
         self.listeners: list[Callable[[], None]] = []
         """Called after each change of a policy or of a namespace's labels."""
@@ -103,25 +131,49 @@ class PolicyCache:
             self._selections.clear()
         if (cached := self._selections.get(namespace)) is not None:
             return cached
-        own = self.policies.store.find("namespace", namespace)
-        policies = [each.value.policy for each in chain(own, self.cluster_policies.store)]
-        labels: Mapping[str, str] = {}
-        if _need_namespace_labels(policies):
-            entry = self.namespaces.store.get(Key("", namespace))
-            if entry is None or _is_stale(self.namespaces):
-                return self._listed.get(namespace)
-            labels = entry.value
-        selection = self._selections[namespace] = WaitPolicies(policies, labels)
+        policies = self._watched_policies(namespace)
+        labels = self._watched_labels(namespace)
+        if _need_namespace_labels(policies) and (labels is None or _is_stale(self.namespaces)):
+            return self._listed.get(namespace)
+        selection = self._selections[namespace] = WaitPolicies(policies, labels or {})
         return selection
 
     async def read_wait_policies(self, namespace: str) -> WaitPolicies:
         """Return the wait policies of a namespace. May raise ClusterFailure or DecodeError."""
+        policies = await self.read_or_recall(namespace)
+        policies.require_current()
+        return policies
+
+    async def read_or_recall(self, namespace: str) -> WaitPolicies:
+        """Like :meth:`read_wait_policies`, but after a ClusterFailure return the last ones read."""
         if (cached := self.wait_policies(namespace)) is not None:
             return cached
         async with self._locks[namespace]:  # a drain asks for many pods at once
-            if (selection := self.wait_policies(namespace)) is None:
-                selection = self._listed[namespace] = await self._list_wait_policies(namespace)
-            return selection
+            if (cached := self.wait_policies(namespace)) is not None:
+                return cached
+            try:
+                listed = await self._list_wait_policies(namespace)
+            except ClusterFailure as failure:
+                return self._recall(namespace).after(failure)
+            self._listed[namespace] = listed
+            self._last_lists[namespace] = _LastList(monotonic(), listed)
+            return listed
+
+    def _recall(self, namespace: str) -> WaitPolicies:
+        """Return the policies from the watches or from a direct list, whichever is newer."""
+        watched_until = min(self.policies.last_contact, self.cluster_policies.last_contact)
+        if (last := self._last_lists.get(namespace)) and last.time > watched_until:
+            return last.policies
+        labels = self._watched_labels(namespace) or {}
+        return WaitPolicies(self._watched_policies(namespace), labels)
+
+    def _watched_policies(self, namespace: str) -> list[AnyPolicy]:
+        own = self.policies.store.find("namespace", namespace)
+        return [each.value.policy for each in chain(own, self.cluster_policies.store)]
+
+    def _watched_labels(self, namespace: str) -> Mapping[str, str] | None:
+        entry = self.namespaces.store.get(Key("", namespace))
+        return entry.value if entry else None
 
     async def _list_wait_policies(self, namespace: str) -> WaitPolicies:
         own, shared = await asyncio.gather(self._list_policies(namespace), self._list_policies(""))
@@ -131,8 +183,12 @@ class PolicyCache:
     async def _list_policies(self, namespace: str) -> list[AnyPolicy]:
         """List the policies of ``namespace``; "" lists the cluster-scoped ones."""
         model: type[AnyPolicy] = ResponderPolicy if namespace else ClusterResponderPolicy
-        documents = await LookupClient(self._cluster).list_policies(namespace)
-        return [decode_model(model, document) for document in documents]
+        informer = self.policies if namespace else self.cluster_policies
+        pages = self._cluster.pages(informer.resource, namespace)
+        try:
+            return [decode_model(model, each) async for page in pages for each in page.items]
+        except NotFound:  # the watch has reported the policies that were deleted with their CRD
+            return [each.value.policy for each in informer.store if each.key.namespace == namespace]
 
     async def _list_labels(self, name: str) -> dict[str, str]:
         # Earlier roles allow listing namespaces, but not getting them.

@@ -9,6 +9,7 @@ import msgspec
 import structlog
 from prometheus_client import Counter
 
+from cluster._permissions import is_refusal_final
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
 from cluster.informer import Informer
@@ -91,8 +92,10 @@ class HoldStore:
         """Read the record uncached. Raises ClusterFailure and DecodeError."""
         try:
             document = await self._cluster.get(HOLDS, _key(hold))
-        except Forbidden:  # a role written for an earlier release; the write names the cause
-            return hold
+        except Forbidden as denial:
+            if not is_refusal_final(denial):
+                raise
+            return hold  # the write names the cause
         except NotFound:
             is_deleted, spec = hold.is_stored, hold.spec
             return new_hold(hold.metadata.namespace, spec.pod, spec.node) if is_deleted else hold

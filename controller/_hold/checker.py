@@ -17,7 +17,7 @@ from cluster._policy_cache import PolicyCache
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.event import pod_reference
-from cluster.failures import ClusterFailure, Forbidden
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._hold.pod_cache import HeldPodCache
@@ -121,10 +121,7 @@ class WaitChecker:
         return policy_responders(selecting, entry.value.health.workload, has_surge=has_surge)
 
     async def _selecting_policies(self, key: Key) -> Sequence[AnyPolicy]:
-        try:
-            policies = await self._policies.read_wait_policies(key.namespace)
-        except Forbidden:  # the informer has logged it; evictions must go on
-            return ()
+        policies = await self._policies.read_wait_policies(key.namespace)
         if not policies or (entry := self._view.pods.get(key)) is None:
             return ()
         return policies.selecting(dict(entry.value.labels))
@@ -203,7 +200,8 @@ class WaitChecker:
         """Gather what decides the pod's hold. A caller that watches nodes passes ``node``."""
         if pod is None:
             return HoldInputs(None)
-        policies = (await self._policies.read_wait_policies(key.namespace)).selecting(pod.labels)
+        known = await self._policies.read_or_recall(key.namespace)
+        policies = known.selecting(pod.labels)
         inputs = HoldInputs(
             waiting_pod(pod, policies),
             cap=self._settings.limit,
@@ -211,11 +209,12 @@ class WaitChecker:
             is_disrupted=self.has_disruption_started(key.namespace, pod.pod.uid),
             has_surge_ended=has_surge_ended(self.unfinished_eviction(key.namespace, pod.pod.uid)),
         )
-        if not policies:
-            return inputs
-        return inputs._replace(
-            node=node or await self.nodes.get(pod.node, self._cluster.time.now())
-        )
+        now = self._cluster.time.now
+        if policies:
+            inputs = inputs._replace(node=node or await self.nodes.get(pod.node, now()))
+        if known.failure is not None:
+            known.require_current(decide_hold(self.hold_of(key, pod.pod.uid), inputs, now()))
+        return inputs
 
     def open_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
         now = self._cluster.time.now()

@@ -1,7 +1,8 @@
 """Gather what the gate's decision depends on, from the cheapest source that is safe.
 
-The caches alone can hold a retry, and a cached pod can show that nothing protects it. A protected
-pod is admitted, and responders that may disrupt it are started, only after an uncached read.
+The caches alone can hold a retry. A cached pod can show that nothing protects it, unless a new
+label could make a policy select it. Any other pod is admitted, and responders that may disrupt it
+are started, only after an uncached read.
 
 A slow API server must not keep a pod past its limit, so a call reads in at most three rounds, each
 of concurrent reads:
@@ -21,10 +22,11 @@ from typing import Final
 
 from cluster._hold.nodes import NodeReader
 from cluster._hold.pdbs import read_pdb_problem
-from cluster._policy_cache import PolicyCache
+from cluster._permissions import is_permission_missing
+from cluster._policy_cache import PolicyCache, WaitPolicies
 from cluster.client import Cluster
 from cluster.facts import ClusterLookupError
-from cluster.failures import ClusterFailure, Forbidden
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from rules._disruption.availability import SURGE
 from rules._hold.clock import reset_clocks
@@ -83,6 +85,7 @@ class Gatherer:
         self._cache = cache
         self._policies = policies
         self._uncached = UncachedReader(cluster, settings.leases)
+        self.find_lease = self._uncached.find_lease
         self._nodes = nodes
         self._pdbs = pdbs
 
@@ -109,12 +112,11 @@ class Gatherer:
         key = call.namespace, call.name
         if self._cache.requests(*key) or self._cache.holds.named(*key):
             return None
+        if self._may_be_protected_by_now(call, target):
+            return None
         if target is None or found.state in _ENDED_STATES:
             return Findings(found)
-        policies = self._policies.wait_policies(call.namespace)
-        if found.state is not PodState.PLAIN or policies is None:
-            return None
-        if policies.selecting(target.labels):
+        if found.state is not PodState.PLAIN:
             return None
         needs_no_slot = not self._is_queued(call) or self._pdbs.is_known_unshared(key[0], target)
         return Findings(found) if needs_no_slot else None
@@ -134,7 +136,9 @@ class Gatherer:
         try:
             with CallReads() as reads:
                 findings = await self._assess(call, reads, cached)
-                needs_more = needs_uncached_read(call, findings, self._earlier_calls(call))
+                needs_more = needs_uncached_read(call, findings, self._earlier_calls(call)) or (
+                    not findings.is_held and self._may_be_protected_by_now(call, cached)
+                )
                 if needs_more and is_enforced(call, self._settings):
                     return await self._read_uncached(call, reads, findings)
         except (ClusterFailure, DecodeError) as failure:
@@ -188,6 +192,13 @@ class Gatherer:
     def _may_wait(self, namespace: str) -> bool:
         policies = self._policies.wait_policies(namespace)
         return policies is None or bool(policies)
+
+    def _may_be_protected_by_now(self, call: EvictionCall, cached: PodToEvict | None) -> bool:
+        """Whether the API server's cache, which freezes without etcd, could hide a protection."""
+        if cached is None or cached.is_terminating:  # the lookup has confirmed these with etcd
+            return False
+        is_for_another_pod = call.precondition_uid not in ("", cached.pod.uid)
+        return is_for_another_pod or self._may_wait(call.namespace)
 
     def _held_in_cache(self, call: EvictionCall) -> Findings | None:
         """Return the hold for responders that the caches show. It may be a predecessor's."""
@@ -251,12 +262,14 @@ class Gatherer:
         found = classify_pod(target, call.precondition_uid, self._settings.mode, call.now)
         if target is None or found.state in _ENDED_STATES:
             return Findings(found)
-        policies, warning = await self._selecting_policies(call, reads, target)
+        known = await self._read_policies(call, reads)
+        policies, warning = known.selecting(target.labels), _policy_warning(known.failure)
         findings = Findings(found, target=target, is_selected=bool(policies), warning=warning)
         if not is_at_work(target):
             return findings
         # The gate does the wait responder's work itself, if it can see the policies.
-        if [each.name for each in found.responders] == [WAIT_RESPONDER] and not warning:
+        sees_policies = not is_permission_missing(known.failure)
+        if [each.name for each in found.responders] == [WAIT_RESPONDER] and sees_policies:
             found = found._replace(state=PodState.PLAIN)
         read_pdb = partial(reads.once, ("pdb", is_final), self._pdbs.shared_pdb, call, target)
         may_need_slot = (
@@ -271,6 +284,8 @@ class Gatherer:
         progress = self._cache.progress(call.namespace, pod)
         findings = findings._replace(found=found, progress=progress)
         findings = await self._with_hold(call, reads, findings, target, policies, is_final=is_final)
+        if findings.wait_state is not WaitState.OVERRIDDEN:
+            known.require_current(findings.wait)
         if answer.awaits_neighbors and findings.wait.holds and not progress.is_requested:
             may_need_slot = False  # its retries would list the pods of its PDB all through the wait
         if findings.wait.surge_until and found.state is PodState.PLAIN:
@@ -283,18 +298,10 @@ class Gatherer:
             raise ClusterLookupError(sync_problem)
         return findings
 
-    async def _selecting_policies(
-        self, call: EvictionCall, reads: CallReads, target: PodToEvict
-    ) -> tuple[tuple[AnyPolicy, ...], str]:
-        """Return the pod's wait policies, or a warning if the webhook may not read them."""
-        if (policies := self._policies.wait_policies(call.namespace)) is None:
-            list_policies = self._policies.read_wait_policies
-            try:
-                policies = await reads.once("policies", list_policies, call.namespace)
-            except Forbidden as denial:
-                # A role written for an earlier release lacks this permission, and drains must end.
-                return (), f"Usher's gate ignores policies: {denial.explanation}"
-        return policies.selecting(target.labels), ""
+    async def _read_policies(self, call: EvictionCall, reads: CallReads) -> WaitPolicies:
+        if (cached := self._policies.wait_policies(call.namespace)) is not None:
+            return cached
+        return await reads.once("policies", self._policies.read_or_recall, call.namespace)
 
     def _read_pause(self, reads: CallReads) -> asyncio.Task[str | None]:
         return reads.once("pause", self._uncached.pause_reason)
@@ -366,6 +373,14 @@ class Gatherer:
         else:
             state = WaitState.CLEAR
         return findings._replace(hold=hold, inputs=inputs, wait=wait, wait_state=state)
+
+
+def _policy_warning(failure: ClusterFailure | None) -> str:
+    if failure is None:
+        return ""
+    if is_permission_missing(failure):
+        return f"Usher's gate ignores policies: {failure.explanation}"
+    return f"Usher's gate applies the policies that it last read: {failure.explanation}"
 
 
 def _may_have_to_wait(findings: Findings) -> bool:

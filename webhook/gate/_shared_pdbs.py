@@ -15,6 +15,7 @@ from cachetools import TTLCache
 from prometheus_client import Counter
 
 from cluster._keyed_locks import KeyedLocks
+from cluster._permissions import is_refusal_final
 from cluster.client import Cluster
 from cluster.facts import EVICTEE_SECONDS
 from cluster.failures import Forbidden
@@ -86,21 +87,33 @@ class SharedPdbs:
                 if await self._has_responders(call, pdb):
                     return pdb.metadata.name
         except Forbidden as denial:
-            # A role written for an earlier release lacks this permission, and drains must end.
-            if not self._has_warned:
-                _log.warning("the gate cannot see PodDisruptionBudgets", error=denial.explanation)
-            self._listed[call.namespace], self._has_warned = [], True
+            self._accept_if_final(denial)
         return ""
+
+    def _accept_if_final(self, denial: Forbidden) -> None:
+        """Drains must end under a role that was written for an earlier release."""
+        if not is_refusal_final(denial):
+            raise denial
+        if not self._has_warned:
+            _log.warning("the gate cannot see PodDisruptionBudgets", error=denial.explanation)
+            self._has_warned = True
 
     def _cached_pdbs(self, namespace: str) -> list[_Pdb] | None:
         if self._watched.not_ready_reason is not None:
             return self._listed.get(namespace)
+        return self._watched_pdbs(namespace)
+
+    def _watched_pdbs(self, namespace: str) -> list[_Pdb]:
         return [entry.value for entry in self._watched.store.find("namespace", namespace)]
 
     async def _pdbs(self, namespace: str) -> list[_Pdb]:
         if (pdbs := self._cached_pdbs(namespace)) is None:
             pages = self._cluster.encoded_pages(DISRUPTION_BUDGETS, namespace, is_cache_enough=True)
-            pdbs = [decode(_Pdb, each) async for page in pages for each in page.items]
+            try:
+                pdbs = [decode(_Pdb, each) async for page in pages for each in page.items]
+            except Forbidden as denial:
+                self._accept_if_final(denial)
+                pdbs = self._watched_pdbs(namespace)
             self._listed[namespace] = pdbs
         return pdbs
 

@@ -153,6 +153,7 @@ class Gate:
                     for part in (self._cache, self._policies, self._recorder):
                         group.create_task(part.run())
                     group.create_task(self._pdbs.run())
+                    group.create_task(self._gatherer.find_lease())
             except ExceptionGroup:  # a bug; without a restart the caches would go stale
                 _log.exception("the gate's informers failed; restarting them")
                 await asyncio.sleep(_RESTART_SECONDS)

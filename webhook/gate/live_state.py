@@ -3,22 +3,15 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-import structlog
-
-from cluster._lease_times import renew_time
 from cluster._reads import get_or_none
 from cluster.client import Cluster
-from cluster.controller_lease import read_pause_state
-from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from cluster.resources import LEASES, NODES
+from cluster.resources import NODES
 from rules.facts import PodToEvict, PodToEvictLookup
 from rules.node_drain import NodeDrainState, node_drain_state
 from rules.times import ZERO, parse_time
-from webhook.gate._call_reads import CallReads
-
-_log = structlog.get_logger()
+from webhook.gate._pause import PauseReader
 
 
 class UncachedReader:
@@ -27,8 +20,8 @@ class UncachedReader:
     def __init__(self, cluster: Cluster, leases: Sequence[Key]) -> None:
         """``leases`` lists the possible locations of the controller's Lease, likeliest first."""
         self._cluster = cluster
-        self._leases = leases
-        self._has_warned = False
+        self._pause = PauseReader(cluster, leases)
+        self.find_lease = self._pause.find_lease
 
     async def get_pod(self, lookup: PodToEvictLookup) -> PodToEvict | None:
         return await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
@@ -53,22 +46,4 @@ class UncachedReader:
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""
-        denials, found = [], []
-        with CallReads() as reads:
-            leases = [reads.once(key, self._cluster.get, LEASES, key) for key in self._leases]
-            for lease in leases:
-                try:
-                    found.append(await lease)
-                except NotFound:
-                    continue
-                except Forbidden as denial:
-                    denials.append(denial.explanation)
-        if found:
-            # An earlier installation may have left its Lease, which is no longer renewed.
-            pause = read_pause_state(max(found, key=renew_time))
-            return pause.reason if pause is not None else None
-        # A role written for an earlier release lacks this permission, and drains must still end.
-        if denials and not self._has_warned:
-            _log.warning("the gate cannot see whether Usher is paused", error=denials[0])
-            self._has_warned = True
-        return None
+        return await self._pause.read()
