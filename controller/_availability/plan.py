@@ -10,6 +10,7 @@ from controller.wait._turns import WorkloadState, WorkloadTurn
 from rules._disruption.availability import (
     Protection,
     choose_protection,
+    free_places,
     max_unavailable,
     replaces_early,
 )
@@ -92,7 +93,7 @@ def plan_answers(
     workload: Workload, applicants: Collection[Applicant], turn: WorkloadTurn, now: datetime
 ) -> dict[str, WorkloadAnswer]:
     """Return the answer for each applicant by UID, and hand out turns in ``turn``."""
-    available, places = workload.available, _free_places(workload, applicants, now)
+    available, places = workload.available, _places_for_turns(workload, applicants, now)
     turn.observe(WorkloadState(available, places=places), now)
     are_all_called = available <= {pod.uid for pod in applicants}
     answers = {
@@ -194,7 +195,7 @@ def _has_places_for_all(group: Collection[Applicant], turn: WorkloadTurn, now: d
     return True
 
 
-def _free_places(workload: Workload, applicants: Collection[Applicant], now: datetime) -> int:
+def _places_for_turns(workload: Workload, applicants: Collection[Applicant], now: datetime) -> int:
     """Count the pods that the workload can spare now, including those that have a turn."""
     available = len(workload.available)
     unavailable = workload.size - available
@@ -204,7 +205,7 @@ def _free_places(workload: Workload, applicants: Collection[Applicant], now: dat
 
     size = workload.size - min(len(stuck), unavailable - emptied)
     size = min(size, workload.desired or size)
-    places = max_unavailable(size) - max(size - available, 0)
+    places = free_places(size, available)
     has_lost_no_pod = any(_has_lost_no_pod(workload, each, now) for each in waiting)
     if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):
         places = max(places, 1)

@@ -91,6 +91,11 @@ def max_unavailable(size: int) -> int:
     return ceil(size * _MAX_UNAVAILABLE)
 
 
+def free_places(size: int, ready: int) -> int:
+    """Count the pods that a workload of ``size`` can spare. It keeps its last ready pod."""
+    return min(max_unavailable(size) - max(size - ready, 0), ready - 1)
+
+
 def _kind(workload: str) -> str:
     virtual = parse_virtual_workload(workload)
     return virtual.kind if virtual else workload.partition("/")[0]

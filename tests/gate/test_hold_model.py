@@ -112,8 +112,8 @@ def test_model_notices_if_surge_gives_up_a_ready_replacement(monkeypatch):
 
 
 def test_model_check_fails_if_one_pod_too_many_gets_a_turn(monkeypatch):
-    allowed = availability_plan.max_unavailable
-    monkeypatch.setattr(availability_plan, "max_unavailable", lambda size: allowed(size) + 1)
+    allowed = availability_plan.free_places
+    monkeypatch.setattr(availability_plan, "free_places", lambda *counts: allowed(*counts) + 1)
     assert availability_model_reports(hold_availability_judges.EARLY)
 
 

@@ -8,6 +8,7 @@ from rules._disruption.availability import (
     can_surge,
     choose_protection,
     counts_as_replica,
+    free_places,
     is_ready,
     is_service,
     max_unavailable,
@@ -76,6 +77,13 @@ def test_keep_available_chooses_its_method_by_workload_size_pdb_and_surge_suppor
     workload, size, has_pdb, has_surge, wanted
 ):
     assert choose_protection(workload, size, has_pdb=has_pdb, has_surge=has_surge) is wanted
+
+
+@pytest.mark.parametrize(
+    ("size", "ready", "places"), [(6, 6, 2), (6, 5, 1), (6, 4, 0), (6, 8, 2), (2, 2, 1), (1, 1, 0)]
+)
+def test_unready_pods_take_places_and_the_last_ready_pod_has_none(size, ready, places):
+    assert free_places(size, ready) == places
 
 
 def test_max_unavailable_is_a_quarter_rounded_up():

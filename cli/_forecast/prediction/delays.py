@@ -5,14 +5,18 @@ the same drain evicts.
 """
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 
 from cli._forecast.prediction.outcome import Outcome, worst_outcome
 from cli._forecast.prediction.pods import PodForecast
-from cli._forecast.preflight.availability import keeps_available, predict_protection
+from cli._forecast.preflight.availability import (
+    keeps_available,
+    predict_free_places,
+    predict_protection,
+)
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.availability import Protection, max_unavailable
+from rules._disruption.availability import Protection
 
 
 def with_certain_delays(
@@ -46,22 +50,6 @@ def _delayed_pods(
             yield each
         elif protection is Protection.TURNS:
             in_line[pod.workload_key, "" if is_pool else pod.spec.node_name].append(each)
-    desired = {
-        Key(each.metadata.namespace, f"Deployment/{each.metadata.name}"): each.spec.replicas
-        for each in state.deployments
-    }
     for (workload, _), pods in in_line.items():
-        if len(pods) > _free_places(workload, state, desired):
+        if len(pods) > predict_free_places(workload, context):
             yield from pods
-
-
-def _free_places(workload: Key, state: ClusterState, desired: Mapping[Key, int]) -> int:
-    """Count the pods that a workload can spare when the drain begins.
-
-    The extra pods of a rollout take no place, but Usher may read ``replicas`` only with surge.
-    """
-    context = state.context
-    size, ready = context.workload_sizes[workload], context.ready_counts[workload]
-    if context.settings.has_surge:
-        size = min(size, desired.get(workload) or size)
-    return min(max_unavailable(size) - max(size - ready, 0), ready - 1)

@@ -8,10 +8,12 @@ from typing import Final
 from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
+from cluster.key import Key
 from rules._disruption.availability import (
     Protection,
     choose_protection,
     counts_as_replica,
+    free_places,
     is_service,
     opts_out_of_surge,
 )
@@ -82,3 +84,16 @@ def predict_protection(
         has_pdb=bool(context.pdbs_of(pod) if pdbs is None else pdbs),
         has_surge=has_surge and not opts_out_of_surge(pod.metadata.labels),
     )
+
+
+def predict_free_places(workload: Key, context: PreflightContext) -> int:
+    """Count the pods that a workload can spare when the drain begins.
+
+    The extra pods of a rollout take no place, but Usher may read ``replicas`` only with surge.
+    """
+    if workload not in context.workload_sizes:
+        return free_places(_SEVERAL, _SEVERAL)
+    size = context.workload_sizes[workload]
+    if context.settings.has_surge:
+        size = min(size, context.desired_replicas.get(workload) or size)
+    return free_places(size, context.ready_counts.get(workload, 0))

@@ -110,6 +110,8 @@ class PreflightContext:
     """The pod that each entry of ``unschedulable`` is about."""
     tied: frozenset[Key] = frozenset()
     """The pods that can return only to their own node, as far as their volumes are known."""
+    desired_replicas: Mapping[Key, int] = field(default_factory=dict)
+    """The ``spec.replicas`` of each Deployment that has been read, by workload."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

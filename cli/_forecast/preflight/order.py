@@ -4,13 +4,18 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
-from cli._forecast.preflight.availability import is_serving, keeps_available, predict_protection
+from cli._forecast.preflight.availability import (
+    is_serving,
+    keeps_available,
+    predict_free_places,
+    predict_protection,
+)
 from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.results import PreflightFinding, PreflightResult
 from cli._forecast.preflight.upstream import why_request_skips_wait
 from cli._forecast.preflight.waits import PodWait, selecting_policies
 from cluster.key import Key
-from rules._disruption.availability import Protection, max_unavailable
+from rules._disruption.availability import Protection
 from rules._hold.order import HeldNeighbor, awaited_neighbors, extends_wait
 from rules.policies import WAIT_RESPONDER
 from rules.times import ZERO, format_duration
@@ -78,7 +83,7 @@ def _spared_together(tied: Sequence[PreflightResult], context: PreflightContext)
     counts = Counter((each.pod.spec.node_name, each.pod.workload_key) for each in tied)
     spared = set()
     for pod, wait in ((each.pod, each.wait) for each in tied):
-        places = max_unavailable(context.workload_sizes.get(pod.workload_key, 1))
+        places = predict_free_places(pod.workload_key, context)
         has_other_wait = wait.holds_now or not all(map(keeps_available, wait.policies))
         if counts[pod.spec.node_name, pod.workload_key] <= places and not has_other_wait:
             spared.add(pod.key)

@@ -105,6 +105,7 @@ def with_workloads(
         surge_facts=facts,
         owners={**context.owners, **{key: each.owner for key, each in facts.items() if each.owner}},
         scalable=scalable,
+        desired_replicas={key: each.spec.replicas for key, each in deployments.items()},
         autoscalers=None if objects.autoscalers is None else sources,
         max_replicas={key: each.spec.max_replicas for key, each in autoscalers.items()},
     )

@@ -217,3 +217,12 @@ def test_workflow_step_has_no_outage_and_needs_no_replica():
     assert remedies(cluster(*NODES, pod(step, spec=NEVER))) == []
     (problem,) = build_report(cluster(pod(step, spec=NEVER), pdb(step, 1, 1))).problems
     assert ("replicas" in problem.remedy, "wait.atMost" in problem.remedy) == (False, True)
+
+
+@pytest.mark.parametrize("is_degraded", [False, True])
+def test_only_pod_waits_for_tied_replicas_if_an_unready_replica_takes_their_place(is_degraded):
+    tied = [pod(DB, number, spec=PINNED) for number in range(2)]
+    *others, last = (pod(DB, number, node="node-2") for number in range(2, 6))
+    last = unready(last) if is_degraded else last
+    state = cluster(*NODES, *tied, *others, last, pod(SHOP), *KEPT)
+    assert any(SHOP in each.subjects for each in notes(state, "goes-last")) is is_degraded
