@@ -9,6 +9,7 @@ from functools import partial
 from typing import Final
 
 from cluster._hold.pdbs import read_pdbs
+from cluster._permissions import retry_until_decided
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
@@ -207,7 +208,8 @@ class AvailabilityAddOn(AddOn):
             if (uid := hold.metadata.name) in pods and uid in facts.inputs and hold.is_open
             if is_on_drained_node(hold, facts.inputs[uid])
         }
-        await asyncio.gather(*(self._tied.read(pods[uid]) for uid in holds))
+        reads = (partial(self._tied.read, pods[uid]) for uid in holds)
+        await asyncio.gather(*map(retry_until_decided, reads))
         ties = {}
         for uid, hold in holds.items():
             if uid in self._tied:

@@ -5,9 +5,10 @@ from typing import Any, Final
 import structlog
 from cachetools import LRUCache
 
+from cluster._permissions import is_refusal_final
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure, Forbidden
+from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import PODS, Resource
 from controller.wait._workloads import CachedPod
@@ -31,18 +32,18 @@ class TiedPods:
         return self._is_tied.get(uid, False)
 
     async def read(self, pod: CachedPod) -> None:
-        """Read a pod's constraints once. After a failure, the next call tries again."""
+        """Read a pod's constraints once. Raises ClusterFailure."""
         if pod.uid in self._is_tied:
             return
         try:
             self._is_tied[pod.uid] = await self._read(pod.key)
-        except Forbidden as denial:  # a role written for an earlier release
-            self._is_tied[pod.uid] = False
+        except Forbidden as denial:
+            if not is_refusal_final(denial):
+                raise
+            self._is_tied[pod.uid] = False  # a role written for an earlier release
             if not self._has_warned:
                 _log.warning("a pod on a local volume does not go last", error=denial.explanation)
             self._has_warned = True
-        except ClusterFailure as failure:
-            _log.warning("cannot read a held pod's volumes", pod=str(pod.key), error=str(failure))
 
     async def _read(self, key: Key) -> bool:
         if not (spec := _spec_of(await get_or_none(self._cluster, PODS, key))):

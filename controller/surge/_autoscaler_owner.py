@@ -3,6 +3,7 @@
 from contextlib import suppress
 from typing import NamedTuple
 
+from cluster._permissions import is_refusal_final
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
@@ -55,6 +56,8 @@ async def read_autoscaler_owner(
         try:
             scaled_object = await read(owner)
         except Forbidden as denied:
+            if not is_refusal_final(denied):
+                raise
             obstacle = f"cannot read ScaledObject {owner}: {denied.explanation}"
     problem = ReplacementProblem(FailureReason.AUTOSCALER, obstacle) if obstacle else None
     return AutoscalerOwner(scaled_object, problem)

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Collection
-from contextlib import suppress
 from datetime import datetime
 from time import monotonic
 from typing import Final
@@ -75,14 +74,16 @@ class PodStates:
         return await self._core.waits.newly_ready.find_doubtful(pods, now)
 
     async def is_unneeded(self, pod: Key, uid: str) -> bool:
-        """Whether ``keepAvailable`` has added surge to a pod that needs no replacement."""
+        """Whether ``keepAvailable`` has added surge to a pod that needs no replacement.
+
+        Raises ClusterFailure.
+        """
         if self._lists_surge(pod.namespace, uid):
             return False
         waits = self._core.waits
         hold = waits.hold_of(pod, uid)
         if not hold.status.workload.is_surged:  # the cache may not show the answer yet
-            with suppress(ClusterFailure):
-                hold = await waits.holds.refresh(hold)
+            hold = await waits.holds.refresh(hold)
         return not hold.status.workload.is_surged
 
     async def policy_limit(self, pod: Key, uid: str) -> WaitDecision | None:

@@ -6,10 +6,11 @@ from typing import TypeAlias
 
 from cluster.client import Cluster
 from cluster.event import ObjectReference
-from cluster.failures import Forbidden, Rejected
+from cluster.failures import ClusterFailure, Rejected
 from cluster.recorder import Record
 from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import WorkItem
+from controller.surge._denials import is_denial
 from controller.surge._interference import Interference
 from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
 from controller.surge._observer import Basis, DeploymentObserver, Observation
@@ -88,7 +89,9 @@ class Scaler:
             self._observer.invalidate(item)
         try:
             await self._writer.write(item.key, write, observed, surge)
-        except (Forbidden, Rejected) as failure:
+        except ClusterFailure as failure:
+            if not is_denial(failure):
+                raise
             if isinstance(write, SetMinReplicaCount) and write.replicas < 1:
                 await self._keep_one_replica(item, write, observed, failure.explanation)
                 return

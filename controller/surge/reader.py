@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import structlog
 from cachetools import LRUCache, TTLCache
 
+from cluster._permissions import is_refusal_final
 from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
@@ -231,6 +232,8 @@ class Reader:
             try:
                 found = await get_or_none(self._cluster, _CLAIMS, claim) or {}
             except Forbidden as failure:
+                if not is_refusal_final(failure):
+                    raise
                 _log.warning("cannot check a volume's access modes", error=failure.explanation)
             # The status has the modes of the bound volume, which may exceed the requested ones.
             modes = found.get("status", {}).get("accessModes")
@@ -267,6 +270,8 @@ class Reader:
             try:
                 found = await get_or_none(self._cluster, NODES, Key("", name))
             except Forbidden as failure:
+                if not is_refusal_final(failure):
+                    raise
                 _log.warning("cannot check the topology spread", error=failure.explanation)
             node = self._nodes[name] = decode(TopologyNode, found) if found else TopologyNode()
         return node

@@ -15,6 +15,7 @@ from cachetools import LRUCache, TTLCache
 from msgspec.structs import replace
 from prometheus_client import CollectorRegistry, Counter
 
+from cluster._permissions import is_refusal_final, retry_until_decided
 from cluster._policy_cache import PolicyCache
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
@@ -28,6 +29,7 @@ from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge._causes import find_expired_limit, time_to_limit
+from controller.surge._denials import reports_denial
 from controller.surge._field_owners import field_owners
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
@@ -170,9 +172,9 @@ class SurgeReconciler:
     async def _retry_until_success(self, action: Callable[[], Awaitable[None]]) -> None:
         for wait in backoff_delays():
             try:
-                await action()
+                await retry_until_decided(action)
             except Forbidden as failure:
-                if self._settings.respond is None:
+                if self._settings.respond is None and is_refusal_final(failure):
                     return  # surge is disabled and lacks the permission, so it stored nothing
                 _log.warning(failure.explanation)
                 await asyncio.sleep(PERMISSION_SECONDS)
@@ -230,7 +232,7 @@ class SurgeReconciler:
 
         Failure and cancellation both undo the surge, but a failure spares a pod that is starting.
         """
-        if self._states and await self._states.is_unneeded(pod, uid):
+        if await self._is_unneeded(pod, uid):
             return None
         waiter = WaitingTurn(uid, since, tell, asyncio.get_running_loop().create_future())
         self._waiters[uid] = waiter
@@ -248,6 +250,18 @@ class SurgeReconciler:
             if self._states:
                 await self._states.await_quick_stop(pod.namespace, uid)
         return problem
+
+    async def _is_unneeded(self, pod: Key, uid: str) -> bool:
+        delays = backoff_delays()
+        while self._states:
+            try:
+                return await self._states.is_unneeded(pod, uid)
+            except ClusterFailure as failure:
+                if is_refusal_final(failure):
+                    return True  # without access to holds, no policy has asked for a replacement
+                _log.warning("cannot read a pod's hold; retrying", pod=str(pod), error=str(failure))
+                await asyncio.sleep(retry_delay(failure, next(delays)))
+        return False
 
     async def _wait_for_replacement(
         self, pod: Key, waiter: WaitingTurn
@@ -430,8 +444,8 @@ class SurgeReconciler:
 
     def _is_rejection_final(self, namespace: str, deployment: model.Deployment) -> bool:
         """Whether the API server will keep rejecting new pods, if it does now."""
-        if deployment.trouble is None or "Internal error" in deployment.trouble.message:
-            return False  # an admission webhook is unavailable
+        if deployment.trouble is None or not reports_denial(deployment.trouble.message):
+            return False
         if "quota" not in deployment.trouble.message:
             return True
         surges = (each.surge for _, each in self._store if each.namespace == namespace)

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
+from cluster._permissions import is_refusal_final
 from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
@@ -59,10 +60,7 @@ class SurgePolicyManager:
     async def reconcile_policy(self) -> None:
         """Create, update or delete the surge responder's ClusterResponderPolicy."""
         if self._pods is None:
-            # Without the permission, this controller never created a policy.
-            with suppress(NotFound, Forbidden):
-                policy = await self._cluster.get(CLUSTER_POLICIES, self._key)
-                await self._cluster.delete(CLUSTER_POLICIES, self._key, policy["metadata"]["uid"])
+            await self._delete_policy()
             return
         document = {
             "apiVersion": POLICY_API_VERSION,
@@ -76,3 +74,13 @@ class SurgePolicyManager:
         stored = await self._cluster.apply(CLUSTER_POLICIES, self._key, document, manager=MANAGER)
         if self._watched is not None:
             self._watched.cache_response(stored)  # or a late watch would make it look deleted
+
+    async def _delete_policy(self) -> None:
+        try:
+            with suppress(NotFound):
+                policy = await self._cluster.get(CLUSTER_POLICIES, self._key)
+                await self._cluster.delete(CLUSTER_POLICIES, self._key, policy["metadata"]["uid"])
+        except Forbidden as failure:
+            # Without the permission, this controller never created a policy.
+            if not is_refusal_final(failure):
+                raise

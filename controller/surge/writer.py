@@ -6,9 +6,10 @@ from typing import Final
 import structlog
 
 from cluster.client import Cluster, Document
-from cluster.failures import Forbidden, Rejected
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
+from controller.surge._denials import is_denial
 from controller.surge._field_owners import FieldOwner, with_field_owners
 from controller.surge._keda import MINIMUM_FIELD, SCALED_OBJECTS, UNSET, SetMinReplicaCount
 from controller.surge._scale_up_delay import scale_up_delay
@@ -88,7 +89,9 @@ class SurgeWriter:
             deployment = seen.document if replicas else None
             if deployment and (released := metadata_without_own_manager(deployment)):
                 await self._cluster.merge(DEPLOYMENTS, key, {"metadata": released})
-        except (Forbidden, Rejected) as failure:
+        except ClusterFailure as failure:
+            if not is_denial(failure):
+                raise
             _log.warning(
                 "cannot release field ownership after a surge",
                 namespace=key.namespace,

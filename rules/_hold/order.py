@@ -129,7 +129,12 @@ def extends_wait(limit: datetime, own_limit: datetime | None) -> bool:
 
 
 def is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
-    """cluster-autoscaler removes its taint between two attempts, and while it is paused."""
+    """Whether the pod's node is being drained, or may be because it cannot be read.
+
+    cluster-autoscaler removes its taint between two attempts, and while it is paused.
+    """
+    if not inputs.node.is_known:
+        return True
     return inputs.node.is_drained or hold.status.cordoned or hold.status.deferred
 
 

@@ -235,3 +235,7 @@ def test_tied_pod_still_asks_for_a_turn_and_no_pod_waits_for_it():
 def test_tied_pod_waits_for_a_replica_only_if_that_one_can_move(is_tied):
     replica = neighbor(NO_ROOM)._replace(is_tied=is_tied)
     assert has_pod_to_await(called(serving()), TIED.workload, [replica], at(0)) is not is_tied
+
+
+def test_pod_goes_last_if_its_node_cannot_be_read():
+    assert plan(ALONE, job(), seen=serving(node=NodeState())) == AFTER_JOB

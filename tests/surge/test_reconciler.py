@@ -52,6 +52,10 @@ async def test_surge_sends_heartbeats_while_a_policy_holds_the_pod():
         ("is forbidden: exceeded quota: pods", True, False),
         ('admission webhook "a" denied the request', True, True),
         ('Internal error occurred: failed calling webhook "a"', False, False),
+        ('pods is forbidden: User "replicaset-controller" cannot create resource', False, False),
+        ('pods "web-" is forbidden: not yet ready to handle request', False, False),
+        ("Unauthorized", False, False),
+        ("etcdserver: request timed out", False, False),
     ],
 )
 async def test_surge_keeps_waiting_after_a_rejected_replacement_only_if_that_may_be_temporary(

@@ -8,13 +8,16 @@ from typing import Final
 import structlog
 from cachetools import TTLCache
 
+from cluster._permissions import is_refusal_final
+from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import Forbidden, NotFound, Rejected
+from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES, PODS
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError
+from controller.surge._denials import is_denial
 from controller.surge._karpenter.plan import Need, need_of, plan_mark
 from controller.surge._pod_states import PodStates
 from controller.surge.deployments import MetadataOnlyObject, ReplicaPod
@@ -97,7 +100,9 @@ class KarpenterMarker:
             self._learn_pod(written)
         except NotFound:
             pass
-        except (Forbidden, Rejected) as failure:
+        except ClusterFailure as failure:
+            if not is_denial(failure):
+                raise
             self._rejected[metadata.uid] = True
             _log.warning(
                 "cannot change karpenter.sh/do-not-disrupt, so Karpenter may launch an extra node",
@@ -136,10 +141,11 @@ class KarpenterMarker:
 
     async def _read_node(self, name: str) -> ObjectMeta:
         """Return the node's metadata, which is empty if it does not exist or may not be read."""
-        node = ObjectMeta()
-        if name:
-            with suppress(Forbidden, NotFound):
-                found = await self._cluster.get(NODES, Key("", name))
-                node = decode(MetadataOnlyObject, found).metadata
-        self._nodes[name] = node
+        try:
+            found = await get_or_none(self._cluster, NODES, Key("", name)) if name else None
+        except Forbidden as failure:
+            if not is_refusal_final(failure):
+                raise
+            found = None
+        node = self._nodes[name] = decode(MetadataOnlyObject, found or {}).metadata
         return node

@@ -1,0 +1,97 @@
+"""An error that lasts a moment is no answer: surge neither gives up, nor skips a check."""
+
+import asyncio
+from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+
+from cluster import _permissions
+from cluster.failures import (
+    Forbidden,
+    Rejected,
+    ServerFailure,
+    TooManyRequests,
+    Unauthenticated,
+    Unreachable,
+)
+from cluster.key import Key
+from controller._availability.ties import TiedPods
+from controller.surge import reconciler
+from controller.surge._autoscaler_owner import read_autoscaler_owner
+from controller.surge._pod_states import PodStates
+from controller.surge.reader import Reader
+from controller.surge.registration import SurgePolicyManager
+from rules._hold.record import EvictionHold, WorkloadStatus
+from tests.surge.world import NAMESPACE, Leader, World
+
+POD = Key(NAMESPACE, "web-rs-1")
+ERRORS = {
+    "401": Unauthenticated("Unauthorized", "get pods", refused_seconds=0),
+    "first 403": Forbidden("forbidden", "get pods", refused_seconds=0),
+    "later 403": Forbidden("forbidden", "get pods", was_granted=True, refused_seconds=1),
+    "starting admission": Rejected("forbidden: not yet ready to handle request"),
+    "429": TooManyRequests("too many requests"),
+    "500": ServerFailure("etcdserver: leader changed"),
+    "timeout": Unreachable("timed out"),
+}
+KEDA = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web", "controller": True}
+OPTIONAL_READS = {
+    "tie": lambda world: TiedPods(world).read(SimpleNamespace(uid=POD.name, key=POD)),
+    "claim": lambda world: Reader(world, has_autoscalers=False)._is_exclusive(POD),
+    "topology": lambda world: Reader(world, has_autoscalers=False)._get_node("node-1"),
+    "node pool": lambda world: Leader(world).reconciler._karpenter._read_node("node-1"),
+    "policy": lambda world: SurgePolicyManager(world, "surge", None).reconcile_policy(),
+    "ScaledObject": lambda world: read_autoscaler_owner(
+        world, NAMESPACE, {"metadata": {"ownerReferences": [KEDA]}}, None
+    ),
+}
+
+pytestmark = pytest.mark.parametrize("error", ERRORS.values(), ids=ERRORS)
+
+
+@pytest.fixture(autouse=True)
+def _retry_at_once(monkeypatch):
+    monkeypatch.setattr(_permissions, "_RETRY_SECONDS", 0)
+    monkeypatch.setattr(reconciler, "retry_delay", lambda *_: 0)
+
+
+class FlakyWorld(World):
+    """Fails the request that follows ``successes`` others."""
+
+    def __init__(self, error, successes):
+        super().__init__(web=1)
+        self.error, self.successes = error, successes
+
+    async def _answer(self):
+        await asyncio.sleep(0)
+        self.successes -= 1
+        if self.successes == -1:
+            raise self.error
+
+
+async def test_pod_is_replaced_whichever_request_fails_once(error):
+    await Leader(healthy := FlakyWorld(error, 1000)).lead([POD.name])
+    for successes in range(1000 - healthy.successes):
+        leader = Leader(world := FlakyWorld(error, successes))
+        await leader.lead([POD.name])
+        assert [pod["metadata"]["name"] for pod in world.pods("web")] == ["web-rs-2"], successes
+        assert (world.least, world.left()) == ({"web": 1}, []), successes
+
+
+@pytest.mark.parametrize("read", OPTIONAL_READS.values(), ids=OPTIONAL_READS)
+async def test_only_a_missing_permission_makes_a_read_optional(error, read):
+    await read(FlakyWorld(Forbidden("forbidden", "get it", refused_seconds=10), 0))
+    with pytest.raises(type(error)):
+        await read(FlakyWorld(error, 0))
+
+
+async def test_unreadable_hold_does_not_mean_that_the_pod_needs_no_replacement(error):
+    surged = EvictionHold().with_status(workload=WorkloadStatus(protection="Surge"))
+    core = Mock()
+    core.waits.hold_of.return_value = EvictionHold()
+    core.waits.holds.refresh = AsyncMock(side_effect=[error, surged])
+    surges = Leader(World(web=1)).reconciler
+    surges._states = PodStates(core)
+    surges._states._lists_surge = lambda *_: False
+    assert not await surges._is_unneeded(POD, POD.name)
