@@ -56,15 +56,11 @@ from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_mat
 from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
-from tests import compat
 from tests.chart.rendering import render
-from tests.compat import RELEASED
+from tests.compat import RELEASED, RELEASES, every_release
 from tests.surge.test_keda import KedaWorld
 from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader
 from webhook.gate.progress import read_gate_request
-
-RELEASES = [each for each in compat.RELEASES if (RELEASED / each / "objects.jsonl").exists()]
-every_release = pytest.mark.parametrize("release", RELEASES)
 
 
 def lines(release, file):
@@ -319,6 +315,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("a20ca2d8", 47),
         ("773fa55d", 61),
         ("9c0103e5", 67),
+        ("29065d37", 72),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):

@@ -1,4 +1,4 @@
-"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 9).
+"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 10).
 
 Each release's webhook and controller wrote holds.jsonl on a real API server, with
 ``annotateHeldNodes`` on. The file also has the pods, nodes, policies and requests. Each pod has a
@@ -87,6 +87,7 @@ SNAPSHOTS = (
     Snapshot("a20ca2d8/holds.jsonl", "crd-1-30-3", parse_time("2026-12-28T04:10:02Z")),
     Snapshot("773fa55d/holds.jsonl", "crd-1-30-3", parse_time("2026-12-29T01:31:06Z")),
     Snapshot("9c0103e5/holds.jsonl", "crd-1-30-1", parse_time("2026-12-29T15:47:31Z")),
+    Snapshot("29065d37/holds.jsonl", "crd-1-30-1", parse_time("2026-12-31T11:28:16Z")),
 )
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 
@@ -110,11 +111,18 @@ def hold_document(snapshot, pod):
     return document
 
 
+class WorldWithVolumes(HoldWorld):
+    def __init__(self, chance):
+        super().__init__(chance)
+        for resource in ("persistentvolumeclaims", "persistentvolumes"):
+            self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
+
+
 class RecordedCluster:
     """The simulated cluster with recorded objects, from the time of the recording."""
 
     def __init__(self, documents, time):
-        self.world = HoldWorld(random.Random(1))
+        self.world = WorldWithVolumes(random.Random(1))
         self.gate = None
         self.world.jumped = time - START - timedelta(seconds=self.world.seconds)
         with self.world.change() as store:

@@ -8,8 +8,9 @@ from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
 from controller.surge._field_owners import FieldOwner, field_owners
 from rules._hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
-from tests.compat.test_stored_data import RELEASES, stored
-from tests.compat.test_stored_workloads import FORMAT_9, since_format_8
+from tests.compat import RELEASES
+from tests.compat.test_stored_data import stored
+from tests.compat.test_stored_workloads import FORMAT_9, FORMAT_10, since_format_8
 from tests.surge.test_keda import ManagedWorld
 from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
@@ -132,8 +133,9 @@ async def test_surge_finishes_with_the_replacement_that_an_earlier_release_start
 @pytest.mark.parametrize(
     ("deployment", "own"), [("marked", {}), ("guarded", {DO_NOT_DISRUPT: "1s"})]
 )
-async def test_canceled_stored_surge_removes_its_mark_for_karpenter(deployment, own):
-    world = RecordedSurge(FORMAT_9, deployment)
+@pytest.mark.parametrize("snapshot", [FORMAT_9, FORMAT_10], ids=lambda each: each.release)
+async def test_canceled_stored_surge_removes_its_mark_for_karpenter(snapshot, deployment, own):
+    world = RecordedSurge(snapshot, deployment)
     assert KARPENTER_MARK in world.pod(world.old)["metadata"]["annotations"]
     await Leader(world).lead([])
     assert (world.replicas(deployment), world.pod_names(deployment)) == (1, [world.old])

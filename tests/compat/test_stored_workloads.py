@@ -1,8 +1,9 @@
-"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 9).
+"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 10).
 
 Format 7 is format 6 plus ``keepAvailable``, the holds' ``status.workload`` and surge's field
 owners. Format 8 adds the holds' last place and count of ready pods, and surge's scale-up delay.
-Format 9 adds surge's mark for Karpenter.
+Format 9 adds surge's mark for Karpenter. Format 10 adds tied pods, the workloads of virtual
+clusters, and the controller's failure condition.
 
 Each release's webhook and controller wrote workloads.jsonl on a real API server, and
 test_stored_surges.py takes over its surges. Each workload was healthy, on a node of its own, when
@@ -16,7 +17,7 @@ its drain began:
 - ``budgeted``, ``single``: the gate admitted a call, which a PDB then refused. The workloads are a
   Deployment with two pods and a StatefulSet with one.
 
-Formats 8 and 9 also have these:
+Format 8 and later also have these:
 
 - ``last``: a StatefulSet's only pod goes last, after the pod ``last-job`` that a policy holds.
 - ``late``: a single pod waits for surge, and goes last after ``late-job`` if that fails.
@@ -24,10 +25,16 @@ Formats 8 and 9 also have these:
 - ``delayed``: a pod with its own deletion cost and scale-up delay waits for surge.
 - ``starting``: surge has timed out, and keeps the replacement that is starting.
 
-Only format 9 has these:
+Format 9 and later also have these:
 
 - ``marked``, ``guarded``: a single pod on a node of Karpenter waits for surge. The second had its
   own ``do-not-disrupt``.
+
+Only format 10 has these:
+
+- ``tied``: one of a StatefulSet's two pods on local volumes goes last, after ``tied-job``.
+- ``virtual``: like ``waiting``, but the pods were created with vcluster's owner and annotations.
+- ``failing``, in failure.jsonl: a ResourceQuota forbids the Eviction of a pod with a responder.
 """
 
 import asyncio
@@ -36,11 +43,17 @@ from datetime import timedelta
 
 import pytest
 
+from cluster.key import Key
 from cluster.resources import CONFIG_MAPS
+from controller.eviction.planning.writes import status_write
 from controller.surge.reconciler import SurgeSettings
+from rules._controller_failure import FAILURE_CONDITION, controller_failure
+from rules.api import EvictionRequest
+from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from rules.times import parse_time
 from tests.autoscaler.test_add_on import in_virtual_time, usher
+from tests.compat.test_stored_data import assert_nothing_lost
 from tests.compat.test_stored_drains import CALLER, RecordedCluster, Snapshot, pod_of
 from tests.controller.program import states
 from tests.surge.world import STATE_CONFIG_MAP
@@ -48,13 +61,15 @@ from tests.surge.world import STATE_CONFIG_MAP
 FORMAT_7 = Snapshot("a20ca2d8/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-28T04:10:08Z"))
 FORMAT_8 = Snapshot("773fa55d/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-29T01:31:26Z"))
 FORMAT_9 = Snapshot("9c0103e5/workloads.jsonl", "crd-1-30-2", parse_time("2026-12-29T15:48:03Z"))
+FORMAT_10 = Snapshot("29065d37/workloads.jsonl", "crd-1-30-2", parse_time("2026-12-31T11:28:29Z"))
+FAILURE = Snapshot("29065d37/failure.jsonl", "crd-1-30-3", parse_time("2026-12-31T11:28:30Z"))
 RETRY_SECONDS = 5
 
 every_format = pytest.mark.parametrize(
-    "snapshot", [FORMAT_7, FORMAT_8, FORMAT_9], ids=lambda each: each.release
+    "snapshot", [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10], ids=lambda each: each.release
 )
 since_format_8 = pytest.mark.parametrize(
-    "snapshot", [FORMAT_8, FORMAT_9], ids=lambda each: each.release
+    "snapshot", [FORMAT_8, FORMAT_9, FORMAT_10], ids=lambda each: each.release
 )
 
 
@@ -202,3 +217,52 @@ async def test_pod_that_waited_for_other_eviction_calls_is_admitted_early_if_non
         limit = parse_time(drain.recorded["arriving-0"]["limitTime"])
         await drain.sleep_until(limit - timedelta(seconds=30))
         assert await drain.admits("arriving-0")
+
+
+@in_virtual_time
+async def test_tied_pod_stays_held_after_an_upgrade_until_the_other_held_pod_is_gone():
+    async with taken_over(FORMAT_10, "tied") as drain:
+        recorded = drain.recorded["tied-0"]["workload"]
+        assert recorded["protection"] == "GoesLast"
+        await drain.expect_held(drain.pods, drain.now + timedelta(minutes=11), retry_seconds=60)
+        assert drain.world.hold_status(drain.uids["tied-0"])["workload"] == recorded
+        drain.world.end_pod("tied-job", timedelta())
+        await asyncio.sleep(RETRY_SECONDS)
+        assert await drain.admits("tied-0")
+
+
+@in_virtual_time
+async def test_pods_of_a_virtual_workload_keep_taking_turns_after_an_upgrade():
+    async with taken_over(FORMAT_10, "virtual") as drain:
+        await drain.expect_held(drain.pods, drain.now + timedelta(minutes=1))
+        for pod in drain.pods:
+            workload = drain.world.hold_status(drain.uids[pod])["workload"]
+            assert workload == drain.recorded[pod]["workload"]
+            assert workload["name"] == "VirtualDeployment/tenant/default/virtual"
+        drain.world.set_ready(drain.world.store.pods["virtual-3"], "True")
+        await asyncio.sleep(RETRY_SECONDS)
+        assert sorted([await drain.admits(pod) for pod in drain.pods]) == [False, True]
+
+
+def test_failure_condition_decodes_in_full():
+    (document,) = (each for each in FAILURE.documents() if each["kind"] == "EvictionRequest")
+    request = decode_model(EvictionRequest, document)
+    assert_nothing_lost(document, request)
+    assert "exceeded quota: objects" in controller_failure([request])
+
+
+@in_virtual_time
+async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gone():
+    drain = Drain(FAILURE, "failing")
+    store = drain.world.store
+    ((name, request),) = store.requests.items()
+    # Only its field manager can remove the condition, so give it that of the release.
+    key = Key(request["metadata"]["namespace"], name)
+    write = status_write("evictionrequests", key, request["status"])
+    drain.world.apply(write, "usher-controller-failures")
+    assert FAILURE_CONDITION in str(store.requests[name])
+    async with usher(drain.world) as drain.gate:
+        await asyncio.sleep(RETRY_SECONDS)
+        assert not await drain.admits("failing")
+        assert states(store.evictions["pod-1-failing"])["db.acme.io/failover"] == "Active"
+        assert FAILURE_CONDITION not in str(store.requests[name])
