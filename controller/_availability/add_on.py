@@ -78,7 +78,7 @@ class AvailabilityAddOn(AddOn):
         self._records: defaultdict[Key, set[str]] = defaultdict(set)
         """The names of the records that concern each workload."""
         self._turns: dict[Key, WorkloadTurn] = {}
-        self._tied = TiedPods(core.cluster)
+        self._tied = TiedPods(core.cluster, core.view.pods)
         self._neighbors = Neighbors(core, self._tied)
         self._unready = UnreadyTimes(core.cluster)
         self._is_running = False

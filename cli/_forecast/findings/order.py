@@ -1,7 +1,7 @@
 """The pods that go last on their node, and those that stay down because they do not."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from datetime import timedelta
 from typing import Final
 
@@ -12,6 +12,7 @@ from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.platform_drains import NodeDrain, node_drains
 from cli._forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli._forecast.prediction.replicas import node_bound_workloads
+from cli._forecast.prediction.volume_ties import find_unseen_ties
 from cli._forecast.preflight.availability import keeps_available, predict_protection
 from cli._forecast.preflight.order import GOES_LAST, describe_last_place, is_held_for_itself
 from cluster.key import Key
@@ -39,6 +40,11 @@ def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
         keys = {key for key in keys if forecast.strandings[key].shortage.need.is_pinned}
     tied = (each for each in forecast.evictions if each.pod.key in forecast.state.context.tied)
     keys |= {each.pod.key for each in tied if _is_kept_replica(each, forecast)}
+    kept = (each for each in forecast.evictions if _is_kept_replica(each, forecast))
+    # The last ready pods of a workload go last, whether they are tied or not.
+    early = (each.pod for each in kept if each.pod.workload_key not in bound)
+    unseen = find_unseen_ties(forecast.state, early)
+    keys |= unseen
     for drain in node_drains(forecast) if keys else ():
         for position, group in enumerate(drain.groups):
             workloads = defaultdict[Key, list[PodForecast]](list)
@@ -46,7 +52,7 @@ def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
                 workloads[each.pod.workload_key].append(each)
             for pods in workloads.values():
                 if not (is_kept_by_pdb(pods) or any(e.outcome is Outcome.BLOCKED for e in pods)):
-                    yield from _describe_outage(pods[0], drain, position, forecast)
+                    yield from _describe_outage(pods[0], drain, position, forecast, unseen)
 
 
 @FINDINGS.note(GOES_LAST, is_abridged=True)
@@ -63,13 +69,15 @@ def _is_kept_replica(each: PodForecast, forecast: Forecast) -> bool:
 
 
 def _describe_outage(
-    own: PodForecast, drain: NodeDrain, position: int, forecast: Forecast
+    own: PodForecast, drain: NodeDrain, position: int, forecast: Forecast, unseen: Collection[Key]
 ) -> Iterator[Occurrence]:
     """Add up the holds that can follow the eviction of ``own``, whose group has ``position``."""
     beside, *behind = (_longest_held(each, own, forecast) for each in drain.groups[position:])
     later = [each for each in behind if each]
     held, length = later, sum((each.wait for each in later), timedelta())
     cause, remedy = _why_not_last(own, forecast)
+    if own.pod.key in unseen and not own.result.wait.after:
+        cause, remedy = "the controller cannot tell that its volume fits no other node", _HELD_FIRST
     own_wait = own.wait if own.result.wait.holds_now else timedelta()
     if cause and beside and beside.wait > own_wait:
         held, length = [beside, *later], length + beside.wait - own_wait

@@ -19,6 +19,7 @@ from cli._forecast.prediction.strandings import RoomEstimate, Stranding, find_st
 from cli._forecast.prediction.surges import find_obstacles
 from cli._forecast.prediction.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._forecast.prediction.unready import Recoveries
+from cli._forecast.prediction.volume_ties import with_volume_ties
 from cli._forecast.prediction.warnings import SubjectWarning, find_warnings
 from cli._forecast.prediction.webhooks import (
     Deadlock,
@@ -107,6 +108,7 @@ def _predict_each_pod(
     """
     completed = with_all_pods(state.context, state.pods, state.pods, state.workload_objects)
     state = replace(state, context=with_denied_surges(completed, state.pods))
+    state = with_volume_ties(state)
     pods = _selected_pods(state, selection)
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
     strandings, room = find_strandings(state, selection)
