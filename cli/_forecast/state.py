@@ -112,6 +112,14 @@ class ClusterState:
         return self.leadership.lease.namespace if self.leadership else ""
 
     @property
+    def leader_pod(self) -> DrainedPod | None:
+        """Usher's leader, if it is among the pods. Its identity is ``<pod>_<UUID>``."""
+        if self.leadership is None:
+            return None
+        key = self.own_namespace, self.leadership.leader.partition("_")[0]
+        return next((pod for pod in self.pods if pod.key == key), None)
+
+    @property
     def does_gate_hold(self) -> bool:
         gate = self.gate
         return self.is_registered(GATE_WEBHOOKS) and not gate.has_failed and gate.mode == "hold"

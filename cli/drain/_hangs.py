@@ -12,6 +12,7 @@ from cli._forecast.preflight.results import PreflightResult
 from cli._forecast.reading.drain import DrainReading, read_for_drain
 from cli._forecast.reading.preflight import explain_denials
 from cli._forecast.state import ClusterState
+from cli.drain._own_controller import with_lost_controller
 from cli.drain.spec import DrainSpec
 from cluster.client import Cluster
 from rules.texts import printable
@@ -51,7 +52,8 @@ def _judge(
     remarks = DrainRemarks(forecast, results, waits_for_deletion=waits_for_deletion)
     _print_unknown(explain_denials(reading.denials))
     _print_unknown([_TOO_LARGE] if reading.is_too_large else remarks.doubts())
-    return remarks.results()
+    results = remarks.results()
+    return with_lost_controller(results, forecast, spec) if reading.has_all_nodes else results
 
 
 def _print_unknown(causes: Iterable[str]) -> None:

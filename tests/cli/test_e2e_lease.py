@@ -13,6 +13,7 @@ from cluster.controller_lease import PAUSED
 from cluster.key import Key
 from cluster.leader_election import format_micro_time
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
+from rules.api import RESPONDERS_ANNOTATION
 from tests.chart.rendering import render
 from tests.controller.program import running
 from tests.controlplane import Mode
@@ -197,3 +198,27 @@ def test_role_without_list_permission_can_pause_and_gets_a_warning(cluster, comm
     assert doubt in command("status", identity="oncall").stderr
     assert command("resume", identity="oncall").exit_code == 0
     assert annotations_of(cluster, LEFTOVER) == {}
+
+
+def test_dry_run_fails_if_the_leader_has_no_other_node(cluster, command):
+    create_lease(cluster, LEFTOVER, SETTINGS, age=0, duration=3600)
+    assert cluster.api("POST", "/api/v1/nodes", {"metadata": {"name": "only"}}).ok
+    cluster.plane.kubectl("cordon", "node", check=True)
+    responders = json.dumps([{"name": "db.acme.io/failover", "priority": 10_000}])
+    pods = "/api/v1/namespaces/usher-system/pods"
+    leader = {"name": "killed", "labels": {"app.kubernetes.io/part-of": "usher"}}
+    try:
+        for metadata in (
+            leader,
+            {"name": "db", "annotations": {RESPONDERS_ANNOTATION: responders}},
+        ):
+            spec = {"nodeName": "only", "containers": [{"name": "c", "image": "c"}]}
+            assert cluster.api("POST", pods, {"metadata": metadata, "spec": spec}).ok
+        dry_run = ("drain", "only", "--force", "--dry-run=client")
+        whole = command(*dry_run)
+        assert (whole.exit_code, "Usher's only controller" in whole.stdout) == (1, True), whole
+        assert command(*dry_run, "--pod-selector=app.kubernetes.io/part-of!=usher").exit_code == 0
+    finally:
+        cluster.api("DELETE", f"{pods}?gracePeriodSeconds=0")
+        cluster.api("DELETE", "/api/v1/nodes/only")
+        cluster.plane.kubectl("uncordon", "node", check=True)

@@ -10,7 +10,6 @@ from cli._forecast.prediction.platform_drains import doubtful_holds
 from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of, find_skips
 from cli._forecast.prediction.pods import PodForecast
 from cli._forecast.scheduling.pools import EXPENDABLE_BELOW
-from cli._forecast.state import ClusterState
 
 _SPOT_LABELS: Final = {
     "karpenter.sh/capacity-type": "spot",
@@ -20,6 +19,7 @@ _SPOT_LABELS: Final = {
     "kubernetes.azure.com/priority": "spot",
     "kubernetes.azure.com/scalesetpriority": "spot",
 }
+ONLY_NODE: Final = "only-node"
 WITHOUT_USHER: Final = "app.kubernetes.io/part-of!=usher"
 """A pod selector for all pods but those of the chart."""
 FINDINGS: Final = Findings()
@@ -82,10 +82,10 @@ def _expendable(each: PodForecast, autoscaler: Autoscaler) -> Iterator[Occurrenc
     )
 
 
-@FINDINGS.note("only-node")
+@FINDINGS.note(ONLY_NODE)
 def _on_only_node(forecast: Forecast) -> Iterator[Occurrence]:
     """A drain of the only node would evict Usher before the pods that it holds."""
-    if len(forecast.state.nodes) == 1 and _has_leader_pod(forecast.state):
+    if len(forecast.state.nodes) == 1 and forecast.state.leader_pod:
         for each, _ in _protected_pods(forecast):
             yield Occurrence(
                 each.subject,
@@ -93,11 +93,3 @@ def _on_only_node(forecast: Forecast) -> Iterator[Occurrence]:
                 "evicted, even after they have finished",
                 f"drain with --pod-selector '{WITHOUT_USHER}'",
             )
-
-
-def _has_leader_pod(state: ClusterState) -> bool:
-    """Whether Usher's leader runs in this cluster. Its identity is ``<pod>_<UUID>``."""
-    if state.leadership is None:
-        return False
-    leader = state.own_namespace, state.leadership.leader.partition("_")[0]
-    return any(pod.key == leader for pod in state.pods)

@@ -38,6 +38,7 @@ class DrainReading(NamedTuple):
     denials: Sequence[Forbidden]
     is_too_large: bool
     """Whether the cluster has too many pods to judge the replacements."""
+    has_all_nodes: bool
 
 
 async def read_for_drain(
@@ -48,15 +49,16 @@ async def read_for_drain(
     leaving = [pod for pod in state.pods if not (pod.has_ended or pod.stays_on_node)]
     state = await _with_webhooks(cluster, state, denials)
     state = await _with_gate_fault(cluster, state, leaving, denials)
-    needs_others = _waits_for_replacements(state, leaving)
+    needs_others = _waits_for_replacements(state, leaving) or state.leader_pod is not None
     is_too_large = needs_others and not is_dry_run and await _is_too_large(cluster, leaving)
     if needs_others and not is_too_large:
         pods = await list_pods_with_gaps(cluster, "", denials)
         state = await with_surroundings(cluster, replace(state, pods=pods), denials)
-    if not state.nodes:
+    has_all_nodes = bool(state.nodes)
+    if not has_all_nodes:
         state = await _without_other_nodes(cluster, state, nodes, denials)
     state = await with_quotas(cluster, state, denials)
-    return DrainReading(state, denials, is_too_large)
+    return DrainReading(state, denials, is_too_large, has_all_nodes)
 
 
 async def _with_webhooks(

@@ -154,7 +154,7 @@ SCENES = {
     ),
     "no-leader": (lambda: with_lease(lease("")), BLOCK),
     "paused": (lambda: with_lease(lease(**{"usher.dev/paused": "incident"})), BLOCK),
-    # These two stop other tools, but not the controller that evicts for usher drain.
+    # These two do not stop the controller, so usher drain may still finish.
     "gate-not-answering": (lambda: with_gate(Probe.FAILED_CLOSED), WARN),
     "gate-wrong-secret": (lambda: with_gate(Probe.ANSWERED, authentication="wrong"), WARN),
 }
