@@ -17,7 +17,7 @@ from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster._permissions import is_permission_missing
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated, WatchStalled
+from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
@@ -254,4 +254,4 @@ class StatusCache(Generic[PodT]):
 
 def _unread(informer: Informer[Any]) -> ClusterFailure | None:
     """Return why a resource cannot be read. Behind a proxy that cuts watches, lists still work."""
-    return None if isinstance(informer.failure, WatchStalled) else informer.failure
+    return informer.failure if informer.stale_reason else None
