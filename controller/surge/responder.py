@@ -1,5 +1,6 @@
 """Runs the surge responder on the responder SDK (the ``usher-responder`` distribution)."""
 
+import re
 from collections.abc import AsyncGenerator, Callable, Iterator
 from contextlib import aclosing, asynccontextmanager, contextmanager, suppress
 from datetime import datetime
@@ -23,6 +24,8 @@ from rules.decode import decode
 
 _WATCHES_PER_LIST: Final = 3
 """After these, about five minutes, the SDK lists again, and surge rereads all its Deployments."""
+_is_unserved: Final = re.compile("404 page not found|could not find the requested resource").search
+"""Matches a starting API server's 404. For a missing Eviction, the SDK would cancel the surge."""
 
 
 async def run(surges: SurgeReconciler, cluster: Cluster) -> None:
@@ -135,6 +138,7 @@ def _raise_as_sdk_errors() -> Iterator[None]:
     try:
         yield
     except NotFound as failure:
-        raise MissingError(str(failure)) from None
+        kind = ClusterError if _is_unserved(failure.message) else MissingError
+        raise kind(str(failure)) from None
     except ClusterFailure as failure:
         raise ClusterError(str(failure)) from None

@@ -2,11 +2,13 @@
 
 import asyncio
 from datetime import timedelta
+from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
+from usher_responder.evictions import ClusterError, MissingError
 
-from cluster.failures import Gone, Unreachable
+from cluster.failures import Gone, NotFound, Unreachable
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, PODS
 from cluster.watch import WatchEvent
@@ -172,3 +174,15 @@ async def test_responders_watch_is_resumed_from_its_last_version_until_that_expi
     async with SdkEvictionClient(world, lambda: None).follow(SURGE_RESPONDER) as (_, events):
         assert [each async for each in events] == []
     assert world.versions == ("", "1", "11")
+
+
+@pytest.mark.parametrize(
+    ("message", "is_missing"), [('evictions "a" not found', True), ("404 page not found", False)]
+)
+async def test_unserved_resource_is_no_deleted_eviction(message, is_missing):
+    async def get(*_):
+        raise NotFound(message)
+
+    with pytest.raises(ClusterError) as raised:
+        await SdkEvictionClient(SimpleNamespace(get=get), lambda: None).get("shop", "a")
+    assert isinstance(raised.value, MissingError) is is_missing
