@@ -30,6 +30,8 @@ _HANDLER_ATTEMPTS: Final = 50
 """With backoff, enough attempts to outlast the 20-minute heartbeat timeout."""
 _UNDO_ATTEMPTS: Final = 10
 """About two minutes of retries. The pod's next turn waits for them."""
+_WATCH_LAG_SECONDS: Final = 5.0
+"""A watch is replaced if it stays silent for this long after a read has shown a change."""
 
 _log = logging.getLogger("usher_responder")
 
@@ -99,12 +101,16 @@ class ResponderRunner:
             self._watch_limit = None
 
     def _on_missed_end(self, job: _TurnTask) -> None:
-        """Cancel a handler whose end the watch has not delivered, and replace that watch."""
+        """Cancel a handler whose end the watch has not delivered, and doubt that watch."""
         if job.is_over:
             return
         job.cancel()
+        if self._watch_limit and self._watch_limit.when() is None:
+            self._watch_limit.reschedule(asyncio.get_running_loop().time() + _WATCH_LAG_SECONDS)
+
+    def _trust_watch(self) -> None:
         if self._watch_limit and not self._watch_limit.expired():
-            self._watch_limit.reschedule(0)
+            self._watch_limit.reschedule(None)
 
     async def _list_and_watch(self) -> None:
         # A turn that ends while the list is under way may rightly be listed as active.
@@ -120,6 +126,7 @@ class ResponderRunner:
             for eviction in sorted(listed, key=creation_order):
                 self._on_changed(eviction, may_undo=eviction["metadata"]["uid"] not in superseded)
             async for eviction, is_deleted in events:
+                self._trust_watch()
                 if is_deleted:
                     self._on_deleted(eviction["metadata"]["uid"])
                 else:

@@ -101,8 +101,9 @@ def restore_to_before_the_turn(_evictions, eviction, _backup):
 
 
 @pytest.mark.parametrize("change", [withdraw, delete, delete_while_server_starts])
-def test_handler_is_canceled_and_undone_at_its_next_report(change):
-    assert play(keep_reporting, change, 6) == ["end", "undo"]
+def test_handler_is_canceled_at_its_next_report_and_undone_after_a_new_list(change):
+    assert play(keep_reporting, change, 5) == ["end"]
+    assert play(keep_reporting, change, 12) == ["end", "undo"]
 
 
 def test_failed_handler_is_not_retried_once_a_read_shows_the_end():
