@@ -40,6 +40,7 @@ _LONGEST_FIRST = (
     "outage/test_e2e_pool_upgrade.py",
     "outage/test_e2e_troubled_drains.py",
     "examples/test_e2e_playground.py",
+    "gate/test_e2e_two_api_servers.py",
     "gate/test_e2e_budgets.py",
     "gate/test_e2e_invariant.py",
     "wait/test_e2e_wait.py",

@@ -1,4 +1,4 @@
-"""A stand-in for a webhook's Service: one address that forwards to the current backends."""
+"""A stand-in for a Service or a load balancer: one address that forwards to its backends."""
 
 import itertools
 import selectors
@@ -28,7 +28,7 @@ class Service:
 
 
 @contextmanager
-def running_service() -> Iterator[Service]:
+def running_service(port: int = 0) -> Iterator[Service]:
     """A service without a backend yet."""
 
     class Forward(socketserver.BaseRequestHandler):
@@ -38,11 +38,12 @@ def running_service() -> Iterator[Service]:
                 _pump(self.request, backend)
 
     class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = True
         daemon_threads = True
         block_on_close = False
         request_queue_size = 128
 
-    with Server((_HOST, 0), Forward) as server:
+    with Server((_HOST, port), Forward) as server:
         service = Service(server)
         thread = threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True)
         thread.start()

@@ -18,7 +18,7 @@ _LATE: Final = 0.02
 T = TypeVar("T")
 
 
-def eventually(condition: Callable[[], T | None], what: str) -> T:
+def eventually(condition: Callable[[], T | None], what: str, patience: float = PATIENCE) -> T:
     """Poll until ``condition`` returns something true, and return it."""
     began = time.monotonic()
     while True:
@@ -26,8 +26,8 @@ def eventually(condition: Callable[[], T | None], what: str) -> T:
         if found := condition():
             return found
         answered = time.monotonic()
-        if answered - began > PATIENCE:
-            raise AssertionError(f"not in {PATIENCE:.0f} s: {what}")
+        if answered - began > patience:
+            raise AssertionError(f"not in {patience:.0f} s: {what}")
         pause = max(_PAUSE_PER_QUESTION * (answered - asked), _LATE * (answered - began))
         time.sleep(min(max(pause, _PAUSES[0]), _PAUSES[1]))
 

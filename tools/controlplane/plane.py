@@ -168,6 +168,36 @@ class ControlPlane:
         shutil.rmtree(self.folder / "home", ignore_errors=True)
         self.start_apiserver()
 
+    def apiserver_command(self, port: int) -> list[str]:
+        """Return the command line of an API server with this plane's etcd and credentials."""
+        options = ApiserverOptions(
+            port=port,
+            etcd_url=f"http://{HOST}:{self.etcd_port}",
+            credentials=Credentials.in_folder(self.folder),
+            token_file=self.folder / "tokens.csv",
+            feature_gates={**self.mode.feature_gates, **self._feature_gates},
+            runtime_config=self.mode.runtime_config,
+            audit_policy=self.folder / "audit-policy.json" if self._audit else None,
+            audit_log=self._audit_log if self._audit else None,
+            workloads=self._workloads,
+            real_pods=self._real_pods,
+            extra_arguments=self._extra_arguments,
+        )
+        return [str(binary_path(self.mode.apiserver)), *apiserver_arguments(options)]
+
+    def back_up_etcd(self, snapshot: Path) -> None:
+        """Write a snapshot of the running etcd to a file."""
+        self._etcdctl(f"--endpoints={HOST}:{self.etcd_port}", "snapshot", "save", str(snapshot))
+
+    def restore_etcd(self, snapshot: Path) -> None:
+        """Restart etcd from a snapshot, on a new port. Stop every API server first."""
+        if self._etcd is not None:
+            self._etcd.stop(patience=0)
+        data = self.folder / "etcd"
+        shutil.rmtree(data)
+        self._etcdctl("snapshot", "restore", str(snapshot), f"--data-dir={data}")
+        self._start_etcd()
+
     def start_controller_manager(self, *flags: str) -> None:
         """Start garbage collectors, disruption and namespace controller, until ``stop``.
 
@@ -199,6 +229,10 @@ class ControlPlane:
         self._start_part(parts.kubelet(self.kubeconfig(), keys, self.folder))
         for node in nodes:
             self.add_node(node)
+
+    def stop_kubelet(self) -> None:
+        """Stop the fake kubelet alone."""
+        self._others.pop("kubelet").stop(patience=0)
 
     def add_node(
         self,
@@ -369,28 +403,18 @@ class ControlPlane:
             else:
                 return
 
+    def _etcdctl(self, *arguments: str) -> None:
+        """Run etcdctl, which only the downloaded etcd has beside it."""
+        subprocess.run([self.binary("etcd").with_name("etcdctl"), *arguments], check=True)
+
     def _etcd_answers(self) -> bool:
         with socket.create_connection((HOST, self.etcd_port), timeout=1):
             return True
 
     def _start_apiserver_once(self) -> None:
-        options = ApiserverOptions(
-            port=self.port,
-            etcd_url=f"http://{HOST}:{self.etcd_port}",
-            credentials=Credentials.in_folder(self.folder),
-            token_file=self.folder / "tokens.csv",
-            feature_gates={**self.mode.feature_gates, **self._feature_gates},
-            runtime_config=self.mode.runtime_config,
-            audit_policy=self.folder / "audit-policy.json" if self._audit else None,
-            audit_log=self._audit_log if self._audit else None,
-            workloads=self._workloads,
-            real_pods=self._real_pods,
-            extra_arguments=self._extra_arguments,
-        )
         self._client = ApiClient(HOST, self.port, self.ca_file)
         self._apiserver = _log_of("kube-apiserver", self.folder)
-        program = str(binary_path(self.mode.apiserver))
-        self._apiserver.start([program, *apiserver_arguments(options)], environment())
+        self._apiserver.start(self.apiserver_command(self.port), environment())
         watched = [process for process in (self._apiserver, self._etcd) if process is not None]
         wait_until(self._apiserver_is_ready, *watched)
 
