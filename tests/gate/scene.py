@@ -122,7 +122,8 @@ class Node(Users):
         for event in self._events():
             reference = event["objectRef"]
             if reference.get("subresource") == "eviction" and _succeeded(event):
-                evicted.setdefault(reference["name"], event["stageTimestamp"])
+                if "dryRun" not in event["requestURI"]:
+                    evicted.setdefault(reference["name"], event["stageTimestamp"])
             elif event["user"]["username"] in RESPONDERS.values() and _succeeded(event):
                 pod = reference["name"].partition("-")[2].partition("-")[2]
                 reports[pod].append(event["requestReceivedTimestamp"])
