@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import Final
 
+from cluster._permissions import is_refusal_new
 from cluster.event import Event, pod_reference
 from cluster.failures import (
     ClusterFailure,
@@ -164,4 +165,5 @@ def _is_report_due(failing: _FailingItem, failure: ClusterFailure) -> bool:
     age = monotonic() - failing.since
     if failing.message:
         return age >= _REFRESH_SECONDS
-    return isinstance(failure, Rejected | Forbidden) or age >= _PATIENCE_SECONDS
+    is_denied = isinstance(failure, Rejected | Forbidden) and not is_refusal_new(failure)
+    return is_denied or age >= _PATIENCE_SECONDS

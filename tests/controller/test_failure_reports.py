@@ -110,6 +110,10 @@ async def test_other_failure_is_shown_only_if_it_is_a_lasting_rejection(scene, f
     assert await scene.after(failure, 15) == (failure.message if is_shown else "")
 
 
+async def test_refusal_of_a_starting_api_server_is_not_shown(scene):
+    assert await scene.after(Forbidden("no", "create evictions", refused_seconds=0.5)) == ""
+
+
 async def test_repeated_rejection_is_written_once_and_a_changing_one_once_a_minute(scene):
     for _ in range(3):
         await scene.after(Rejected("no quota"), 300)
