@@ -14,6 +14,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from http.client import HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.request import urlopen
@@ -80,7 +81,7 @@ class Traffic(Server):
             try:
                 get(service, timeout=self.timeout)
                 result["served"] += 1
-            except OSError as error:
+            except (OSError, HTTPException, ValueError) as error:  # the last two: a cut-off answer
                 if result["served"]:  # before that, the Service is still being set up
                     result["errors"].append(f"{time.strftime('%X')} {error}")
             time.sleep(0.1)

@@ -184,6 +184,20 @@ def is_ready(pod):
     return conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]
 
 
+def failed_calls(namespace, client, service):
+    """Return the errors that a pod of ``apps.Traffic`` has had with a Service so far.
+
+    A call to a pod that has exited may hang until its timeout, so wait for the current one to end.
+    """
+
+    def results():
+        return namespace.call(client, "results")[service]
+
+    before = results()
+    eventually(lambda: results() != before, f"another call to {service} ends")
+    return results()["errors"]
+
+
 def restarts(pods):
     kinds = ("initContainerStatuses", "containerStatuses")
     return sum(c["restartCount"] for pod in pods for k in kinds for c in pod["status"].get(k, ()))

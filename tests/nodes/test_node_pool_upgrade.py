@@ -11,7 +11,7 @@ from tests.docs.upgrade_guide import CANCEL, CHECK, CORDON, DRAIN_HELD, DRAIN_RE
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
 from tests.nodes import objects
-from tests.nodes.cluster import SYSTEM, is_ready
+from tests.nodes.cluster import SYSTEM, failed_calls, is_ready
 from tests.nodes.terminal import Terminal
 
 # tests/docs/test_e2e_upgrade_guide.py follows the same guide on a real API server.
@@ -111,7 +111,7 @@ def test_upgrade_keeps_a_job_and_its_dependency_running(cluster, pool, tmp_path)
                 "the released Job restarts on the new node",
             )
             assert _placement(shop)["db"] == before["db"]
-            assert calls_to_db()["errors"] == []
+            assert failed_calls(shop, before["report"][0], "db") == []
             shop.call(before["report"][0], "finish")
             eventually(draining.done, "the drain of the held pods ends")
         eventually(lambda: shop.get("job", "report")["status"].get("succeeded"), "the Job succeeds")

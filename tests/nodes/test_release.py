@@ -6,15 +6,15 @@ The tests pass in any order. In this order, the topology changes only once.
 import base64
 import itertools
 import json
-import operator
 import sys
 
 import pytest
 
+from tests.e2e.objects import request
 from tests.e2e.waiting import eventually, repeatedly
 from tests.examples.responding import documents
 from tests.nodes import objects
-from tests.nodes.cluster import SYSTEM, is_ready, restarts
+from tests.nodes.cluster import SYSTEM, failed_calls, is_ready, restarts
 
 pytestmark = pytest.mark.real_nodes
 
@@ -71,9 +71,12 @@ def release(cluster):
 
 
 def _validated_write(cluster):
-    """Return the error of a write that fails whenever the webhook cannot be called."""
-    policy = json.dumps(objects.policy("probe", objects.JOBS, atMost="1h"))
-    return cluster.attempt("create", "--dry-run=server", "--validate=false", "-f-", stdin=policy)
+    """Return the error of a write that fails whenever the webhook cannot be called.
+
+    A policy or a pod would not do, because their webhooks fail open.
+    """
+    probe = json.dumps(request("probe"))
+    return cluster.attempt("create", "--dry-run=server", "--validate=false", "-f-", stdin=probe)
 
 
 def _finish_job(namespace, name):
@@ -188,8 +191,7 @@ def test_node_with_both_leaders_and_every_kind_of_workload_is_drained(cluster, r
             drain.finish()
 
         eventually(lambda: _succeeded(db, "backup"), "the Job is complete")
-        traffic = db.call("traffic", "results")
-        assert traffic["web"]["errors"] == []
+        assert failed_calls(db, "traffic", "web") == []
         # A call to a pod that has just exited may fail only at its timeout.
         eventually(
             lambda: db.call("traffic", "results")["control"]["errors"],
@@ -242,13 +244,7 @@ def test_keep_available_loses_no_request_to_a_single_replica_or_a_pair(cluster, 
         with cluster.draining(node, "--pod-selector=app in (single, pair)") as drain:
             drain.finish()
 
-        # A call to a pod that has exited may hang until its timeout, so wait for later calls.
-        served = results("served", protected)
-        eventually(
-            lambda: all(map(operator.gt, results("served", protected), served)),
-            "the protected Services answer after the drain",
-        )
-        assert results("errors", protected) == [[], []]
+        assert [failed_calls(control, "traffic", each) for each in protected] == [[], []]
         eventually(lambda: all(results("errors", unprotected)), "calls to both controls fail")
         assert _on(node, shop) == []
         assert shop.get("deployment", "single")["spec"]["replicas"] == 1
@@ -311,6 +307,21 @@ def test_policy_alone_keeps_a_store_available_while_two_nodes_are_drained(cluste
             other.finish()
         assert state(store)["worst"] == 1
         assert not _on(first, store, "app=store") + _on(second, store, "app=store")
+
+
+@pytest.mark.exhaustive
+def test_validated_write_fails_without_a_webhook(cluster, release):
+    """The control for the rotations and the rolling upgrade."""
+    release.use("sidecar")
+    scale = ("scale", "deployment/usher", "-n", SYSTEM)
+    replicas = cluster.get("deployment", "usher", "-n", SYSTEM)["spec"]["replicas"]
+    cluster.kubectl(*scale, "--replicas=0")
+    try:
+        error = eventually(lambda: _validated_write(cluster), "a write fails")
+    finally:
+        cluster.kubectl(*scale, f"--replicas={replicas}")
+        release.upgrade({})
+    assert "failed calling webhook" in error
 
 
 def test_sidecar_topology_rotates_its_ca_without_a_failed_write(cluster, release):
