@@ -17,7 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: test-kubernetes-1-38 test-database
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
-.PHONY: slow-tests test-models
+.PHONY: slow-tests test-models test-sweep hold-models
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
 	bench-check bench-footprint bench-outage \
@@ -111,14 +111,20 @@ test-offline: FUZZ_REQUESTS = 10000
 test-offline: image-python site fuzz slow-tests
 
 HOLD_MODELS := tests/gate/test_hold_model.py
+SWEEP := tests/sweep
 
-# The hold models repeat a schedule exactly only with the same hash seed.
-test-models: setup
+# The sweep and the hold models repeat a trial exactly only with the same hash seed.
+test-models: test-sweep hold-models
+
+test-sweep: setup ## Replay short scenes while each kind of API request fails
+	PYTHONHASHSEED=0 $(BIN)/pytest $(SWEEP)
+
+hold-models: setup
 	PYTHONHASHSEED=0 $(BIN)/pytest $(HOLD_MODELS)
 
 slow-tests: setup
 	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
-		-m "slow and not (e2e or needs_go or real_nodes)"
+		--ignore $(SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
 
 test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
 	$(MAKE) fuzz
@@ -180,6 +186,7 @@ REPOSITORIES ?= 2000
 soak: setup ## Random schedules of failures and holds, and GitOps repositories (SCHEDULES=…, REPOSITORIES=…)
 	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
 	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto $(HOLD_MODELS)
+	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SWEEP)
 	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto tests/cli/gitops/test_generated_repositories.py
 
 bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check ## Run all benchmarks

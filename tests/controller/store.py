@@ -192,7 +192,7 @@ class Store:
         stored = self.stored[resource].get(name)
         applied, owner = self._applied.setdefault((resource, name), {}), (manager, subresource)
         document = copy.deepcopy(dict(write.apply))
-        result = _merge(stored or {}, document, applied.get(owner, {}))
+        result = server_side_apply(stored or {}, document, applied.get(owner, {}))
         verdict = self._judge(resource, result, stored, subresource, CONTROLLER)
         if verdict.allowed:
             applied[owner] = document
@@ -242,7 +242,7 @@ def _live(pod: Document) -> LivePod:
     return LivePod(pod["metadata"]["uid"], is_terminal=is_terminal)
 
 
-def _merge(stored: Document, applied: Document, before: Document) -> Document:
+def server_side_apply(stored: Document, applied: Document, before: Document) -> Document:
     """``stored`` after ``applied``, by the manager that applied ``before`` last."""
     gone = [name for name in before if name not in applied]
     result = {name: value for name, value in stored.items() if name not in gone}
@@ -250,14 +250,14 @@ def _merge(stored: Document, applied: Document, before: Document) -> Document:
         if name in _KEYS and name in stored:
             result[name] = _merge_list(stored[name], [], before[name], _KEYS[name])
         elif isinstance(before[name], dict) and name in stored:
-            result[name] = _merge(stored[name], {}, before[name])
+            result[name] = server_side_apply(stored[name], {}, before[name])
     for name, value in applied.items():
         if name in _KEYS:
             result[name] = _merge_list(
                 stored.get(name, []), value, before.get(name, []), _KEYS[name]
             )
         elif isinstance(value, dict):
-            result[name] = _merge(stored.get(name, {}), value, before.get(name, {}))
+            result[name] = server_side_apply(stored.get(name, {}), value, before.get(name, {}))
         else:
             result[name] = value
     return result
@@ -275,7 +275,7 @@ def _merged_items(
     wanted = {item[key]: item for item in applied}
     for item in stored:
         if item[key] in wanted:
-            yield _merge(item, wanted.pop(item[key]), before.get(item[key], {}))
+            yield server_side_apply(item, wanted.pop(item[key]), before.get(item[key], {}))
         elif item[key] not in before:
             yield item
         elif rest := {n: v for n, v in item.items() if n not in before[item[key]]}:

@@ -1,0 +1,117 @@
+"""Runs Usher's real processes, each with its real client, on the simulated network."""
+
+import asyncio
+import time
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+import aiohttp
+import click
+import pytest
+from cachetools import TTLCache
+from kubernetes_asyncio import client
+from usher_responder import respond, responder
+from usher_responder._client import ClusterEvictions
+
+from cli.clients import connect
+from cli.drain.options import DrainOptions
+from cli.drain.running import DrainRun
+from cli.drain.targets import find_nodes
+from cluster import clock, transport
+from cluster.client import Cluster
+from cluster.facts import CachingStateFinder
+from cluster.failures import ClusterFailure
+from cluster.lookups import open_lookup_client
+from cluster.server_time import ServerTime
+from cluster.work_queue import WorkQueue
+from controller.app import Controller, Settings
+from controller.metrics import Metrics
+from controller.surge import responder as surge_responder
+from controller.surge.reconciler import SurgeSettings
+from rules.catalog import GUARDS
+from rules.evaluate import Policy
+from rules.rule import Enforcement
+from tests.gate.hold_usher import SURGE_STATE
+from tests.gate.hold_world import instant
+from tests.gate.simulation import LEASE
+from tests.sweep.session import ADDRESS, FixedConfiguration, Session
+from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
+from tests.webhook.gate.world import FAILOVER
+from webhook.gate.decision import GateMode
+from webhook.gate.endpoint import Gate
+from webhook.handler import ReviewHandlers
+from webhook.limits import ConnectionLimiter
+from webhook.metrics import WebhookMetrics
+from webhook.settings import WebhookSettings
+
+PACKAGES = ("cli", "cluster", "controller", "webhook", "usher_responder")
+_PROBE_SECONDS = 0.25
+_CLUSTER_ERROR = 3
+"""The exit code of a command that the cluster has failed."""
+
+
+@contextmanager
+def connected_to(network):
+    """Send all requests to ``network``, and replace the clocks that virtual time does not reach."""
+    now = asyncio.get_running_loop().time
+
+    def init_rest_client(rest_client, _configuration):
+        """The library's own loads the system's CAs, which takes longer than a trial."""
+        rest_client.proxy = rest_client.proxy_headers = rest_client.server_hostname = None
+        rest_client.pool_manager = Session(network)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(aiohttp, "ClientSession", partial(Session, network))
+        patch.setattr(client.rest.RESTClientObject, "__init__", init_rest_client)
+        patch.setattr(transport, "Configuration", FixedConfiguration)
+        patch.setattr(clock, "now", lambda: instant(now()))
+        for init in (TTLCache.__init__, ServerTime.__init__, WorkQueue.__init__):
+            defaults = tuple(now if each is time.monotonic else each for each in init.__defaults__)
+            patch.setattr(init, "__defaults__", defaults)
+        yield
+
+
+async def run_webhook(admission, ready):
+    """Answer reviews from the first readiness on. A fault is too short to fail enough probes."""
+    settings = WebhookSettings(certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,))
+    policy = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER}))
+    metrics, limiter = WebhookMetrics(), ConnectionLimiter(settings)
+    async with open_lookup_client(None) as lookups, asyncio.TaskGroup() as group:
+        finder = CachingStateFinder(lookups, metrics)
+        gate = Gate(settings, policy, lookups.cluster, finder, metrics)
+        reviews = ReviewHandlers(settings, policy, metrics, lookups.time.now, finder, limiter, gate)
+        group.create_task(gate.run())
+        while gate.not_ready_reason():  # noqa: ASYNC110 - a readiness probe polls
+            await asyncio.sleep(_PROBE_SECONDS)
+        routes = reviews.application().router.routes()
+        admission.handlers = {each.resource.canonical: each.handler for each in routes}
+        ready.set()
+
+
+async def run_controller(*, has_surge):
+    surges = SurgeSettings(SURGE_STATE, surge_responder.run) if has_surge else None
+    settings = Settings(None, "controller", LEASE, workers=2, surges=surges)
+    async with Cluster(None, CONTROLLER) as cluster:
+        await Controller(cluster, settings, Metrics()).watch_and_reconcile()
+
+
+async def run_responder(work, undo):
+    failover = responder(FAILOVER)(work)
+    failover.on_cancel(undo)
+    failover.on_pod_stays(undo)
+    async with client.ApiClient(client.Configuration(ADDRESS)) as api:
+        api.user_agent = RESPONDER
+        await respond(failover, evictions=ClusterEvictions(client.CustomObjectsApi(api), None))
+
+
+async def run_usher_drain(node):
+    """Return the command's exit code."""
+    drain = DrainRun(DrainOptions(nodes=(node,), lease=LEASE).settings())
+    try:
+        async with connect(None, DRAIN) as cluster:
+            return await drain.run(cluster, await find_nodes(cluster, [node], ""))
+    except ClusterFailure:
+        return _CLUSTER_ERROR
+    except click.ClickException as error:
+        return error.exit_code
