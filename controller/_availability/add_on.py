@@ -15,7 +15,13 @@ from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.store import Change
 from controller._availability.neighbors import Neighbors
-from controller._availability.plan import Applicant, Replica, Workload, plan_answers
+from controller._availability.plan import (
+    Applicant,
+    Replica,
+    Workload,
+    answer_during_surge,
+    plan_answers,
+)
 from controller._availability.ties import TiedPods
 from controller._availability.unready import UnreadyTimes
 from controller._availability.virtual_records import (
@@ -193,7 +199,8 @@ class AvailabilityAddOn(AddOn):
         answers = plan_answers(workload, applicants, turn, now)
         for uid in sorted(called.keys() - answers.keys()):
             if called[uid].hold.status.workload.is_surged:
-                answers[uid] = WorkloadAnswer(key.name, Protection.SURGE, may_go_down=True)
+                has_ended = called[uid].inputs.has_surge_ended
+                answers[uid] = answer_during_surge(workload, has_ended=has_ended)
         answers = {uid: await self._with_last_place(called[uid], answers[uid]) for uid in answers}
         return Plan(now, workload, called, evicted, answers, turn)
 
@@ -382,7 +389,7 @@ class AvailabilityAddOn(AddOn):
         has_new_problem = after.status.workload.problem and not before.status.workload.problem
         has_new_neighbor = _awaited_pod(after) and not _awaited_pod(before)
         goes_last = answer.protection in _ONLY_GOING_LAST and has_new_neighbor
-        if goes_last or (answer.problem and has_new_problem):
+        if goes_last or (answer.problem and has_new_problem and not answer.is_replaced):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
 

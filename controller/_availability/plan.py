@@ -18,6 +18,7 @@ from rules._hold.availability import WorkloadAnswer
 from rules._hold.record import CLOCK_ERROR
 
 _PAIR: Final = 2
+_AWAITS_EVICTION: Final = "a replacement is ready, and the pod awaits its eviction"
 _TOO_MANY_TIED: Final = "it cannot spare all of its pods that can return only to this node"
 
 
@@ -107,6 +108,14 @@ def plan_answers(
         if answers[pod.uid].protection is Protection.TURNS
     ]
     return answers | _hand_out_turns(workload, in_line, answers, turn, places, now)
+
+
+def answer_during_surge(workload: Workload, *, has_ended: bool) -> WorkloadAnswer:
+    """Answer for a pod whose surge has begun. With a ready replacement, it need not go last."""
+    answer = WorkloadAnswer(workload.name, Protection.SURGE)
+    if has_ended and workload.available:
+        return answer._replace(problem=_AWAITS_EVICTION, is_replaced=True)
+    return answer._replace(may_go_down=True)
 
 
 def _answer_without_turn(

@@ -167,6 +167,7 @@ def find_failures(
 ) -> Failures:
     """Return the running replacements that cannot succeed or have timed out."""
     adding = surge.replacements_in_phases(ReplacementPhase.ADDING)
+    adding = [each for each in adding if not each.needs_eviction]
     staying = surge.pods_to_keep(deployment)
     missing = surge.replicas.users - len(staying)
     if adding and (

@@ -4,13 +4,24 @@ import re
 from typing import Final
 
 from cluster._permissions import is_refusal_final
-from cluster.failures import ClusterFailure, Rejected
+from cluster.failures import (
+    ClusterFailure,
+    Rejected,
+    ServerFailure,
+    TooManyRequests,
+    TooManyRequestsCause,
+)
 
 _names_denial: Final = re.compile("forbidden|denied|is invalid|exceeded quota").search
 _names_passing_cause: Final = re.compile(
     'Internal error|forbidden: User "|not yet ready to handle request'
 ).search
 """A webhook is unavailable, or a starting API server lacks its RBAC or its admission rules."""
+_is_from_gate: Final = re.compile(
+    r'admission webhook "(\w+\.)?gate\.usher\.dev"|is still held, and Usher did not answer'
+).search
+"""The second message is that of the chart's admission policy, for a gate that is unavailable."""
+_SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
 
 
 def is_denial(failure: ClusterFailure) -> bool:
@@ -23,3 +34,22 @@ def is_denial(failure: ClusterFailure) -> bool:
 def reports_denial(message: str) -> bool:
     """Whether admission has caused a ``ReplicaFailure``, which has only the error's message."""
     return bool(_names_denial(message)) and not _names_passing_cause(message)
+
+
+def denies_eviction(failure: ClusterFailure) -> bool:
+    """Whether a rule other than Usher's own has denied an eviction.
+
+    An operator that answers 429 moves the pod itself, and starts that only for a real call.
+    """
+    if _is_from_gate(failure.message):
+        return False
+    if isinstance(failure, TooManyRequests):
+        return failure.source is TooManyRequestsCause.ADMISSION
+    return is_denial(failure)
+
+
+def is_from_pdb_check(failure: ClusterFailure) -> bool:
+    """Whether an eviction has failed at its PDBs, which the API server checks after admission."""
+    if isinstance(failure, TooManyRequests):
+        return failure.source is TooManyRequestsCause.BUDGET
+    return isinstance(failure, ServerFailure) and _SEVERAL_PDBS in failure.message

@@ -1,8 +1,8 @@
-"""Keeps a replacement that is starting when surge stops waiting for it. Pure.
+"""Keeps a replacement when surge stops waiting for it, or may not remove the old pod. Pure.
 
-A scale-down would delete the new pod, because it is not ready, and the eviction would then start
-another from the beginning. So the extra replica stays until the old pod is gone. The ReplicaSet
-then creates one more pod, which the planner removes as surplus.
+Undoing the surge would delete the new pod, and the eviction would then start another from the
+beginning. So the extra replica stays until the old pod is gone. The ReplicaSet then creates one
+more pod, which the planner removes as surplus.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -15,6 +15,7 @@ from controller.surge.model import (
     Deployment,
     FailureReason,
     PodToReplace,
+    Replacement,
     ReplacementPhase,
     ReplacementProblem,
     Replica,
@@ -33,6 +34,30 @@ _HARMLESS_REASONS: Final = (
 
 def has_error(pod: Replica) -> bool:
     return pod.trouble not in (None, STARTING)
+
+
+def leave_to_eviction(
+    surge: Surge, deployment: Deployment, refusals: Mapping[str, ReplacementProblem], now: datetime
+) -> Surge:
+    """Suspend the removal of the refused pods, as far as their replacements are available.
+
+    A scale-down that has been written stays. Otherwise the eviction would make the ReplicaSet
+    create another pod, which it may not be able to delete either.
+    """
+    replaced = surge.pod_uids(ReplacementPhase.LEAVING)
+    if surge.has_available_replacements(deployment):
+        replaced |= surge.pod_uids(ReplacementPhase.ADDING)
+    is_written = deployment.replicas <= surge.replicas.wanted
+
+    def updated(each: Replacement) -> Replacement:
+        if each.pod not in replaced or each.pod not in refusals:
+            return each
+        each = replace(each, needs_eviction=True, trouble=refusals[each.pod])
+        if each.phase is ReplacementPhase.LEAVING and is_written:
+            return each
+        return replace(each, phase=ReplacementPhase.ADDING, held_since=each.held_since or now)
+
+    return replace(surge, replacements=tuple(map(updated, surge.replacements)))
 
 
 def pods_that_may_keep_replicas(

@@ -113,6 +113,11 @@ class PodStates:
     def is_requested(self, namespace: str, uid: str) -> bool:
         return bool(self._active_requests(namespace, uid))
 
+    def is_waiting(self, namespace: str, uid: str) -> bool:
+        """Whether a policy held the pod at the last attempt to evict it."""
+        hold = self._core.waits.holds.get(namespace, uid)
+        return hold is not None and hold.is_waiting
+
     def has_slot(self, namespace: str, uid: str) -> bool:
         """Whether the pod may go out of service at any moment, which its PDB cannot know."""
         requesters = {each.spec.requester for each in self._active_requests(namespace, uid)}

@@ -1,6 +1,6 @@
 """Finds out which policies and PDBs protect a Deployment's pods, for the planner."""
 
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -27,17 +27,6 @@ class ProtectionReader:
     _waiters: Mapping[str, WaitingTurn]
     _states: PodStates | None
     _find_hold: Callable[[Key, str], Awaitable[str]] | None
-
-    def evictable_pods(self, surge: Surge | None, observed: ObservedDeployment) -> Iterator[str]:
-        """Yield the requested pods that their PDBs let go while the extra replicas are there."""
-        if not (surge and self._states):
-            return
-        replacing = surge.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
-        for uid in replacing & observed.pods.keys():
-            pod = observed.pods[uid].for_pdb_check()
-            denial = find_pdb_denial(pod, pdbs_for_pod(pod, observed.pdbs))
-            if denial is None and self._states.is_requested(pod.namespace, uid):
-                yield uid
 
     async def read_margins(self, item: WorkItem, observed: ObservedDeployment) -> list[PdbMargin]:
         """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""

@@ -40,6 +40,12 @@ class WaitingTurn:
     limit_text: str = ""
     """Names the limit of a policy that has asked for the replacement."""
     is_replaced: bool = False
+    admitted_time: datetime | None = None
+    """When admission last allowed a dry run of the pod's eviction."""
+    unanswered_since: datetime | None = None
+    """Since when those dry runs have failed without a verdict."""
+    refusal: ReplacementProblem | None = None
+    """Why surge cannot remove the pod itself."""
 
     async def report_progress(self, message: str) -> None:
         """Report ``message`` if it is new, so that a lasting error lets the turn time out."""

@@ -35,7 +35,8 @@ class FailureReason(StrEnum):
     """Why a pod was not replaced, as a metric label."""
 
     UNSUPPORTED = "Unsupported"
-    """The pod has no Deployment, or the Deployment is paused or allows no extra pod."""
+    """The pod has no Deployment, or the Deployment is paused or allows no extra pod. Or surge may
+    not remove the pod."""
     ROLLOUT = "Rollout"
     """The Deployment is stuck in a rollout."""
     AUTOSCALER = "Autoscaler"
@@ -70,6 +71,8 @@ class Replacement(ApiType):
     """The cause of the GivenUp phase, or in Adding of a handover that keeps the new pod."""
     held_since: Time | None = None
     """Since when a policy, a handover or, in Surplus, a PDB keeps surge from removing the pod."""
+    needs_eviction: bool = False
+    """Whether its replacement was ready, but surge could not remove it. ``trouble`` says why."""
 
 
 class ReplicaOverride(ApiType):
@@ -157,6 +160,12 @@ class Surge(ApiType):
         """The UIDs of the pods that the current scale-down deletes."""
         found = self.replacements_in_phases(ReplacementPhase.LEAVING, ReplacementPhase.SURPLUS)
         return {each.pod for each in found if not each.held_since}
+
+    @property
+    def pods_left_to_eviction(self) -> set[str]:
+        """The UIDs of the pods that have a replacement, and that only an eviction can remove."""
+        found = self.replacements_in_phases(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
+        return {each.pod for each in found if each.needs_eviction}
 
     def pods_to_keep(self, deployment: "Deployment") -> list["Replica"]:
         """Return the pods that remain when the surge has succeeded."""

@@ -12,6 +12,7 @@ deletion cost selects a ready pod only while all other pods are ready too.
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
+from types import MappingProxyType
 from typing import Final
 
 from msgspec.structs import replace
@@ -25,6 +26,7 @@ from controller.surge._causes import (
 from controller.surge._handover import (
     has_error,
     keep_starting_replacements,
+    leave_to_eviction,
     pods_that_may_keep_replicas,
 )
 from controller.surge._keda import ScaledObject, SetMinReplicaCount, hpa_min_replicas
@@ -69,22 +71,25 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     margins: Sequence[PdbMargin] = (),
     scaled_object: ScaledObject | None = None,
     evictable: Collection[str] = (),
+    refusals: Mapping[str, ReplacementProblem] = MappingProxyType({}),
 ) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
     ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
     to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
-    The eviction of an ``evictable`` pod is requested, and its PDBs allow it despite the surge.
+    The eviction of an ``evictable`` pod is expected, so it keeps its replacement after its turn.
+    ``refusals`` say, by UID, why surge cannot remove a pod itself.
     """
     if surge is None and not turns:
         return SurgePlan(None)
-    existing = {pod.uid for pod in deployment.pods}
     before = _adopt_live_replica_counts(surge, deployment)
     if scaled_object:
         before = _adopt_live_min_replica_count(before, scaled_object)
-    active = _active_turns(before, deployment, [turn for turn in turns if turn.pod in existing])
+    awaited = before.pods_left_to_eviction & {*evictable, *(turn.pod for turn in turns)}
+    removable = {pod.uid for pod in deployment.pods} - awaited
+    active = _active_turns(before, deployment, [turn for turn in turns if turn.pod in removable])
     requested = [turn.pod for turn in active]
-    after = _drop_obsolete_replacements(before, deployment, requested)
+    after = _drop_obsolete_replacements(before, deployment, {*requested, *awaited})
     after = _drop_failures_to_retry(after, active, now)
     stuck_rollout = find_stuck_rollout(deployment, active, now, patience)
     obstacles = find_obstacles(after, deployment, active, stuck_rollout, now)
@@ -98,6 +103,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     )
     after = _mark_surplus_pods(before, after, deployment, held, now)
     after = _keep_needed_surplus(after, deployment, held, margins, now)
+    after = leave_to_eviction(after, deployment, refusals, now)
     after, blocked = _mark_replaced_pods_for_removal(after, deployment, margins)
     after = _set_replica_counts(after, deployment, requested, held)
     if scaled_object:
@@ -105,6 +111,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     after = _finish_scale_down(after, deployment, scaled_object)
     causes = obstacles | _stored_causes(after, deployment, requested)
     leaving = {t.pod: causes[t.pod] for t in active if t.pod in causes and not t.keeps_turn}
+    leaving |= _unremovable_pods(after, turns, refusals)
     write = next(_pending_writes(surge, after, deployment, scaled_object), None)
     failure, last = failures.costly or (stuck_rollout if active else None), deployment.last_failure
     is_known = failure and last and failure.reason is last.reason
@@ -245,7 +252,7 @@ def _apply_holds(
     surge: Surge, deployment: Deployment, turns: Sequence[PodToReplace], now: datetime
 ) -> Surge:
     """Suspend the replacements of held pods, with their timeouts, and resume the others."""
-    held = {turn.pod for turn in turns if turn.hold}
+    held = {turn.pod for turn in turns if turn.hold} | surge.pods_left_to_eviction
     is_scale_down_pending = deployment.replicas > surge.replicas.wanted
 
     def updated(each: Replacement) -> Replacement:
@@ -443,6 +450,16 @@ def _stored_causes(
         surplus = surge.pod_uids(ReplacementPhase.SURPLUS)
         causes |= dict.fromkeys(surplus.intersection(requested), sibling)
     return causes
+
+
+def _unremovable_pods(
+    surge: Surge, turns: Sequence[PodToReplace], refusals: Mapping[str, ReplacementProblem]
+) -> dict[str, ReplacementProblem]:
+    """Return the pods to hand over whatever their PDBs say, because trying again gains nothing."""
+    left, surplus = surge.pods_left_to_eviction, surge.pod_uids(ReplacementPhase.SURPLUS)
+    causes = {e.pod: e.trouble for e in surge.replacements if e.trouble and e.pod in left}
+    causes |= {uid: cause for uid, cause in refusals.items() if uid in surplus}
+    return {turn.pod: causes[turn.pod] for turn in turns if turn.pod in causes}
 
 
 def _is_removing_surplus(surge: Surge, deployment: Deployment, now: datetime) -> bool:

@@ -20,7 +20,7 @@ from cluster._policy_cache import PolicyCache
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, TooManyRequests
 from cluster.key import Key
 from cluster.recorder import Record
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
@@ -28,13 +28,15 @@ from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
+from controller.surge._awaited_evictions import AwaitedEvictions
 from controller.surge._causes import find_expired_limit, time_to_limit
-from controller.surge._denials import reports_denial
+from controller.surge._denials import is_denial, reports_denial
 from controller.surge._field_owners import field_owners
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
 from controller.surge._pod_states import PodStates
 from controller.surge._protection import ProtectionReader
+from controller.surge._removal import RemovalChecker
 from controller.surge._scaler import Scaler, WorkloadWrite, deployment_reference
 from controller.surge._turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
 from controller.surge.deployments import MetadataOnlyObject
@@ -45,6 +47,7 @@ from controller.surge.model import (
     ReplacementPhase,
     ReplacementProblem,
     SaveSurgeState,
+    SetReplicas,
     Surge,
     SurgePlan,
 )
@@ -60,6 +63,8 @@ RESYNC_INTERVAL: Final = timedelta(seconds=10)
 """The resync interval, which catches timeouts and the changes that no watch reports."""
 _DEBOUNCE_SECONDS: Final = 0.2
 _PDB_DEBOUNCE_SECONDS: Final = 2.0
+_MIN_REMOVAL_TIMEOUT: Final = timedelta(seconds=30)
+"""The least time for a scale-down or an eviction. The slowest drain tool retries after 20 s."""
 
 _QUOTA_RELEASE_SECONDS: Final = 60.0
 """How long after a pod's deletion a quota may still make room for a replacement."""
@@ -139,6 +144,9 @@ class SurgeReconciler:
         self._protection = ProtectionReader(
             cluster, self._reader, self._store, self._waiters, states, find_hold
         )
+        removal_timeout = max(settings.patience, _MIN_REMOVAL_TIMEOUT)
+        self._removal = RemovalChecker(cluster, removal_timeout)
+        self._awaited = AwaitedEvictions(states, record, removal_timeout)
         self._deletions: TTLCache[str, bool] = TTLCache(_MAX_NAMESPACES, _QUOTA_RELEASE_SECONDS)
         """The namespaces in which a pod was terminating a moment ago."""
         self._departing: LRUCache[str, WorkItem] = LRUCache(_MAX_DEPARTING_PODS)
@@ -193,6 +201,8 @@ class SurgeReconciler:
         """Stop tracking Deployments after a pause or the loss of the Lease."""
         self._items.clear()
         self._observer.clear()
+        self._removal.clear()
+        self._awaited.clear()
         self._scaler.interference.clear()
         self._metrics.running.set(0)
 
@@ -297,6 +307,8 @@ class SurgeReconciler:
             if self._leader.leads():
                 await self._store.restore_if_deleted()
         except ClusterFailure as failure:
+            if any(self._waiting_turns(item)) and not isinstance(failure, TooManyRequests):
+                self._enqueue(item, RESYNC_INTERVAL.total_seconds())  # a backoff outlasts timeouts
             if not isinstance(failure, Conflict):
                 for waiter in self._waiting_turns(item):
                     await waiter.report_progress(failure.explanation)
@@ -305,6 +317,7 @@ class SurgeReconciler:
             return RESYNC_INTERVAL
         self._items.discard(item)
         self._observer.forget(item)
+        self._removal.forget(item)
         self._scaler.interference.pop(item, None)
         return None
 
@@ -322,11 +335,14 @@ class SurgeReconciler:
                 waiter.finish()
             return False
         planned = await self._plan(item, surge, seen)
+        write = planned.write
+        after = write.surge if isinstance(write, SaveSurgeState) else surge
+        # The dry runs come first, so that the read which allows a scale-down is the last step.
+        if after and await self._ask_admission(item, after, seen.observed):
+            return True
         if seen.basis < _needed_basis(planned, seen):
             self._observer.invalidate(item)
             return True
-        write = planned.write
-        after = write.surge if isinstance(write, SaveSurgeState) else surge
         self._note_departures(item, after, seen.observed)
         try:
             await self._report(item, planned, seen)
@@ -337,14 +353,45 @@ class SurgeReconciler:
                 raise NotLeadingError
             if isinstance(write, WorkloadWrite):
                 await self._scaler.apply(item, surge, write, seen)
-        except ClusterFailure:
+        except ClusterFailure as failure:
             self._observer.invalidate(item)
-            raise
+            if not (surge and self._handle_denial(item, surge, planned, failure)):
+                raise
+            return True
         if isinstance(write, SaveSurgeState):
             if after is None:
                 await self._scaler.release_field_ownership(item, surge, seen)
             await self._save_surge(item, surge, after and _with_hpa_owners(after, seen.observed))
         return write is not None
+
+    async def _ask_admission(
+        self, item: WorkItem, planned: Surge, observed: ObservedDeployment
+    ) -> bool:
+        namespace, waiters = item.key.namespace, self._waiters_for(observed)
+        try:
+            return await self._removal.ask_admission(
+                namespace, planned, observed.deployment, waiters
+            )
+        except ClusterFailure:
+            self._observer.invalidate(item)
+            raise
+
+    def _handle_denial(
+        self, item: WorkItem, surge: Surge, planned: SurgePlan, failure: ClusterFailure
+    ) -> bool:
+        """Let no turn wait for a write that is denied. Return whether to plan again."""
+        if not (isinstance(planned.write, WorkloadWrite) and is_denial(failure)):
+            return False
+        waiters = list(self._waiting_turns(item))
+        for waiter in waiters:
+            if problem := planned.given_up.get(waiter.pod):
+                waiter.finish(problem)
+        is_scaling = isinstance(planned.write, SetReplicas)
+        return is_scaling and self._removal.note_denied_scale_down(surge, waiters, failure)
+
+    def _waiters_for(self, observed: ObservedDeployment) -> list[WaitingTurn]:
+        """Return the turns of the Deployment's pods, also those that have yet to find it."""
+        return [self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()]
 
     def _note_departures(
         self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
@@ -360,7 +407,8 @@ class SurgeReconciler:
             if waiter.pod not in observed.pods:
                 waiter.is_replaced |= surge is not None and waiter.pod in surge.departing_pods
                 waiter.finish()
-        waiters = [self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()]
+        waiters = self._waiters_for(observed)
+        stuck = self._removal.check_scale_down(item, surge, observed.deployment, waiters)
         # What protects a pod from a scale-down is read together with the Deployment.
         is_uncached = seen.basis is Basis.NEW_READ and _has_pod_to_remove(surge, observed)
         margins = await self._protection.read_margins(item, observed) if is_uncached else []
@@ -385,7 +433,7 @@ class SurgeReconciler:
             .observe(observed, owner.scaled_object)
             ._replace(
                 pods=replicas,
-                obstacle=observed.deployment.obstacle or owner.obstacle,
+                obstacle=observed.deployment.obstacle or owner.obstacle or stuck,
                 last_failure=self._store.last_failure(item.target, observed.revision),
                 is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
             )
@@ -394,17 +442,17 @@ class SurgeReconciler:
         # No await until the departures are noted, or two Deployments could use the same margin.
         taken = {uid for uid, other in self._departing.items() if other != item}
         margins = [each._replace(healthy=each.healthy - taken) for each in margins]
-        patience = self._settings.patience
         return plan(
             surge,
             deployment,
             turns,
             now,
-            patience,
+            self._settings.patience,
             held=held,
             margins=margins,
             scaled_object=owner.scaled_object,
-            evictable=set(self._protection.evictable_pods(surge, observed)),
+            evictable=set(self._awaited.find(surge, observed, self._waiters, now) if surge else ()),
+            refusals={each.pod: each.refusal for each in waiters if each.refusal},
         )
 
     async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:

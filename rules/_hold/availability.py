@@ -77,6 +77,8 @@ class WorkloadAnswer(NamedTuple):
     is_tied: bool = False
     """Whether the pod is one of several, and can return only to its node."""
     last: LastPlace | None = None
+    is_replaced: bool = False
+    """Whether surge has left the pod to its eviction, and has kept a replacement that is ready."""
 
     @property
     def may_go_last(self) -> bool:
@@ -91,7 +93,7 @@ def needs_fresh_facts(hold: EvictionHold, answer: WorkloadAnswer, now: datetime)
     stored, now = hold.status.workload, now.replace(microsecond=0)
     workload = _next_status(stored, answer, now)
     is_disputed = stored.is_left_to_pdb and _has_clock(hold)
-    lets_pod_go = answer.has_turn or workload.leaves_pod_alone(now)
+    lets_pod_go = answer.has_turn or answer.is_replaced or workload.leaves_pod_alone(now)
     return lets_pod_go and (workload != stored or is_disputed)
 
 

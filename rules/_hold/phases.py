@@ -153,7 +153,7 @@ def _with_answers(
     workload = status.workload
     pdb_problem = inputs.pdb_problem if workload.is_left_to_pdb else ""
     if workload.is_surged:
-        turn_problem = "no replacement is ready"
+        turn_problem = workload.problem or "no replacement is ready"
     elif inputs.is_disrupted or workload.has_turn(now):
         turn_problem = ""
     else:

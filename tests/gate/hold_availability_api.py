@@ -3,12 +3,12 @@
 import asyncio
 
 from cluster.client import Page
-from cluster.failures import Conflict, Forbidden
+from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
 from rules.times import format_time
 from tests.controller import objects
 from tests.controller.program import reasons, states
-from tests.gate.hold_availability_schedules import NEVER
+from tests.gate.hold_availability_schedules import NEVER, Ban
 from tests.gate.hold_world import HoldWorld, NodeLink, instant
 from tests.gate.simulation import BUDGETS, HOLDS
 from tests.webhook.gate.world import FAILOVER
@@ -17,6 +17,8 @@ RESPONDER_SECONDS = 20
 _CLAIMS, _VOLUMES = "persistentvolumeclaims", "persistentvolumes"
 _DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 _DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+_MAINTENANCE = {"key": "example.com/maintenance", "effect": "NoSchedule"}
+_SHARED = {"release": "shop"}
 _OLD, _NEW = "old", "new"
 """The hashes of a Deployment's pod templates."""
 
@@ -79,6 +81,8 @@ class ClusterApi(HoldWorld):
         elif node.is_deleted:
             deletion = {"deletionTimestamp": _timestamp(self.seconds)}
             self.patch_node(node.name, {"metadata": deletion})
+        elif self.cluster.scene.taints:
+            self.set_taint(node.name, _MAINTENANCE, is_set=node.cordons.is_open)
         else:
             self.cordon(node.name, is_cordoned=node.cordons.is_open)
 
@@ -97,7 +101,11 @@ class ClusterApi(HoldWorld):
 
     def _publish_workload(self, workload):
         name = workload.spec.name
-        if budget := self.cluster.budget(workload):
+        if workload.spec.shares_pdb:
+            spec, status = self.cluster.budget(workload)
+            selector = {"selector": {"matchLabels": _SHARED}}
+            self.put(BUDGETS, "shop", spec=spec | selector, status=status)
+        elif budget := self.cluster.budget(workload):
             spec, status = budget
             self.put(BUDGETS, name, spec=spec | _selector(name), status=status)
         else:
@@ -119,8 +127,16 @@ class ClusterApi(HoldWorld):
         version = self.find(DEPLOYMENTS.name, name)["metadata"]["resourceVersion"]
         if document["metadata"]["resourceVersion"] != version:
             raise Conflict("the object has been modified")
-        self.cluster.scale(self.cluster.workloads[name], document["spec"]["replicas"])
+        workload, replicas = self.cluster.workloads[name], document["spec"]["replicas"]
+        ban = workload.spec.ban
+        if ban is Ban.SCALING or (ban is Ban.SCALE_DOWN and replicas < workload.replicas):
+            raise Rejected(_denial(ban))
+        self.cluster.scale(workload, replicas)
         return document
+
+    def evict_as_dry_run(self, uid):
+        if (ban := self._pods[uid].spec.ban) in (Ban.EVICTION, Ban.USHERS_EVICTION):
+            raise Rejected(_denial(ban))
 
     def annotate_pod(self, metadata, manager):
         name = metadata["name"]
@@ -190,6 +206,11 @@ class SurgeLink(NodeLink):
             return await self._call(lambda: self._world.scale(key.name, document))
         return await super().replace(resource, key, document)
 
+    async def evict(self, pod, uid, options=None, *, dry_run=False, **_):
+        if dry_run:
+            return await self._call(lambda: self._world.evict_as_dry_run(uid))
+        return await super().evict(pod, uid, options)
+
     async def apply(self, resource, key, document, **options):
         if resource == PODS:
             metadata, manager = document["metadata"], options["manager"]
@@ -197,6 +218,10 @@ class SurgeLink(NodeLink):
         if "surge" in options["manager"]:
             options["manager"] = "usher-wait"  # the world takes its writes as a responder's reports
         return await super().apply(resource, key, document, **options)
+
+
+def _denial(ban):
+    return f'admission webhook "rules.example.com" denied the request: a rule bans {ban}'
 
 
 def _is_active(eviction):
@@ -236,6 +261,8 @@ def _pod_document(pod, now):
     metadata = document["metadata"]
     metadata["creationTimestamp"] = _timestamp(pod.created)
     metadata["labels"] = {"app": spec.name, "busy": str(now < pod.busy_until).lower()}
+    if spec.shares_pdb:
+        metadata["labels"] |= _SHARED
     if spec.kind == "Deployment":
         template = metadata["labels"]["pod-template-hash"] = _NEW if pod.is_extra else _OLD
         metadata |= _owned_by("ReplicaSet", f"{spec.name}-{template}")
@@ -271,5 +298,8 @@ def _deployment_parts(workload):
     if spec.stuck_nodes:
         stalled = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}
         status["conditions"] = [stalled]
+    if workload.has_undeletable_pods:
+        failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedDelete"}
+        status["conditions"] = [failure | {"message": _denial(spec.ban)}]
     wanted = {"replicas": workload.replicas, "strategy": {"type": spec.strategy}}
     return {"spec": wanted | _selector(spec.name), "status": status}

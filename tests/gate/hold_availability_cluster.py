@@ -7,7 +7,7 @@ import asyncio
 
 from tests.gate.budgets import budget_status, permits_eviction
 from tests.gate.hold_availability_history import LONG_AGO, Node, Pod, Span, Workload
-from tests.gate.hold_availability_schedules import NEVER, SPARE
+from tests.gate.hold_availability_schedules import NEVER, SPARE, Ban
 from tests.gate.hold_world import BEGIN
 
 _TIMER_MARGIN = 1e-6
@@ -51,12 +51,19 @@ class Cluster:
 
     def budget(self, workload):
         """Return the spec and the status of the workload's PDB, or None if it has none now."""
+        if workload.spec.shares_pdb:
+            return self._shared_budget()
         if (most := workload.spec.max_unavailable(self.seconds)) is None:
             return None
         spec = {"maxUnavailable": most, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
         healthy, selected = len(workload.ready_pods(self.seconds)), len(workload.active_pods)
         status = budget_status(spec, replicas=workload.replicas, selected=selected, healthy=healthy)
         return spec, status
+
+    def _shared_budget(self):
+        pods = [pod for pod in self.pods if pod.spec.shares_pdb and pod.deleted == NEVER]
+        spec, healthy = {"minAvailable": 1}, sum(pod.ready.is_open for pod in pods)
+        return spec, budget_status(spec, replicas=len(pods), selected=len(pods), healthy=healthy)
 
     def evict(self, pod):
         """Do the API server's part of an admitted call. Return False if the PDB refuses it."""
@@ -87,7 +94,8 @@ class Cluster:
         workload.replicas = replicas
         pods = [pod for pod in workload.active_pods if not pod.is_extra]
         for pod in sorted(pods, key=_deletion_rank, reverse=True)[replicas:]:
-            self.delete(pod, "deleted by the scale-down")
+            if workload.spec.ban is not Ban.DELETION:
+                self.delete(pod, "deleted by the scale-down")
         self.reconcile()
 
     def reconcile(self):

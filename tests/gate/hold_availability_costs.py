@@ -1,7 +1,7 @@
 """Checks that a protected drain wastes no node and no replacement, and leaves no trace."""
 
 from tests.gate.hold_availability_history import INSTANT
-from tests.gate.hold_availability_schedules import NEVER
+from tests.gate.hold_availability_schedules import NEVER, Ban
 from tests.gate.hold_judge import Judge
 
 MORE_NODES = "more nodes were launched than without Usher"
@@ -23,7 +23,8 @@ class CostJudge(Judge):
         for workload in cluster.workloads.values():
             if workload.spec.rollout_after < NEVER:
                 self._check_replacements(workload)
-            if workload.spec.rollout_after < NEVER or cluster.scene.autoscaler:
+            can_undo = workload.spec.ban not in (None, Ban.SCALE_DOWN)
+            if workload.spec.rollout_after < NEVER or cluster.scene.autoscaler or can_undo:
                 self._check_traces(workload)
 
     def _check_count(self, message, count, plain):

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.gate.hold_availability_schedules import NEVER, WorkloadSpec
+from tests.gate.hold_availability_schedules import NEVER, Ban, WorkloadSpec
 from tests.gate.hold_world import BEGIN
 
 INSTANT = 1e-7
@@ -150,6 +150,10 @@ class Workload:
     @property
     def active_pods(self):
         return [pod for pod in self.pods if pod.deleted == NEVER]
+
+    @property
+    def has_undeletable_pods(self):
+        return self.spec.ban is Ban.DELETION and len(self.active_pods) > self.replicas
 
     def ready_pods(self, time):
         return [pod for pod in self.pods if pod.ready.at(time)]

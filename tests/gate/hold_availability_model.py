@@ -15,6 +15,7 @@ from structlog.testing import capture_logs
 from tests.controller import virtual_time
 from tests.gate.hold_availability_api import ClusterApi, SurgeLink
 from tests.gate.hold_availability_cluster import Cluster
+from tests.gate.hold_availability_consent import ConsentJudge
 from tests.gate.hold_availability_costs import CostJudge
 from tests.gate.hold_availability_downtime import DowntimeJudge
 from tests.gate.hold_availability_judges import TURN, PodJudge, delay_of
@@ -140,7 +141,9 @@ def _judge(seed, protected, plain):
     of_pods = filter(None, (PodJudge(scene, pod).first_violation() for pod in cluster.pods))
     costs = CostJudge(cluster, plain.cluster)
     costs.compare()
-    judges = (plain, protected, downtime, costs)
+    consent = ConsentJudge(cluster, plain.cluster)
+    consent.compare()
+    judges = (plain, protected, downtime, costs, consent)
     violations = [*(each for judge in judges for each in judge.violations), *of_pods]
     return Result(seed, violations, downtime.exceptions, cluster, plain.cluster)
 

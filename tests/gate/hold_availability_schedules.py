@@ -43,6 +43,16 @@ class PassingPdb(NamedTuple):
     max_unavailable: int
 
 
+class Ban(StrEnum):
+    """What one of the cluster's other admission rules denies for a workload."""
+
+    EVICTION = "every eviction"
+    USHERS_EVICTION = "evictions by Usher's controller"
+    SCALING = "scaling"
+    SCALE_DOWN = "scaling down"
+    DELETION = "the deletion of pods by their ReplicaSet"
+
+
 @dataclass(frozen=True)
 class WorkloadSpec:
     name: str
@@ -74,6 +84,9 @@ class WorkloadSpec:
     has_responder: bool = False
     busy_seconds: float = 0
     """For how long a second policy holds the pods. A Job then ends."""
+    ban: Ban | None = None
+    shares_pdb: bool = False
+    """Whether the scene's one PDB with ``minAvailable: 1`` selects it. Not with a ``budget``."""
 
     @property
     def size(self):
@@ -134,6 +147,14 @@ class AutoscalerSpec(NamedTuple):
     boot_seconds: float = 30
 
 
+class BalancerSpec(NamedTuple):
+    """A caller that wants only some of a node's pods, and does not cordon it."""
+
+    excess: int
+    """How many pods it wants to move."""
+    per_cycle: float = math.inf
+
+
 @dataclass(frozen=True)
 class Scene:
     workloads: tuple[WorkloadSpec, ...]
@@ -152,6 +173,10 @@ class Scene:
     read_seconds: float | None = None
     may_read_volumes: bool = True
     lag: Lag | None = None
+    balancer: BalancerSpec | None = None
+    """If set, it takes the place of the drain tool, with one cycle in each ``period``."""
+    taints: bool = False
+    """Whether the tools use a ``NoSchedule`` taint of their own instead of a cordon."""
 
     def is_controller_late(self, time):
         return bool(self.lag) and self.lag.process == CONTROLLER and self.lag.is_active(time)
@@ -324,7 +349,53 @@ def _bad_rollouts(chance):
     return replace(_anything(chance, *singles), spare_room=math.inf, has_surge=True)
 
 
-SURGE_THEMES = {"autoscaler": _autoscaled, "rollouts": _bad_rollouts}
+def _healthy_deployments(chance, *sizes):
+    return [
+        WorkloadSpec(
+            f"app{number}",
+            "Deployment",
+            ("node-0",) * size,
+            at_most=chance.pick(90, 240),
+            startup=chance.pick(3, 8, 25),
+            grace=chance.pick(0, 2, 30),
+        )
+        for number, size in enumerate(sizes)
+    ]
+
+
+def _balanced(chance):
+    """A descheduler moves some of a node's single replicas and pairs."""
+    pairs = chance.pick(0, 0, 1, 3)
+    workloads = _healthy_deployments(chance, *[2] * pairs, *[1] * (PER_CLUSTER - 2 * pairs))
+    return Scene(
+        tuple(workloads),
+        (DrainSpec("node-0"),),
+        period=chance.pick(10, 45, 120),
+        order=chance.randrange(1000),
+        restarts=chance.happens(0.25),
+        balancer=BalancerSpec(chance.pick(1, 2, 4), chance.pick(1, math.inf)),
+    )
+
+
+def _banned(chance):
+    """Each admission rule applies to one single replica, and a random one to a pair."""
+    bans = (*Ban, None, chance.pick(*Ban))
+    workloads = _healthy_deployments(chance, *[1] * (len(bans) - 1), 2)
+    return Scene(
+        tuple(replace(each, ban=ban) for each, ban in zip(workloads, bans, strict=True)),
+        (DrainSpec("node-0", style=chance.pick(ALL_AT_ONCE, IN_GROUPS, *STYLES)),),
+        period=chance.pick(5, 10, 20),
+        order=chance.randrange(1000),
+        restarts=chance.happens(0.25),
+    )
+
+
+SURGE_THEMES = {
+    "autoscaler": _autoscaled,
+    "rollouts": _bad_rollouts,
+    "balancer": _balanced,
+    "bans": _banned,
+}
 
 
 def _late_cache(chance):

@@ -5,7 +5,7 @@ import random
 
 from tests.gate.hold_availability_autoscaler import PERIOD, Autoscaler
 from tests.gate.hold_availability_history import UNANSWERED, Call
-from tests.gate.hold_availability_schedules import IN_GROUPS, NEVER, Ending, OnTimeout
+from tests.gate.hold_availability_schedules import IN_GROUPS, NEVER, Ban, Ending, OnTimeout
 from tests.gate.hold_callers import Tool
 
 BUDGET_PATIENCE = 90
@@ -21,6 +21,8 @@ class Upgrade:
     async def run(self):
         if self._scene.autoscaler:
             await self._autoscale()
+        elif self._scene.balancer:
+            await self._balance()
         elif self._scene.is_parallel:
             await asyncio.gather(*map(self._upgrade_node, self._scene.drains))
         else:
@@ -37,6 +39,18 @@ class Upgrade:
             await asyncio.sleep(self._scene.autoscaler.boot_seconds + PERIOD)
             planning.cancel()
 
+    async def _balance(self):
+        """Like the descheduler, count only admitted calls, and try the next pod after a 429."""
+        cluster, balancer = self._cluster, self._scene.balancer
+        node = cluster.nodes[self._scene.drains[0].node]
+        target = len(node.pods) - balancer.excess
+        while len(pods := node.pods_at(cluster.seconds)) > target:
+            wanted = min(len(pods) - target, balancer.per_cycle)
+            for pod in sorted(pods, key=self._rank):
+                if wanted and await self._evict(pod):
+                    wanted -= 1
+            await asyncio.sleep(self._scene.period)
+
     async def _upgrade_node(self, drain):
         cluster, node = self._cluster, self._cluster.nodes[drain.node]
         try:
@@ -45,6 +59,10 @@ class Upgrade:
             await self._handle_timeout(drain, node)
             if drain.on_timeout is OnTimeout.GIVE_UP:
                 return
+        if node.pods_at(cluster.seconds):
+            cluster.log(node, "the drain has failed")
+            cluster.cordon(node, is_cordoned=False)
+            return
         if drain.ending is not Ending.REBOOT:
             cluster.remove_node(node)
         await asyncio.sleep(drain.boot_seconds)
@@ -97,10 +115,11 @@ class Upgrade:
         return random.Random(f"{self._scene.order} {pod.spec.name} {pod.place}").random()
 
     async def _wait_until_gone(self, pods):
-        await asyncio.sleep(max((pod.gone for pod in pods), default=0) - self._cluster.seconds)
+        ends = (pod.gone for pod in pods if pod.spec.ban is not Ban.EVICTION)
+        await asyncio.sleep(max(ends, default=0) - self._cluster.seconds)
 
     async def _evict(self, pod):
-        """Make one call, and return whether the pod is leaving."""
+        """Make one call, and return whether the pod is leaving or may not be evicted."""
         cluster, began = self._cluster, self._cluster.seconds
         if pod.deleted < NEVER:
             return True
@@ -113,6 +132,9 @@ class Upgrade:
             if denial and not (pod.calls and pod.calls[-1].denial == denial):
                 cluster.log(pod, denial.removeprefix("Eviction triggered evacuation: "))
             pod.calls.append(Call(began, cluster.seconds, denial))
+        if not denial and pod.spec.ban is Ban.EVICTION:
+            cluster.log(pod, "its eviction is banned")
+            return True
         if not denial and pod.deleted == NEVER and not cluster.evict(pod):
             self._handle_refusal(pod)
         return pod.deleted < NEVER

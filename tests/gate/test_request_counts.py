@@ -35,6 +35,8 @@ class RecordingLink:
 
     def __getattr__(self, name):
         member = getattr(self._link, name)
+        if name == "evict":
+            return self._evict
         if name not in VERBS:
             return member
 
@@ -47,6 +49,11 @@ class RecordingLink:
             return member(resource, *arguments, **options)
 
         return record
+
+    def _evict(self, *arguments, **options):
+        seconds = self._link._world.seconds - BEGIN
+        self._requests.append(Request(seconds, f"{self._who} create pods/eviction", None))
+        return self._link.evict(*arguments, **options)
 
 
 def drain(*workloads):
@@ -91,7 +98,7 @@ def test_surge_records_each_event_once_for_the_pod_and_its_deployment():
 @pytest.mark.slow
 def test_api_requests_per_pod_do_not_grow_with_the_number_of_pods_on_the_node():
     few, many = requests_per_pod(10), requests_per_pod(30)
-    assert sum(few.values()) <= 37, few
+    assert sum(few.values()) <= 38, few
     assert controller_requests(many) <= 1.1 * controller_requests(few), (few, many)
     assert many["controller replace evictionholds"] <= 2.5
     assert many["controller get pods"] + many["controller list pods"] <= 4

@@ -51,6 +51,7 @@ class World:
         """At which write the process ends, and whether the write is made."""
         self.failure: ClusterFailure | None = None
         """The error that every request raises, if any."""
+        self.eviction_failure: ClusterFailure | None = None
         self.writes = 0
         self.made = 0
         self.users = deployments
@@ -166,6 +167,12 @@ class World:
         return await self._write(
             resource, key, stored | {"metadata": stored["metadata"] | annotations}
         )
+
+    async def evict(self, _pod: Key, _uid: str, *, dry_run: bool, **_: object) -> None:
+        assert dry_run
+        await self._answer()
+        if self.eviction_failure:
+            raise self.eviction_failure
 
     async def _write(self, resource: Resource, key: Key, document: Document) -> Document:
         await self._answer()
