@@ -211,10 +211,16 @@ class WaitChecker:
         )
         now = self._cluster.time.now
         if policies:
-            inputs = inputs._replace(node=node or await self.nodes.get(pod.node, now()))
+            node = node or await self.nodes.get(pod.node, now())
+            is_repelled = await self.is_repelled(key, pod.pod.uid, node)
+            inputs = inputs._replace(node=node, is_repelled=is_repelled)
         if known.failure is not None:
             known.require_current(decide_hold(self.hold_of(key, pod.pod.uid), inputs, now()))
         return inputs
+
+    async def is_repelled(self, key: Key, uid: str, node: NodeState) -> bool:
+        """Whether the pod's node has a ``NoSchedule`` taint that the pod does not tolerate."""
+        return bool(node.taints) and node.repels(await self.pods.tolerations(key, uid))
 
     def open_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
         now = self._cluster.time.now()

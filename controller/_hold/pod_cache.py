@@ -14,17 +14,28 @@ from cluster.lookups import LookupClient
 from cluster.resources import PODS
 from cluster.store import Store, decode_metadata, parse_resource_version
 from controller.eviction.caches import PodCacheEntry
-from rules.decode import DecodeError, Encoded
+from rules._disruption.tolerations import Toleration
+from rules.api import ApiType
+from rules.decode import DecodeError, Encoded, decode
 from rules.facts import PodToEvict
 
 _MAX_PODS: Final = 20_000
 _POD_SECONDS: Final = 900.0
 
 
+class _Spec(ApiType):
+    tolerations: tuple[Toleration, ...] = ()
+
+
+class _PodWithTolerations(ApiType):
+    spec: _Spec = _Spec()
+
+
 class _Known(NamedTuple):
     pod: PodToEvict | None
     """None if it is gone."""
     version: int = -1
+    tolerations: tuple[Toleration, ...] = ()
 
 
 class HeldPodCache:
@@ -54,6 +65,12 @@ class HeldPodCache:
             known = self._pods.get(uid)
             return known.pod if known else await self.read(key, uid)
 
+    async def tolerations(self, key: Key, uid: str) -> tuple[Toleration, ...]:
+        """Raises ClusterFailure and DecodeError."""
+        await self.get(key, uid)
+        known = self._pods.get(uid)
+        return known.tolerations if known else ()
+
     async def read(self, key: Key, uid: str) -> PodToEvict | None:
         """Like :meth:`get`, but uncached."""
         self._pods[uid] = None
@@ -80,4 +97,5 @@ class HeldPodCache:
 
 def _decode(document: Encoded) -> _Known:
     version = parse_resource_version(decode_metadata(document).resource_version)
-    return _Known(LookupClient.decode_pod_to_evict(document), version)
+    tolerations = decode(_PodWithTolerations, document).spec.tolerations
+    return _Known(LookupClient.decode_pod_to_evict(document), version, tolerations)

@@ -18,6 +18,7 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
+from controller.gate._surge_line import NO_LINE, NODE_IS_BUSY, SurgeLine
 from rules._disruption.pdb_outlook import needs_always_allow
 from rules._disruption.slot_requests import (
     PREEMPTION_ANNOTATION,
@@ -146,14 +147,14 @@ def dequeue_request(request: EvictionRequest) -> GateRequestUpdate:
 
 
 def plan_queue_updates(
-    state: QueueSnapshot, now: datetime, patience: timedelta
+    state: QueueSnapshot, now: datetime, patience: timedelta, *, line: SurgeLine = NO_LINE
 ) -> Iterator[GateRequestUpdate]:
     """Yield the updates that start, block or drop gate requests, at most one per request.
 
     A request leaves the queue after ``patience`` without a call; zero means never. The slot limits
     hold even if only some updates are applied.
     """
-    queue = _EvictionSlotAllocator(state, now, patience or LONGEST_SILENCE)
+    queue = _EvictionSlotAllocator(state, now, patience or LONGEST_SILENCE, line)
     updates: dict[str, GateRequestUpdate] = {}
     for held in sorted(state.held, key=queue.sort_key):
         planned: list[GateRequestUpdate] = []
@@ -179,7 +180,9 @@ def plan_queue_updates(
 class _EvictionSlotAllocator:
     """Decides for each queued pod of a namespace, in order, whether its eviction may start."""
 
-    def __init__(self, state: QueueSnapshot, now: datetime, patience: timedelta) -> None:
+    def __init__(
+        self, state: QueueSnapshot, now: datetime, patience: timedelta, line: SurgeLine
+    ) -> None:
         active = [
             each
             for each in state.held
@@ -194,6 +197,10 @@ class _EvictionSlotAllocator:
         self._patience = patience
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}
         self._offered: list[EvictionCandidate] = []
+        self._line = line
+        self._surging_nodes: set[str] = set()
+        """The nodes on which this pass starts a surge."""
+        self._offered_nodes: set[str] = set()
         others = {each.pod.name for each in active if each.request.spec.requester != GATE_REQUESTER}
         self._idle = [
             each
@@ -223,12 +230,28 @@ class _EvictionSlotAllocator:
         elif (blocker := self._find_blocker(held.pod) or self._backoff(held)) is not None:
             yield from _block_request(held, blocker.message)
             yield from self._preempt_idle_request(held, set(blocker.holders))
+        elif self._is_node_busy(held):
+            yield from _block_request(held, NODE_IS_BUSY.message)
         elif self._is_client_retrying(held) and not held.has_annotation(BLOCKER_ANNOTATION):
+            if self._is_in_line(held):
+                self._surging_nodes.add(held.node)
             self._started[held.pod.name] = held.pod
             changes = {**_LEAVE_QUEUE, **_drain_annotations(held), **self._old_preemption(held)}
             yield GateRequestUpdate(QueueAction.GRANT, held.request, changes)
-        elif self._find_blocker(held.pod, self._offered) is None:
+        elif not self._is_offered_to_another(held):
             yield from self._reserve_slot_for_retry(held)
+
+    def _is_in_line(self, held: GatedPod) -> bool:
+        return held.request.metadata.name in self._line.waiting
+
+    def _is_node_busy(self, held: GatedPod) -> bool:
+        others = self._line.running.get(held.node, frozenset()) - {held.request.metadata.name}
+        return self._is_in_line(held) and (bool(others) or held.node in self._surging_nodes)
+
+    def _is_offered_to_another(self, held: GatedPod) -> bool:
+        if self._is_in_line(held) and held.node in self._offered_nodes:
+            return True
+        return self._find_blocker(held.pod, self._offered) is not None
 
     def _find_blocker(
         self, pod: EvictionCandidate, reserved: Sequence[EvictionCandidate] = ()
@@ -258,6 +281,8 @@ class _EvictionSlotAllocator:
             yield GateRequestUpdate(QueueAction.OFFER, held.request, changes)
         if self._is_client_retrying(held) and self._now - offered < OFFER_TIME:
             self._offered.append(held.pod)
+            if self._is_in_line(held):
+                self._offered_nodes.add(held.node)
 
     def _preempt_idle_request(
         self, waiter: GatedPod, holders: AbstractSet[str]

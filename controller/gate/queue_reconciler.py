@@ -3,9 +3,9 @@
 Only the leader does this, so the limits hold with any number of webhook replicas.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 import structlog
 
@@ -19,6 +19,8 @@ from controller.eviction.pdbs import pdbs_in_namespace
 from controller.eviction.routing import WorkItem, target_uid
 from controller.gate._grants import grants_to_confirm
 from controller.gate._queue_reader import FreshFacts, QueueReader
+from controller.gate._surge_limiter import SurgeLimiter
+from controller.gate._surge_line import SurgeLine
 from controller.gate.queue_inputs import PdbStatusCorrector
 from controller.gate.queue_planning import (
     GateRequestUpdate,
@@ -51,6 +53,12 @@ _RESYNC: Final = timedelta(seconds=5)
 _log = structlog.get_logger()
 
 
+class _Plan(NamedTuple):
+    state: QueueSnapshot
+    line: SurgeLine
+    updates: list[GateRequestUpdate]
+
+
 class GateQueueReconciler:
     """Starts a namespace's queued gate requests as PDBs and concurrency limits allow."""
 
@@ -66,6 +74,7 @@ class GateQueueReconciler:
         self._on_withdrawn = withdrawn
         self._pdbs = PdbStatusCorrector(core.view)
         self._reader = QueueReader(core, self._pdbs)
+        self._surges = SurgeLimiter(core)
         self._requests: dict[str, dict[str, EvictionRequest]] = {}
         """The active and queued requests that take slots, by namespace and name."""
         self._unconfirmed: set[Key] = set()
@@ -109,7 +118,11 @@ class GateQueueReconciler:
         requests = list(self._requests.get(namespace, {}).values())
         if not requests:
             return None
-        state, updates = await self._plan_with_fresh_grants(namespace, requests)
+        state, line, updates = await self._plan_with_fresh_grants(namespace, requests)
+        # Nothing has been awaited since the plan, so no other namespace has taken the same node.
+        for update in updates:
+            if update.action is QueueAction.GRANT and self._is_current(update.request):
+                self._unconfirmed.add(Key(namespace, update.request.metadata.name))
         now = self._core.cluster.time.now()
         updates += (
             dequeue_request(each)
@@ -117,6 +130,7 @@ class GateQueueReconciler:
             if is_queued(each) and caches.pods.was_deleted(target_uid(each))
         )
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
+        await self._surges.reset_clocks(state, line, updates)
         if failures:
             raise failures[0]
         # An active request without recent calls can only be requeued, which takes a PDB.
@@ -127,36 +141,49 @@ class GateQueueReconciler:
 
     async def _plan_with_fresh_grants(
         self, namespace: str, requests: Sequence[EvictionRequest]
-    ) -> tuple[QueueSnapshot, list[GateRequestUpdate]]:
+    ) -> _Plan:
         """Plan from the caches, and again from uncached reads if that would start a responder."""
-        state, updates = await self._plan(namespace, requests)
-        if not (doubtful := grants_to_confirm(state, updates)):
-            return state, updates
+        plan = await self._plan(namespace, requests)
+        if not (doubtful := grants_to_confirm(plan.state, plan.updates)):
+            return plan
         try:
             fresh = await self._reader.read_fresh_facts(namespace, doubtful.values())
         except (ClusterFailure, DecodeError) as error:
             _log.warning("cannot confirm a slot", namespace=namespace, error=str(error))
-            unread = set(doubtful)
+            plan = await self._plan(namespace, requests)  # another namespace may have begun a surge
+            unread = set(grants_to_confirm(plan.state, plan.updates))
         else:
-            state, updates = await self._plan(namespace, requests, fresh)
-            unread = grants_to_confirm(state, updates).keys() - doubtful.keys()
-        return state, [each for each in updates if each.request.metadata.name not in unread]
+            plan = await self._plan(namespace, requests, fresh)
+            unread = grants_to_confirm(plan.state, plan.updates).keys() - doubtful.keys()
+        confirmed = [each for each in plan.updates if each.request.metadata.name not in unread]
+        return plan._replace(updates=confirmed)
 
     async def _plan(
         self, namespace: str, requests: Sequence[EvictionRequest], fresh: FreshFacts | None = None
-    ) -> tuple[QueueSnapshot, list[GateRequestUpdate]]:
+    ) -> _Plan:
+        candidates = await self._surges.find_candidates(requests)
         state = await self._reader.read(namespace, requests, self._unconfirmed, fresh)
         now = self._core.cluster.time.now()
-        return state, list(plan_queue_updates(state, now, self._idle_timeout))
+        line = self._surges.line(state, candidates, self._granted_requests())
+        updates = plan_queue_updates(state, now, self._idle_timeout, line=line)
+        return _Plan(state, line, list(updates))
+
+    def _granted_requests(self) -> Iterator[EvictionRequest]:
+        for namespace, requests in self._requests.items():
+            for name, request in requests.items():
+                if wants_eviction(request) or Key(namespace, name) in self._unconfirmed:
+                    yield request
+
+    def _is_current(self, request: EvictionRequest) -> bool:
+        metadata = request.metadata
+        return self._requests.get(metadata.namespace, {}).get(metadata.name) is request
 
     async def _patch_request(self, update: GateRequestUpdate) -> ClusterFailure | None:
         """Patch one gate request. A failure is returned, so that it does not hold up other pods."""
         request = update.request
         key = Key(request.metadata.namespace, request.metadata.name)
-        if self._requests.get(key.namespace, {}).get(key.name) is not request:
+        if not self._is_current(request):
             return None  # it has changed, and another pass is already queued
-        if update.action is QueueAction.GRANT:
-            self._unconfirmed.add(key)
         try:
             await self._core.writer.merge(EVICTION_REQUESTS.name, key, update.patch)
         except (Conflict, NotFound):

@@ -5,6 +5,8 @@ Source: ``ToleratesTaint`` in core/v1/toleration.go of Kubernetes 1.37.2.
 
 from typing import Protocol
 
+from rules.api import ApiType
+
 
 class KeyedToleration(Protocol):
     """The fields of a toleration that select a taint's key and value."""
@@ -17,6 +19,13 @@ class KeyedToleration(Protocol):
 
     @property
     def value(self) -> str: ...
+
+
+class Toleration(ApiType):
+    key: str = ""
+    operator: str = ""
+    value: str = ""
+    effect: str = ""
 
 
 def tolerates(toleration: KeyedToleration, key: str, value: str) -> bool:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
+from rules._disruption.tolerations import Toleration, tolerates
 from rules.node_drain import NodeDrainState, node_drain_state
 from rules.times import ZERO, format_duration, parse_time
 
@@ -17,6 +18,9 @@ RECLAIM_TAINTS: Final = (
 Kubernetes' non-graceful node shutdown."""
 NOT_READY_TIME: Final = timedelta(minutes=5)
 """A kubelet restart is shorter. Kubernetes' default tolerations wait as long."""
+_NO_SCHEDULE: Final = "NoSchedule"
+_CORDON_TAINT: Final = "node.kubernetes.io/unschedulable"
+"""It only mirrors ``spec.unschedulable``, and outlasts an uncordon for a moment."""
 
 
 class NodeState(NamedTuple):
@@ -28,6 +32,8 @@ class NodeState(NamedTuple):
     """Why its pods cannot stay."""
     read_error: str = ""
     """Why it cannot be read, if a later read may succeed."""
+    taints: tuple[tuple[str, str], ...] = ()
+    """The key and the value of each ``NoSchedule`` taint."""
 
     @property
     def is_known(self) -> bool:
@@ -36,6 +42,11 @@ class NodeState(NamedTuple):
     @property
     def is_drained(self) -> bool:
         return self.drain not in (None, NodeDrainState.NONE)
+
+    def repels(self, tolerations: Collection[Toleration]) -> bool:
+        """Whether a taint keeps a pod with these tolerations from returning, as a cordon would."""
+        own = [each for each in tolerations if each.effect in ("", _NO_SCHEDULE)]
+        return not all(any(tolerates(each, *taint) for each in own) for taint in self.taints)
 
     def release_cause(self, now: datetime) -> str:
         """Return why no policy holds this node's pods, or ""."""
@@ -48,11 +59,16 @@ DELETED_NODE: Final = NodeState(NodeDrainState.CORDONED, lost="its node no longe
 
 
 def node_state(node: Mapping[str, Any], reclaim_taints: Collection[str]) -> NodeState:
-    keys = (taint["key"] for taint in node.get("spec", {}).get("taints", ()))
-    taint = next((key for key in keys if key in reclaim_taints), "")
+    taints = node.get("spec", {}).get("taints", ())
+    taint = next((each["key"] for each in taints if each["key"] in reclaim_taints), "")
     since = None
     for each in node.get("status", {}).get("conditions", ()):
         if each["type"] == "Ready" and each["status"] != "True":
             since = parse_time(time) if (time := each.get("lastTransitionTime")) else ZERO
     lost = f"its node is about to be reclaimed (taint {taint})" if taint else ""
-    return NodeState(node_drain_state(node), since, lost)
+    no_schedule = tuple(
+        (each["key"], each.get("value", ""))
+        for each in taints
+        if each.get("effect") == _NO_SCHEDULE and each["key"] != _CORDON_TAINT
+    )
+    return NodeState(node_drain_state(node), since, lost, taints=no_schedule)

@@ -133,7 +133,7 @@ def is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
 
     cluster-autoscaler removes its taint between two attempts, and while it is paused.
     """
-    if not inputs.node.is_known:
+    if inputs.is_repelled or not inputs.node.is_known:
         return True
     return inputs.node.is_drained or hold.status.cordoned or hold.status.deferred
 

@@ -114,6 +114,9 @@ class HoldInputs(NamedTuple):
     has_surge_ended: bool = False
     pdb_problem: str = ""
     """Why the record's "left to the PDB" does not hold. See :func:`rests_on_pdb`."""
+    is_repelled: bool = False
+    """Whether its node has a ``NoSchedule`` taint that it does not tolerate. Only the controller
+    knows this. No clock depends on it, because a passing taint must not use up ``atMost``."""
 
 
 def rests_on_pdb(hold: EvictionHold, inputs: HoldInputs) -> bool:

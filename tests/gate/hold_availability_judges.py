@@ -114,7 +114,16 @@ class PodJudge(Judge):
         start = max(self._clock_start(time, self._may_reset), ready_since)
         if (pdb := self.spec.passing_pdb) and BEGIN + pdb.created <= time:
             start = max(start, min(BEGIN + pdb.deleted, time))  # no clock runs under a PDB
+        if self.scene.balancer and self._is_surged:
+            start = max((start, *self._ends_of_other_surges(time)))
         return next((call.began for call in self.pod.calls if call.began >= start), start)
+
+    def _ends_of_other_surges(self, time):
+        """On a node that is not being drained, no clock runs while a neighbor is replaced."""
+        for pod in self.pod.node.pods:
+            replacements = pod.workload.pods[1:] if pod.spec.size == 1 else []
+            if pod is not self.pod and any(each.created <= time for each in replacements):
+                yield min(pod.deleted, time)
 
     # --- evictions ------------------------------------------------------------------------------
 

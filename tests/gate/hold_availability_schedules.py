@@ -427,7 +427,19 @@ def _passing_pdbs(chance):
     return _with_first_drain(scene, DrainSpec("node-0"))
 
 
-TURN_THEMES = {"caches": _late_cache, "pdbs": _passing_pdbs, "standbys": _standby_beside_held}
+def _tainted(chance):
+    """A tool drains each node once, under a taint that Usher does not know."""
+    scene = _tied_beside_held(chance)
+    drains = tuple(replace(drain, timeout=None) for drain in scene.drains)
+    return replace(scene, drains=drains, taints=True)
+
+
+TURN_THEMES = {
+    "caches": _late_cache,
+    "pdbs": _passing_pdbs,
+    "standbys": _standby_beside_held,
+    "taints": _tainted,
+}
 _SHARED_WATCHES = ("evictionholds", "evictions", "evictionrequests", "poddisruptionbudgets")
 _WATCHES = [(process, each) for process in (GATE, CONTROLLER) for each in _SHARED_WATCHES]
 

@@ -43,7 +43,8 @@ def _hold_message(call: EvictionCall, findings: Findings) -> str:
         )
     message = messages.hold_message(findings.found, findings.progress, call.now)
     turn = findings.progress.turn
-    if not (turn and turn.message):  # surge's own messages name the limit
+    # Surge's own messages name the limit. That of a queued pod may start again.
+    if not (turn and turn.message) and findings.progress.state is not EvictionState.QUEUED:
         message += findings.wait.surge_limit_text
     absent = absent_responder_message(turn, call.now) if turn else ""
     return f"{message}; {absent}" if absent else message

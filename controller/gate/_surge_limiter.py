@@ -1,0 +1,107 @@
+"""Reads who is in the line of :mod:`controller.gate._surge_line`, and resets their clocks."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable
+from functools import partial
+
+from controller.add_on import AddOnContext
+from controller.eviction.routing import target_uid
+from controller.gate._surge_line import NO_LINE, SurgeLine, without_time_in_line
+from controller.gate.queue_inputs import cached_target_pod, to_eviction_candidate
+from controller.gate.queue_planning import GateRequestUpdate, QueueAction, QueueSnapshot
+from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules._hold.record import is_recent
+from rules._hold.requests import awaits_responders
+from rules._hold.responders import has_surge_ended
+from rules.api import EvictionRequest
+from rules.disruption_slots import find_blocker
+from rules.policies import SURGE_RESPONDER
+from rules.request_metadata import (
+    AUTOSCALER_ANNOTATION,
+    GATE_REQUESTER,
+    is_descheduler_request,
+    is_queued,
+)
+
+
+class SurgeLimiter:
+    def __init__(self, core: AddOnContext) -> None:
+        self._core = core
+
+    async def find_candidates(self, requests: Iterable[EvictionRequest]) -> set[str]:
+        """Name the queued requests that must join the line, unless their node is cordoned.
+
+        Raises ClusterFailure and DecodeError.
+        """
+        waits, names = self._core.waits, set()
+        for request in filter(is_queued, requests):
+            pod = cached_target_pod(self._core.view, request)
+            if pod is None or not self._is_uncounted_surge(request):
+                continue
+            node = await waits.nodes.get(pod.value.health.node, self._core.cluster.time.now())
+            if not await waits.is_repelled(pod.key, pod.uid, node):
+                names.add(request.metadata.name)
+        return names
+
+    def line(
+        self, state: QueueSnapshot, candidates: Collection[str], granted: Iterable[EvictionRequest]
+    ) -> SurgeLine:
+        """Describe the line. ``granted`` are the active requests of all namespaces."""
+        waiting = frozenset(
+            each.request.metadata.name
+            for each in state.held
+            if each.request.metadata.name in candidates
+            if not (each.pod.is_node_draining or each.pod.name in state.requested)
+        )
+        if not waiting:
+            return NO_LINE
+        running = defaultdict[str, frozenset[str]](frozenset)
+        for request in granted:
+            pod = cached_target_pod(self._core.view, request)
+            if pod and self._is_uncounted_surge(request) and self._is_running(request):
+                running[pod.value.health.node] |= {request.metadata.name}
+        return SurgeLine(waiting, running)
+
+    async def reset_clocks(
+        self, state: QueueSnapshot, line: SurgeLine, updates: Collection[GateRequestUpdate]
+    ) -> None:
+        """Keep the time in line from counting toward ``atMost``. Raises ClusterFailure."""
+        holds, now = self._core.waits.holds, self._core.cluster.time.now()
+        granted = {e.request.metadata.name for e in updates if e.action is QueueAction.GRANT}
+        for each in state.held:
+            metadata = each.request.metadata
+            # A PDB can refuse a slot forever, so that wait does count.
+            if metadata.name not in line.waiting or find_blocker(each.pod, (), state.budgets or ()):
+                continue
+            hold = holds.get(metadata.namespace, target_uid(each.request))
+            if hold and hold.status.workload.is_surged:
+                reset = partial(without_time_in_line, now=now, is_granted=metadata.name in granted)
+                await holds.update(hold, reset)
+
+    def _is_uncounted_surge(self, request: EvictionRequest) -> bool:
+        """Whether surge would remove the pod for a call that its caller takes for a failure.
+
+        The descheduler counts an eviction in background. cluster-autoscaler wants the whole node,
+        also while it has removed its taint between two attempts.
+        """
+        if request.spec.requester != GATE_REQUESTER or is_descheduler_request(request):
+            return False
+        if AUTOSCALER_ANNOTATION in request.metadata.annotations:
+            return False
+        pod = cached_target_pod(self._core.view, request)
+        if pod is None or pod.value.health.is_deleted:
+            return False
+        hold = self._core.waits.holds.get(pod.key.namespace, pod.uid)
+        if hold and hold.status.workload.is_surged:
+            return True
+        responders = to_eviction_candidate(pod, self._core.cluster.time.now()).responders
+        return SURGE_RESPONDER in responders
+
+    def _is_running(self, request: EvictionRequest) -> bool:
+        """Under a PDB, a surge can wait without a limit, and the node's other pods must not."""
+        namespace, now = request.metadata.namespace, self._core.cluster.time.now()
+        eviction = self._core.waits.unfinished_eviction(namespace, target_uid(request))
+        if eviction is None:
+            return awaits_responders(request, None)
+        start = eviction.metadata.creation_timestamp or now
+        return not has_surge_ended(eviction) and is_recent(DEFAULT_SURGE_TIMEOUT, start, now)
