@@ -22,6 +22,7 @@ from controller._availability.plan import (
     answer_during_surge,
     plan_answers,
 )
+from controller._availability.shared_pdbs import SharedPdbs
 from controller._availability.ties import TiedPods
 from controller._availability.unready import UnreadyTimes
 from controller._availability.virtual_records import (
@@ -86,6 +87,7 @@ class AvailabilityAddOn(AddOn):
         self._turns: dict[Key, WorkloadTurn] = {}
         self._tied = TiedPods(core.cluster, core.view.pods)
         self._neighbors = Neighbors(core, self._tied)
+        self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
@@ -101,6 +103,7 @@ class AvailabilityAddOn(AddOn):
         self._records.clear()
         self._turns.clear()
         self._neighbors.clear()
+        self._shared_pdbs.clear()
         self._index.follow(())
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
@@ -156,6 +159,7 @@ class AvailabilityAddOn(AddOn):
         desired = await self._read_unready_pods(key) if inputs else None
         if not self._holds_of(key):
             self._turns.pop(key, None)
+            self._shared_pdbs.forget(key)
             self._records.pop(key, None)
             self._index.follow(self._records)
             return None
@@ -178,6 +182,7 @@ class AvailabilityAddOn(AddOn):
 
     async def _plan(self, key: Key, facts: Facts) -> Plan:
         """Answer for each pod that a drain calls for. Nothing is stored yet, not even a turn."""
+        own_pdbs = await self._read_own_pdbs(key, facts)
         ties = await self._read_ties(key, facts)
         # Nothing is awaited until the turns are taken, so the caches are read at one moment.
         now, holds = self._core.cluster.time.now(), self._holds_of(key)
@@ -191,7 +196,7 @@ class AvailabilityAddOn(AddOn):
         }
         # A pod that is leaving keeps its last answer. One that surge is replacing may yet go down.
         applicants = [
-            self._applicant(pods[uid], pod, facts.pdbs, ties.get(uid, Tie()), now)
+            self._applicant(pods[uid], pod, own_pdbs, ties.get(uid, Tie()), now)
             for uid, pod in called.items()
             if not self._is_leaving(pods[uid])
         ]
@@ -203,6 +208,18 @@ class AvailabilityAddOn(AddOn):
                 answers[uid] = answer_during_surge(workload, has_ended=has_ended)
         answers = {uid: await self._with_last_place(called[uid], answers[uid]) for uid in answers}
         return Plan(now, workload, called, evicted, answers, turn)
+
+    async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
+        """Return the PDBs of the called pods that select no other workload."""
+        called = (p for p in facts.replicas if p.uid in facts.inputs and not self._is_leaving(p))
+        pdbs = {
+            pdb.metadata.name: pdb
+            for pod in called
+            for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
+        }
+        if not pdbs or self._workload(key, facts, self._holds_of(key)).size <= 1:
+            return []  # the protection of an only pod does not depend on its PDB
+        return [pdb for pdb in pdbs.values() if not await self._shared_pdbs.is_shared(key, pdb)]
 
     async def _read_ties(self, key: Key, facts: Facts) -> dict[str, Tie]:
         """Find the pods that can return only to a drained node. An only pod goes last anyway."""

@@ -42,6 +42,7 @@ class Applicant(NamedTuple):
     wants_turn: bool
     last_call: datetime
     has_pdb: bool = False
+    """Whether it has a PDB that selects no other workload."""
     lists_surge: bool = False
     """Whether it has surge among its own responders, so that its replacement comes first."""
     first_call: datetime | None = None

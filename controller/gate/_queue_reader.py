@@ -142,8 +142,10 @@ class QueueReader:
         if decision is None:
             key = Key(request.metadata.namespace, pod.name)
             decision = self._waits[pod.uid] = await self._core.waits.check(key, pod.uid)
-        # A command queues only pods under a PDB, which `keepAvailable` is about to leave alone.
-        return NOT_HELD if decision.awaits_workload else decision
+        # A command queues only pods under a PDB, to which `keepAvailable` usually leaves them.
+        hold = self._core.waits.holds.get(request.metadata.namespace, pod.uid)
+        takes_turns = hold is not None and hold.status.workload.takes_turns
+        return NOT_HELD if decision.awaits_workload and not takes_turns else decision
 
     async def _read_drain_state(self, node: str) -> NodeDrainState | None:
         if (drain := await self._core.waits.nodes.drain_state(node)) is None:

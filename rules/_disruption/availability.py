@@ -82,6 +82,7 @@ def opts_out_of_surge(labels: Mapping[str, str]) -> bool:
 
 
 def choose_protection(workload: str, size: int, *, has_pdb: bool, has_surge: bool) -> Protection:
+    """A PDB that also selects other workloads does not count: it can let all of this one go."""
     if size > 1:
         return Protection.PDB if has_pdb else Protection.TURNS
     return Protection.SURGE if has_surge and can_surge(workload) else Protection.NONE

@@ -434,7 +434,16 @@ def _tainted(chance):
     return replace(scene, drains=drains, taints=True)
 
 
+def _shared_pdb(chance):
+    """One PDB selects a whole release, and the workers on the spare node always satisfy it."""
+    kind, nodes = chance.pick("Deployment", "StatefulSet"), ("node-0",) * chance.pick(2, 2, 3, 5)
+    web = WorkloadSpec("web", kind, nodes, 240, startup=chance.pick(8, 40), shares_pdb=True)
+    worker = WorkloadSpec("worker", "Deployment", (SPARE,) * 2, 240, shares_pdb=True)
+    return _anything(chance, web, worker)
+
+
 TURN_THEMES = {
+    "shared": _shared_pdb,
     "caches": _late_cache,
     "pdbs": _passing_pdbs,
     "standbys": _standby_beside_held,

@@ -78,10 +78,12 @@ def predict_protection(
     if not is_serving(pod):
         return Protection.NONE
     has_surge = context.settings.has_surge and not context.settings.is_standing_down
+    pdbs = context.pdbs_of(pod) if pdbs is None else pdbs
+    keys = {Key(each.metadata.namespace, each.metadata.name) for each in pdbs}
     return choose_protection(
         pod.workload,
         context.workload_sizes.get(pod.workload_key, _SEVERAL),
-        has_pdb=bool(context.pdbs_of(pod) if pdbs is None else pdbs),
+        has_pdb=bool(keys - context.shared_pdbs),
         has_surge=has_surge and not opts_out_of_surge(pod.metadata.labels),
     )
 

@@ -112,6 +112,8 @@ class PreflightContext:
     """The pods that can return only to their own node, as far as their volumes are known."""
     desired_replicas: Mapping[Key, int] = field(default_factory=dict)
     """The ``spec.replicas`` of each Deployment that has been read, by workload."""
+    shared_pdbs: frozenset[Key] = frozenset()
+    """The PDBs that select the pods of several workloads."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

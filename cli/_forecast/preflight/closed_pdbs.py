@@ -65,7 +65,12 @@ def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> 
         lone_pods=frozenset(alone),
         unready_members=_unready_members(workloads),
         behind_recent_evictions=frozenset(delayed),
+        shared_pdbs=frozenset(key for key, own in selected.items() if _has_several_workloads(own)),
     )
+
+
+def _has_several_workloads(pods: Iterable[DrainedPod]) -> bool:
+    return len({pod.workload for pod in pods if not pod.has_ended}) > 1
 
 
 def _unready_members(workloads: Mapping[Key, Sequence[DrainedPod]]) -> dict[Key, DrainedPod]:
