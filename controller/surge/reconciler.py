@@ -346,13 +346,7 @@ class SurgeReconciler:
         self._note_departures(item, after, seen.observed)
         try:
             await self._report(item, planned, seen)
-            await self._karpenter.prepare(
-                item, write, surge, seen.observed.pods, self._waiters.keys()
-            )
-            if write is not None and not self._leader.leads():
-                raise NotLeadingError
-            if isinstance(write, WorkloadWrite):
-                await self._scaler.apply(item, surge, write, seen)
+            await self._change_workload(item, surge, write, seen)
         except ClusterFailure as failure:
             self._observer.invalidate(item)
             if not (surge and self._handle_denial(item, surge, planned, failure)):
@@ -363,6 +357,15 @@ class SurgeReconciler:
                 await self._scaler.release_field_ownership(item, surge, seen)
             await self._save_surge(item, surge, after and _with_hpa_owners(after, seen.observed))
         return write is not None
+
+    async def _change_workload(
+        self, item: WorkItem, surge: Surge | None, write: model.Write | None, seen: Observation
+    ) -> None:
+        await self._karpenter.prepare(item, write, surge, seen.observed.pods, self._waiters.keys())
+        if write is not None and not self._leader.leads():
+            raise NotLeadingError
+        if isinstance(write, WorkloadWrite):
+            await self._scaler.apply(item, surge, write, seen)
 
     async def _ask_admission(
         self, item: WorkItem, planned: Surge, observed: ObservedDeployment

@@ -378,9 +378,9 @@ def _balanced(chance):
 
 
 def _banned(chance):
-    """Each admission rule applies to one single replica, and a random one to a pair."""
-    bans = (*Ban, None, chance.pick(*Ban))
-    workloads = _healthy_deployments(chance, *[1] * (len(bans) - 1), 2)
+    """Each admission rule applies to one single replica. Two other workloads have none."""
+    bans = (*Ban, None, None)
+    workloads = _healthy_deployments(chance, *[1] * len(Ban), 1, 2)
     return Scene(
         tuple(replace(each, ban=ban) for each, ban in zip(workloads, bans, strict=True)),
         (DrainSpec("node-0", style=chance.pick(ALL_AT_ONCE, IN_GROUPS, *STYLES)),),

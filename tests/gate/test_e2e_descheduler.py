@@ -1,17 +1,15 @@
 """The real descheduler, restarted for each cycle as its chart does by default."""
 
-import json
-import subprocess
 from collections.abc import Iterator
 
 import pytest
 
-from tests.controlplane import Mode, binary_path
+from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.gate.descheduler import run_descheduler
 from tests.gate.replicas import WITH_RESPONDER, Replicas
 from tests.gate.scene import controlled, gated
-from tests.patience import PATIENCE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
@@ -33,28 +31,11 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 def run_cycle(replicas: Replicas, *flags: str) -> str:
     """Run one cycle that wants to evict every replica but is limited to one. Returns its log."""
     arguments = {"states": ["Running"], "namespaces": {"include": [replicas.namespace]}}
-    policy = {
-        "apiVersion": "descheduler/v1alpha2",
-        "kind": "DeschedulerPolicy",
-        "maxNoOfPodsToEvictTotal": 1,
-        "profiles": [
-            {
-                "name": "test",
-                "pluginConfig": [{"name": "PodLifeTime", "args": arguments}],
-                "plugins": {"deschedule": {"enabled": ["PodLifeTime"]}},
-            }
-        ],
+    profile = {
+        "pluginConfig": [{"name": "PodLifeTime", "args": arguments}],
+        "plugins": {"deschedule": {"enabled": ["PodLifeTime"]}},
     }
-    plane = replicas.cluster.plane
-    file = plane.folder / "descheduler.json"
-    file.write_text(json.dumps(policy))
-    command = [
-        *(binary_path("descheduler"), f"--kubeconfig={plane.kubeconfig()}"),
-        *("--secure-port=0", f"--policy-config-file={file}", "--v=3", *flags),
-    ]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
-    assert done.returncode == 0, done.stderr
-    return done.stderr
+    return run_descheduler(replicas.cluster.plane, profile, *flags, maxNoOfPodsToEvictTotal=1)
 
 
 def test_descheduler_keeps_its_limit_of_one_eviction_with_and_without_responders(

@@ -1,12 +1,21 @@
 """The smallest scenes of the faults that the availability model has found."""
 
 from dataclasses import replace
+from itertools import pairwise
 
 import pytest
 
 from tests.gate import hold_availability_model
 from tests.gate.hold_availability_api import ClusterApi
-from tests.gate.hold_availability_schedules import SPARE, DrainSpec, Fault, Scene, WorkloadSpec
+from tests.gate.hold_availability_schedules import (
+    SPARE,
+    BalancerSpec,
+    Ban,
+    DrainSpec,
+    Fault,
+    Scene,
+    WorkloadSpec,
+)
 
 NODE = "node-0"
 JOB = WorkloadSpec("job", "Job", (NODE,), at_most=60, busy_seconds=150)
@@ -115,3 +124,33 @@ def test_pod_that_has_its_turn_is_not_shown_as_held_by_no_policy(monkeypatch):
     drain(WorkloadSpec("web", "Deployment", (NODE,) * 2, at_most=60))
     assert ("Waiting", "keepAvailable lets the pod go at the next attempt") in written
     assert ("Waiting", "no policy holds the pod") not in written
+
+
+def single(name, **options):
+    return WorkloadSpec(name, "Deployment", (NODE,), at_most=60, **options)
+
+
+def test_pod_that_surge_leaves_to_its_eviction_does_not_go_last():
+    after = drain(single("web", ban=Ban.USHERS_EVICTION), JOB)
+    assert after["web"].pods[0].is_evicted
+    assert after["web"].pods[0].deleted < after["job"].pods[0].deleted - 100
+
+
+def test_replacement_is_removed_at_the_timeout_if_the_eviction_never_comes():
+    after = drain(single("web", ban=Ban.EVICTION), replace(JOB, busy_seconds=700), period=20)
+    old, replacement = after["web"].pods
+    assert old.ready.is_open
+    assert replacement.deleted - replacement.ready[0].start == pytest.approx(600, abs=20)
+
+
+@pytest.mark.parametrize("period", [5, 300])
+def test_every_pod_of_an_uncordoned_node_gets_its_replacement_one_at_a_time(period):
+    singles = [single(f"web{number}", startup=40) for number in range(3)]
+    after = drain(*singles, balancer=BalancerSpec(excess=3), period=period)
+    surges = sorted((each.pods[1].created, each.pods[0].deleted) for each in after.values())
+    assert all(end < start for (_, end), (start, _) in pairwise(surges))
+
+
+def test_pods_of_a_tainted_node_are_replaced_together():
+    after = drain(single("web", startup=40), single("api", startup=40), taints=True)
+    assert after["web"].pods[0].deleted == pytest.approx(after["api"].pods[0].deleted, abs=10)

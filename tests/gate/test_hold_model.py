@@ -8,19 +8,25 @@ eighth for each theme about turns.
 import math
 import os
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 
 from controller._availability import add_on as availability_add_on
 from controller._availability import plan as availability_plan
 from controller._availability import ties, workload_pass
+from controller._availability.shared_pdbs import SharedPdbs
+from controller.gate._surge_limiter import SurgeLimiter
 from controller.surge import plan as surge_plan
 from controller.surge._karpenter import marker
+from controller.surge._removal import RemovalChecker
 from controller.surge.model import Deployment
 from rules._hold import availability as product_availability
 from rules._hold import clock as product_clock
 from rules._hold.conditions import PolicyWait
+from rules._hold.node import NodeState
 from tests.gate import (
+    hold_availability_consent,
     hold_availability_costs,
     hold_availability_downtime,
     hold_availability_judges,
@@ -103,6 +109,36 @@ def test_model_check_fails_if_a_pod_on_a_local_volume_goes_first(monkeypatch):
 def test_model_check_fails_if_surge_does_not_annotate_replaced_pods_for_the_autoscaler(monkeypatch):
     monkeypatch.setattr(marker, "plan_mark", lambda *_: None)
     assert availability_model_reports(hold_availability_costs.MORE_NODES, "autoscaler")
+
+
+def test_model_check_fails_if_surge_sends_no_dry_run(monkeypatch):
+    monkeypatch.setattr(RemovalChecker, "ask_admission", AsyncMock(return_value=False))
+    assert availability_model_reports(hold_availability_consent.BANNED, "bans")
+
+
+def test_model_check_fails_if_surge_waits_for_a_denied_deletion(monkeypatch):
+    monkeypatch.setattr(RemovalChecker, "check_scale_down", lambda *_: None)
+    assert availability_model_reports(hold_availability_consent.STUCK, "bans")
+
+
+def test_model_check_fails_if_surge_replaces_every_pod_that_a_caller_tries(monkeypatch):
+    monkeypatch.setattr(SurgeLimiter, "find_candidates", AsyncMock(return_value=set()))
+    assert availability_model_reports(hold_availability_consent.UNWANTED, "balancer")
+
+
+def test_model_check_fails_if_the_wait_for_another_surge_counts_toward_the_limit(monkeypatch):
+    monkeypatch.setattr(SurgeLimiter, "reset_clocks", AsyncMock())
+    assert availability_model_reports(hold_availability_consent.NEEDLESS_OUTAGE, "balancer")
+
+
+def test_model_check_fails_if_a_taint_does_not_count_as_a_cordon(monkeypatch):
+    monkeypatch.setattr(NodeState, "repels", lambda *_: False)
+    assert availability_model_reports(hold_availability_judges.NOT_LAST, "taints")
+
+
+def test_model_check_fails_if_a_pod_is_left_to_a_shared_pdb(monkeypatch):
+    monkeypatch.setattr(SharedPdbs, "is_shared", AsyncMock(return_value=False))
+    assert availability_model_reports(hold_availability_judges.EARLY, "shared")
 
 
 def test_model_notices_if_surge_gives_up_a_ready_replacement(monkeypatch):

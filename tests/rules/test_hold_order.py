@@ -3,9 +3,10 @@
 import pytest
 
 from rules._disruption.availability import Protection
+from rules._disruption.tolerations import Toleration
 from rules._hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
 from rules._hold.availability import WorkloadAnswer, record_answer, wants_turn
-from rules._hold.node import DELETED_NODE, NodeState
+from rules._hold.node import DELETED_NODE, NodeState, node_state
 from rules._hold.order import has_pod_to_await, held_neighbor, plan_last_place
 from rules._hold.phases import decide_hold
 from rules._hold.record import LastPlace, new_hold
@@ -239,3 +240,23 @@ def test_tied_pod_waits_for_a_replica_only_if_that_one_can_move(is_tied):
 
 def test_pod_goes_last_if_its_node_cannot_be_read():
     assert plan(ALONE, job(), seen=serving(node=NodeState())) == AFTER_JOB
+
+
+@pytest.mark.parametrize(
+    ("taint", "toleration", "is_repelled"),
+    [
+        ({}, Toleration("other", "Exists"), True),
+        ({}, Toleration("pool", value="new"), True),
+        ({}, Toleration("pool", "Exists", effect="NoExecute"), True),
+        ({}, Toleration("pool", value="old", effect="NoSchedule"), False),
+        ({}, Toleration(operator="Exists"), False),
+        ({"effect": "PreferNoSchedule"}, Toleration("other"), False),
+        ({"key": "node.kubernetes.io/unschedulable"}, Toleration("other"), False),
+    ],
+)
+def test_pod_goes_last_under_a_taint_that_it_does_not_tolerate(taint, toleration, is_repelled):
+    taint = {"key": "pool", "value": "old", "effect": "NoSchedule"} | taint
+    node = node_state({"spec": {"taints": [taint]}}, ())
+    seen = serving(node=node, is_repelled=node.repels([toleration]))
+    assert plan(ALONE, job(), seen=seen) == (AFTER_JOB if is_repelled else None)
+    assert not called(seen).status.cordoned

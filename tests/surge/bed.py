@@ -227,14 +227,17 @@ class Shop(Node):
         found = self.call("GET", self.path("pods")).body
         return str(found["metadata"]["resourceVersion"])
 
-    def course(self, version: str) -> PodHistory:
-        """What has happened to pods since ``version``."""
+    def course(self, version: str, app: str = "") -> PodHistory:
+        """What has happened since ``version`` to the pods whose names start with ``app``."""
         query = f"resourceVersion={version}&resourceVersionMatch=Exact"
         listed = self.call("GET", f"{self.path('pods')}?{query}").body["items"]
+        listed = [pod for pod in listed if pod["metadata"]["name"].startswith(app)]
         pods = {pod["metadata"]["name"]: is_ready(pod) for pod in listed}
         least = sum(pods.values())
         for event in eventually(lambda: self._events_since(version), "the watch tells everything"):
             name = event["object"]["metadata"]["name"]
+            if not name.startswith(app):
+                continue
             pods[name] = event["type"] != "DELETED" and is_ready(event["object"])
             least = min(least, sum(pods.values()))
         return PodHistory(least, len(pods) - len(listed))

@@ -11,6 +11,7 @@ from tests.e2e.api import APPLY, MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain
+from tests.surge import bans
 from tests.surge.bed import Scheduler, Shop
 from tests.wait.scene import apply, policy_for
 
@@ -180,3 +181,72 @@ def test_scale_up_delay_annotation_is_set_only_on_the_old_pod_and_only_during_th
     shop.delete("evictionrequests", f"drain-{shop.old}")
     shop.wait_until_undone()
     assert shop.annotations(shop.old) == annotations
+
+
+def test_banned_eviction_fails_the_drain_and_the_pod_stays(cluster, tmp_path):
+    shop = Single(cluster)
+    bans.ban(shop, "CREATE", "pods/eviction")
+    drain = KubectlDrain(shop, tmp_path)
+    eventually(drain.has_ended, "the drain ends")
+    assert bans.MESSAGE in drain.text.splitlines()[-1]
+    shop.cordon(shop.name, is_on=False)
+    shop.wait_until_undone()
+    assert shop.names() == {shop.old}
+
+
+def test_drain_has_no_outage_if_only_ushers_controller_may_not_evict(cluster, tmp_path):
+    shop = Single(cluster)
+    shop.protect()
+    bans.ban(shop, "CREATE", "pods/eviction", f'request.userInfo.username == "{CONTROLLER}"')
+    version = shop.version()
+    KubectlDrain(shop, tmp_path).wait()
+    shop.wait_until_settled(1)
+    assert shop.course(version).least_ready == 1
+    shop.wait_for_message(f"pod-1-{shop.old}", bans.MESSAGE)
+
+
+@pytest.mark.exhaustive
+def test_drain_has_no_outage_if_the_replica_set_may_not_delete_the_pod(cluster, tmp_path):
+    shop = Single(cluster)
+    bans.ban(shop, "DELETE", "pods", "!has(oldObject.metadata.deletionTimestamp)")
+    version = shop.version()
+    KubectlDrain(shop, tmp_path).wait()
+    shop.wait_until_settled(1)
+    assert shop.course(version) == (1, 1)
+    shop.wait_for_message(f"pod-1-{shop.old}", bans.MESSAGE)
+
+
+@pytest.mark.exhaustive
+def test_denied_scale_down_leaves_the_pod_to_its_caller_without_an_outage(cluster, tmp_path):
+    shop = Single(cluster)
+    bans.ban(shop, "UPDATE", "deployments/scale", "object.spec.replicas == 1")
+    version = shop.version()
+    shop.cordon(shop.name)
+    eventually(lambda: "surge" in shop.evict(shop.old).message, "the surge is requested")
+    shop.wait_for_evictor(shop.old, "the scale-down was denied")
+    bans.lift_ban(shop)
+    assert shop.ready() == 2
+    KubectlDrain(shop, tmp_path).wait()
+    shop.wait_until_settled(1)
+    assert shop.course(version).least_ready == 1
+
+
+def test_uncordoned_node_has_one_surge_at_a_time_across_namespaces(cluster):
+    first, second = Single(cluster, annotations={START_SECONDS: "inf"}), Shop(cluster)
+    template = {
+        "metadata": {"labels": {"app": "web"}},
+        "spec": {"nodeName": first.name, "containers": [{"name": "c", "image": "c"}]},
+    }
+    second.deploy(template=template)
+    apply(second, policy_for(second, {"atMost": "1h", "keepAvailable": True}))
+    name = second.pods()[0]["metadata"]["name"]
+    eventually(lambda: "keep its" in second.evict(name, "?dryRun=All").message, "it applies")
+    eventually(lambda: "surge" in first.evict(first.old).message, "the first surge is requested")
+    first.wait_for_replacement()
+    eventually(lambda: "one of its pods at a time" in second.evict(name).message, "it is queued")
+    assert second.replicas() == 1
+
+    taint = {"key": "example.com/maintenance", "effect": "NoSchedule"}
+    first.patch(f"/api/v1/nodes/{first.name}", {"spec": {"taints": [taint]}})
+    eventually(lambda: second.evict(name).code != 429, "the taint lets both surges run")
+    assert first.old in first.names()

@@ -7,6 +7,7 @@ import os
 import subprocess
 import tarfile
 from contextlib import contextmanager
+from functools import partial
 
 import pytest
 import yaml
@@ -97,6 +98,26 @@ def test_policy_reports_surge_off_and_a_single_replica_goes_down_if_surge_is_dis
         KubectlDrain(shop, tmp_path).wait()
         shop.wait_until_settled(1)
     assert shop.course(version).least_ready == 0
+
+
+def test_replicas_take_turns_under_a_pdb_that_another_workload_satisfies(cluster, tmp_path):
+    shops = {KubectlDrain: Shop(cluster), UsherDrain: Shop(cluster)}
+    for shop in shops.values():
+        shop.deploy(replicas=2, template=TEMPLATE)
+        shop.create_pod("worker", node=shop.other, labels={"app": "worker"})
+        pdb = {"metadata": {"name": "all"}, "spec": {"minAvailable": 1, "selector": {}}}
+        shop.call("POST", shop.path("poddisruptionbudgets"), pdb)
+        shop.wait_for("poddisruptionbudgets", "all", lambda it: it["status"]["currentHealthy"] == 3)
+        protect(shop)
+    with controlled(cluster, tmp_path):
+        version = shop.version()
+        drains = [tool(shop, tmp_path) for tool, shop in shops.items()]
+        for shop, drain in zip(shops.values(), drains, strict=True):
+            eventually(partial(drain.count, "to keep Deployment/web available"), "a pod waits")
+            shop.open()
+        for shop, drain in zip(shops.values(), drains, strict=True):
+            drain.wait()
+            assert shop.course(version).least_ready == 2  # the worker and one replica
 
 
 @contextmanager

@@ -71,6 +71,13 @@ def test_each_predicted_outage_comes_with_the_remedy_that_would_prevent_it(
     assert remedies(cluster(*NODES, *objects, *policies)) == with_policy
 
 
+def test_policy_saves_a_workload_whose_pdb_also_selects_another_one():
+    shared = pdb(WEB, healthy=3, desired=1, minAvailable=1, selector={})
+    objects = (*NODES, *pair(WEB), pod(DB, node="node-3"), shared)
+    assert remedies(cluster(*objects)) == ["policy"]
+    assert remedies(cluster(*objects, policy(WEB, wait=KEEP))) == []
+
+
 def test_check_of_all_nodes_predicts_an_outage_only_if_all_replicas_share_one_node():
     assert remedies(cluster(*NODES, *pair(WEB)), ()) == []
     assert remedies(cluster(*NODES, *pair(WEB, "node-1")), ()) == ["policy"]

@@ -1,0 +1,113 @@
+"""Surge leaves a pod to its eviction if admission objects, or if the scale-down does not work."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+from cluster.failures import (
+    Forbidden,
+    Rejected,
+    ServerFailure,
+    TooManyRequests,
+    TooManyRequestsCause,
+)
+from tests.surge.world import Leader, World
+from tools import ROOT
+
+OLD, NEW = "web-rs-1", "web-rs-2"
+TIMEOUT = timedelta(minutes=2)
+BACKSTOP = "is still held, and Usher did not answer"
+
+
+def denial_by(webhook):
+    message = f'admission webhook "{webhook}" denied the request: Eviction triggered evacuation'
+    return TooManyRequests(message, source=TooManyRequestsCause.ADMISSION)
+
+
+def names(world):
+    return [pod["metadata"]["name"] for pod in world.pods("web")]
+
+
+async def take_turn(world):
+    """Return the message of the handover, and whether that came only at the timeout."""
+    leader, start = Leader(world, TIMEOUT), world.now
+    leader._wanted = (OLD,)
+    await leader.reconciler.run_responder()
+    while not leader.turns[OLD].done():
+        assert world.now - start < 2 * TIMEOUT
+        world.tick()
+        await leader.work()
+        await asyncio.sleep(0)
+    return leader.turns[OLD].result().message, world.now - start >= TIMEOUT
+
+
+@pytest.mark.parametrize(
+    ("failure", "is_retried"),
+    [
+        (Rejected("evictions are frozen"), False),
+        (denial_by("virt-launcher-eviction-interceptor.kubevirt.io"), False),
+        (Forbidden("forbidden", "create pods/eviction", refused_seconds=10), False),
+        (denial_by("start.gate.usher.dev"), True),
+        (Rejected(f"pod {OLD} {BACKSTOP}."), True),
+        (ServerFailure('Internal error occurred: failed calling webhook "a"'), True),
+    ],
+)
+async def test_pod_stays_beside_its_replacement_unless_the_dry_run_is_admitted(failure, is_retried):
+    world = World(web=1)
+    world.eviction_failure = failure
+    message, is_late = await take_turn(world)
+    assert failure.explanation in message
+    assert (is_late, names(world), world.replicas("web")) == (is_retried, [OLD, NEW], 2)
+
+
+def test_charts_admission_policy_has_the_message_that_surge_recognizes():
+    assert BACKSTOP in (ROOT / "charts/usher/templates/gate-backstop.yaml").read_text()
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        TooManyRequests("Cannot evict pod", source=TooManyRequestsCause.BUDGET),
+        ServerFailure("This pod has more than one PodDisruptionBudget"),
+    ],
+)
+async def test_dry_run_that_reaches_the_pdbs_has_passed_admission(failure):
+    world = World(web=1)
+    world.eviction_failure = failure
+    await Leader(world).lead([OLD])
+    assert names(world) == [NEW]
+
+
+class FrozenWorld(World):
+    """A change freeze begins once surge has added its replica."""
+
+    async def replace(self, resource, key, document, *, subresource=""):
+        if subresource == "scale" and self.replicas("web") > 1:
+            raise Rejected("changes are frozen")
+        return await super().replace(resource, key, document, subresource=subresource)
+
+
+async def test_denied_scale_down_is_handed_over_at_once():
+    message, is_late = await take_turn(FrozenWorld(web=1))
+    assert message.endswith("the scale-down was denied: changes are frozen")
+    assert not is_late
+
+
+async def test_failed_surge_is_handed_over_although_it_cannot_be_undone():
+    world = FrozenWorld(web=1)
+    world.is_ready = False
+    message, _ = await take_turn(world)
+    assert message.startswith("timed out after 2m")
+
+
+async def test_scale_down_that_deletes_nothing_times_out():
+    class StalledWorld(World):
+        def tick(self):
+            if self.made < 2:
+                super().tick()
+            self.now += timedelta(seconds=5)
+
+    message, is_late = await take_turn(world := StalledWorld(web=1))
+    assert message.endswith("the scale-down has not finished within 2m")
+    assert (is_late, world.replicas("web")) == (True, 1)
