@@ -15,7 +15,7 @@ from cluster.resources import PODS
 from cluster.store import Store, decode_metadata, parse_resource_version
 from controller.eviction.caches import PodCacheEntry
 from rules._disruption.tolerations import Toleration
-from rules.api import ApiType
+from rules.api import ApiType, ObjectMeta, OwnerReference
 from rules.decode import DecodeError, Encoded, decode
 from rules.facts import PodToEvict
 
@@ -27,7 +27,10 @@ class _Spec(ApiType):
     tolerations: tuple[Toleration, ...] = ()
 
 
-class _PodWithTolerations(ApiType):
+class _Details(ApiType):
+    """What the controller needs of a pod, and the gate does not."""
+
+    metadata: ObjectMeta = ObjectMeta()
     spec: _Spec = _Spec()
 
 
@@ -35,6 +38,7 @@ class _Known(NamedTuple):
     pod: PodToEvict | None
     """None if it is gone."""
     version: int = -1
+    owner: OwnerReference | None = None
     tolerations: tuple[Toleration, ...] = ()
 
 
@@ -64,6 +68,11 @@ class HeldPodCache:
         async with self._locks[uid]:  # a new hold wakes several reconcilers at once
             known = self._pods.get(uid)
             return known.pod if known else await self.read(key, uid)
+
+    def owner(self, uid: str) -> OwnerReference | None:
+        """Return the pod's controller, if that needs no request."""
+        known = self._pods.get(uid)
+        return known.owner if known else None
 
     async def tolerations(self, key: Key, uid: str) -> tuple[Toleration, ...]:
         """Raises ClusterFailure and DecodeError."""
@@ -96,6 +105,10 @@ class HeldPodCache:
 
 
 def _decode(document: Encoded) -> _Known:
-    version = parse_resource_version(decode_metadata(document).resource_version)
-    tolerations = decode(_PodWithTolerations, document).spec.tolerations
-    return _Known(LookupClient.decode_pod_to_evict(document), version, tolerations)
+    details = decode(_Details, document)
+    return _Known(
+        LookupClient.decode_pod_to_evict(document),
+        parse_resource_version(details.metadata.resource_version),
+        next((each for each in details.metadata.owner_references if each.controller), None),
+        details.spec.tolerations,
+    )

@@ -17,7 +17,7 @@ from controller.eviction.planning.events import object_reference
 from controller.gate.queue_inputs import to_eviction_candidate
 from controller.surge.deployments import ReplicaPod
 from rules._hold.limits import WaitDecision
-from rules.api import EvictionRequest
+from rules.api import EvictionRequest, OwnerReference
 from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER
 from rules.request_metadata import (
@@ -109,6 +109,10 @@ class PodStates:
         now = self._core.cluster.time.now()
         pods = self._core.view.pods.find("uid", (namespace, uid))
         return all(SURGE_RESPONDER in to_eviction_candidate(pod, now).responders for pod in pods)
+
+    def cached_owner(self, uid: str) -> OwnerReference | None:
+        """Return the controller of a pod that a policy has held."""
+        return self._core.waits.pods.owner(uid)
 
     def is_requested(self, namespace: str, uid: str) -> bool:
         return bool(self._active_requests(namespace, uid))

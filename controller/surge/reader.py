@@ -91,12 +91,18 @@ class Reader:
         self._autoscaled: LRUCache[str, _AutoscalerTargets] = LRUCache(_CACHE_SIZE)
         """By namespace."""
 
-    async def find_deployment(self, pod: Key, uid: str) -> OwnerReference | ReplacementProblem:
-        """Return the pod's Deployment, or why it has none. Raises NotFound without the pod."""
-        metadata = decode(MetadataOnlyObject, await self._cluster.get(PODS, pod)).metadata
-        if metadata.uid != uid:
-            raise NotFound("the pod was recreated with another UID")
-        replica_set = controller_of(metadata)
+    async def find_deployment(
+        self, pod: Key, uid: str, replica_set: OwnerReference | None = None
+    ) -> OwnerReference | ReplacementProblem:
+        """Return the pod's Deployment, or why it has none.
+
+        Unless its ``replica_set`` is known, this reads the pod, and raises NotFound without it.
+        """
+        if replica_set is None:
+            metadata = decode(MetadataOnlyObject, await self._cluster.get(PODS, pod)).metadata
+            if metadata.uid != uid:
+                raise NotFound("the pod was recreated with another UID")
+            replica_set = controller_of(metadata)
         owner = await self._replica_set_owner(pod.namespace, replica_set)
         if owner.kind != "Deployment":
             return unsupported_owner_problem(owner if owner.name else replica_set)

@@ -276,9 +276,10 @@ class SurgeReconciler:
     async def _wait_for_replacement(
         self, pod: Key, waiter: WaitingTurn
     ) -> ReplacementProblem | None:
+        replica_set = self._states.cached_owner(waiter.pod) if self._states else None
         for wait in backoff_delays():
             try:
-                owner = await self._reader.find_deployment(pod, waiter.pod)
+                owner = await self._reader.find_deployment(pod, waiter.pod, replica_set)
             except NotFound:
                 return None  # the pod or its Deployment was deleted
             except ClusterFailure as failure:
