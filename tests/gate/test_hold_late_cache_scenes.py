@@ -59,8 +59,8 @@ def test_replicas_take_turns_when_the_pdb_that_blocked_them_is_deleted(lag):
 def test_pod_goes_last_although_the_watch_has_missed_the_hold_of_its_neighbor():
     single = WorkloadSpec("db", "StatefulSet", (NODE,), at_most=40)
     ordered = [DrainSpec(NODE, style="round robin")]
-    after = drain(single, JOB, drains=ordered, period=3, order=1, lag=stall(HOLDS, start=1))
-    assert after["db"].pods[0].calls[0].began < BEGIN + 1 < after["job"].pods[0].calls[0].began
+    after = drain(single, JOB, drains=ordered, period=3, order=1, lag=stall(HOLDS, start=2))
+    assert after["db"].pods[0].calls[0].began < BEGIN + 2 < after["job"].pods[0].calls[0].began
     assert after["db"].pods[0].deleted >= after["job"].pods[0].deleted
 
 
