@@ -92,7 +92,7 @@ def test_turns_hold_under_late_caches_passing_pdbs_and_local_volumes(seed, theme
 
 def test_model_check_fails_if_a_turn_rests_on_the_pod_cache(monkeypatch):
     monkeypatch.setattr(workload_pass, "needs_fresh_facts", lambda *_: False)
-    assert availability_model_reports(hold_availability_judges.EARLY, "caches", (2, 5, 7))
+    assert availability_model_reports(hold_availability_judges.EARLY, "caches", (24, 2, 5, 7))
 
 
 def test_model_check_fails_if_the_gate_leaves_a_pod_to_a_deleted_pdb(monkeypatch):

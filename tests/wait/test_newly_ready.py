@@ -83,7 +83,9 @@ def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(ea
     ],
 )
 def test_pod_is_admitted_at_once_if_no_drain_can_be_evicting_its_replica(options):
-    assert play(0, Pair(**options)) < 3
+    pair = Pair(**options)
+    assert play(0, pair) < 5  # before kubectl's first retry
+    assert not any("only just become ready" in each for each in pair.denials)
 
 
 def test_replica_that_usher_holds_is_not_in_doubt():
