@@ -16,6 +16,7 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
+from cluster.store import Store
 from controller._availability.ties import TiedPods
 from controller.surge import reconciler
 from controller.surge._autoscaler_owner import read_autoscaler_owner
@@ -37,7 +38,7 @@ ERRORS = {
 }
 KEDA = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web", "controller": True}
 OPTIONAL_READS = {
-    "tie": lambda world: TiedPods(world).read(SimpleNamespace(uid=POD.name, key=POD)),
+    "tie": lambda world: TiedPods(world, Store()).read(SimpleNamespace(uid=POD.name, key=POD)),
     "claim": lambda world: Reader(world, has_autoscalers=False)._is_exclusive(POD),
     "topology": lambda world: Reader(world, has_autoscalers=False)._get_node("node-1"),
     "node pool": lambda world: Leader(world).reconciler._karpenter._read_node("node-1"),
