@@ -101,7 +101,7 @@ def test_model_check_fails_if_the_gate_leaves_a_pod_to_a_deleted_pdb(monkeypatch
 
 
 def test_model_check_fails_if_a_pod_on_a_local_volume_goes_first(monkeypatch):
-    monkeypatch.setattr(ties, "is_tied", lambda *_: False)
+    monkeypatch.setattr(ties.TiedPods, "__contains__", lambda *_: False)
     seeds = AVAILABILITY_SEEDS
     assert availability_model_reports(hold_availability_downtime.AWAY, "standbys", seeds)
 
