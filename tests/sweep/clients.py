@@ -24,6 +24,9 @@ class Client:
         await self._send("PATCH", f"/api/v1/nodes/{NODE}", {"spec": {"unschedulable": True}})
         await asyncio.gather(*map(self._evict, pods))
 
+    async def uncordon(self):
+        await self._send("PATCH", f"/api/v1/nodes/{NODE}", {"spec": {"unschedulable": None}})
+
     async def _evict(self, pod):
         path = f"/api/v1/namespaces/{NAMESPACE}/pods/{pod.name}/eviction"
         metadata = {"name": pod.name, "namespace": NAMESPACE}

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
 from tests.gate.hold_availability_schedules import LONG_LIMIT, NEVER, WorkloadSpec
-from tests.sweep.admission import PINNED
+from tests.sweep.admission import PINNED, SEALED
 from tests.sweep.clients import NODE, RETRY_SECONDS, Client
 from tests.sweep.processes import run_usher_drain
 
@@ -38,6 +38,11 @@ def _workload(name, replicas=1, kind="StatefulSet", **details):
 
 async def _kubectl_drain(trial):
     await Client(trial.network).drain(trial.pods)
+
+
+async def _drain_and_uncordon(trial):
+    await _kubectl_drain(trial)
+    await Client(trial.network).uncordon()
 
 
 async def _evict_until_resumed(trial):
@@ -125,6 +130,13 @@ _COMBINED_SCENES = {
         waits={"web": _WHILE_BUSY | _KEEP_AVAILABLE},
         not_before={"web": _HOLD_SECONDS},
         available=("web",),
+        has_surge=True,
+    ),
+    "denied-surge": Scene(
+        _drain_and_uncordon,
+        (_workload(SEALED, kind="Deployment"),),
+        waits={SEALED: _KEEP_AVAILABLE},
+        not_before={SEALED: NEVER},
         has_surge=True,
     ),
     "usher-drain-slots": replace(MAIN_SCENES["responder"], act=_usher_drain),
