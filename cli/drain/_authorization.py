@@ -5,19 +5,16 @@ rules that stop this user's ``kubectl drain``.
 """
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any
 
 import click
 
 from cli._forecast.objects.pods import DrainedPod
+from cluster._denials import is_from_gate, is_from_pdb_check
 from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
 from cluster.client import Cluster
 from cluster.failures import ServerFailure, TooManyRequests, TooManyRequestsCause
 from rules.texts import printable
-
-_GATE_DENIAL: Final = 'gate.usher.dev" denied the request'
-_SEVERAL_PDBS: Final = "has more than one PodDisruptionBudget"
-"""The only 500 that is known to come after admission (pkg/registry/core/pod/storage)."""
 
 
 async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:
@@ -25,10 +22,10 @@ async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping
     try:
         await _dry_run_past_gate(cluster, pod, options)
     except ServerFailure as failure:
-        if _SEVERAL_PDBS not in failure.message:
+        if not is_from_pdb_check(failure):
             raise
     except TooManyRequests as denial:
-        if denial.source is TooManyRequestsCause.SERVER or _GATE_DENIAL in denial.message:
+        if denial.source is TooManyRequestsCause.SERVER or is_from_gate(denial):
             raise
         if denial.source is TooManyRequestsCause.ADMISSION:
             # An operator that moves the pod itself starts only at a real call, so waiting for a
@@ -45,7 +42,7 @@ async def _dry_run_past_gate(cluster: Cluster, pod: DrainedPod, options: Mapping
     try:
         await cluster.evict(pod.key, uid, options, dry_run=True, annotations=annotations)
     except TooManyRequests as denial:
-        if _GATE_DENIAL not in denial.message:
+        if not is_from_gate(denial):
             raise
         # A gate before 0.9 admits only the form of kubectl drain --dry-run=server. That is second
         # choice: it leaves request.dryRun false, so some webhooks take it for a real call.

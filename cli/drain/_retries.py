@@ -11,6 +11,7 @@ from math import inf
 from typing import Final, NamedTuple, TypeVar
 
 from cluster._credential_failure import CredentialsUnavailable
+from cluster._denials import ADMISSION_NOT_READY
 from cluster._permissions import is_refusal_final, is_refusal_new
 from cluster.backoff import TRANSIENT
 from cluster.failures import ClusterFailure, NotFound, Rejected, Unauthenticated
@@ -26,7 +27,6 @@ _STARTUP_SECONDS: Final = 5.0
 _CREDENTIALS_SECONDS: Final = 30.0
 _REFUSAL_SECONDS: Final = 60.0
 """How long a drain waits for a permission or a resource to come back."""
-_ADMISSION_NOT_READY: Final = "not yet ready to handle request"
 
 
 class _Streak(NamedTuple):
@@ -90,7 +90,7 @@ async def retry_during_startup(call: Callable[[], Awaitable[_T]]) -> _T:
 
 
 def _may_be_starting(failure: ClusterFailure, seconds: float) -> bool:
-    if isinstance(failure, NotFound) or _ADMISSION_NOT_READY in failure.message:
+    if isinstance(failure, NotFound) or ADMISSION_NOT_READY in failure.message:
         return seconds < _STARTUP_SECONDS
     # A refusal stays new if each attempt first succeeds for another object, such as another node.
     return is_refusal_new(failure) and seconds < _REFUSAL_SECONDS

@@ -3,25 +3,20 @@
 import re
 from typing import Final
 
+from cluster._denials import ADMISSION_NOT_READY, is_from_gate
 from cluster._permissions import is_refusal_final
 from cluster.failures import (
     ClusterFailure,
     Rejected,
-    ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
 )
 
 _names_denial: Final = re.compile("forbidden|denied|is invalid|exceeded quota").search
 _names_passing_cause: Final = re.compile(
-    'Internal error|forbidden: User "|not yet ready to handle request'
+    f'Internal error|forbidden: User "|{ADMISSION_NOT_READY}'
 ).search
 """A webhook is unavailable, or a starting API server lacks its RBAC or its admission rules."""
-_is_from_gate: Final = re.compile(
-    r'admission webhook "(\w+\.)?gate\.usher\.dev"|is still held, and Usher did not answer'
-).search
-"""The second message is that of the chart's admission policy, for a gate that is unavailable."""
-_SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
 
 
 def is_denial(failure: ClusterFailure) -> bool:
@@ -41,15 +36,8 @@ def denies_eviction(failure: ClusterFailure) -> bool:
 
     An operator that answers 429 moves the pod itself, and starts that only for a real call.
     """
-    if _is_from_gate(failure.message):
+    if is_from_gate(failure):
         return False
     if isinstance(failure, TooManyRequests):
         return failure.source is TooManyRequestsCause.ADMISSION
     return is_denial(failure)
-
-
-def is_from_pdb_check(failure: ClusterFailure) -> bool:
-    """Whether an eviction has failed at its PDBs, which the API server checks after admission."""
-    if isinstance(failure, TooManyRequests):
-        return failure.source is TooManyRequestsCause.BUDGET
-    return isinstance(failure, ServerFailure) and _SEVERAL_PDBS in failure.message

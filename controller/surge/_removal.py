@@ -9,12 +9,13 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
+from cluster._denials import is_from_pdb_check
 from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from controller.eviction.routing import WorkItem
-from controller.surge._denials import denies_eviction, is_from_pdb_check, reports_denial
+from controller.surge._denials import denies_eviction, reports_denial
 from controller.surge._turn import WaitingTurn
 from controller.surge.model import (
     Deployment,
