@@ -148,6 +148,9 @@ class States:
     async def find_doubtful(self, _pods):
         return frozenset()
 
+    def cached_owner(self, _uid):
+        return None
+
     async def is_unneeded(self, *_):
         return False
 
