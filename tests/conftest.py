@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadScopeScheduling
 
@@ -102,6 +103,14 @@ _INDEPENDENT_FILES: Final = ("chart/test_random_values.py", "controller/test_sch
 """Files whose tests share nothing."""
 _MODE: Final = re.compile(r"[\[-](native|crd-1\.3\d|crd)(?=[\]-])")
 """Matches the API server mode in a test's ID."""
+
+
+@pytest.fixture(autouse=True)
+def _restore_log_configuration():
+    """A command that runs in the tests' process sets its own log level and stream."""
+    configuration = structlog.get_config()
+    yield
+    structlog.configure(**configuration)
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -6,7 +6,6 @@ import subprocess
 from urllib.request import ProxyHandler, build_opener
 
 import pytest
-import structlog
 from structlog.testing import capture_logs
 
 from certs._monitor import _CONFIRMATIONS, RegistrationMonitor
@@ -74,7 +73,6 @@ def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMES
             for _ in range(checks):
                 await monitor.check()
 
-    structlog.reset_defaults()  # a command that ran earlier may have raised the log level
     with capture_logs() as logs:
         asyncio.run(check())
     read = metrics.registry.get_sample_value

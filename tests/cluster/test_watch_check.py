@@ -4,7 +4,6 @@ import asyncio
 from contextlib import suppress
 
 import pytest
-import structlog
 import yaml
 from aiohttp import web
 from structlog.testing import capture_logs
@@ -116,7 +115,6 @@ async def test_healthy_watch_is_renewed_without_a_list(servers, watcher):
 
 @pytest.mark.parametrize("revision", [50, 1_000_000], ids=["lower revision", "raised revision"])
 async def test_restore_is_reported_and_replaces_the_cache(servers, watcher, revision):
-    structlog.reset_defaults()  # a command that ran earlier may have raised the log level
     with capture_logs() as logs:
         servers.revision = servers.oldest_watchable = revision
         servers.pods = {"old": 30, "restored": 40}
