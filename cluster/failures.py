@@ -110,7 +110,7 @@ class Rejected(ClusterFailure):
 
 @dataclass
 class ServerFailure(ClusterFailure):
-    """5xx: the API server, or something behind it, has failed."""
+    """5xx: the API server, or something behind it, has failed. Or its admission is not ready."""
 
     retry_after: float | None = None
     """The Retry-After value in seconds, if any."""

@@ -10,6 +10,7 @@ import aiohttp
 import msgspec
 from msgspec import Raw
 
+from cluster._denials import ADMISSION_NOT_READY
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -115,7 +116,8 @@ def failure_from_status(
     if code == HTTPStatus.TOO_MANY_REQUESTS:
         reasons = [str(cause.get("message", "")) for cause in causes]
         return TooManyRequests(message, retry_after, reasons, _classify_429(message, causes))
-    if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0:
+    is_starting = code == HTTPStatus.FORBIDDEN and message.endswith(ADMISSION_NOT_READY)
+    if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0 or is_starting:
         return ServerFailure(message, retry_after)
     return _BY_CODE.get(code, Rejected)(message)
 

@@ -267,8 +267,6 @@ class SurgeReconciler:
             try:
                 return await self._states.is_unneeded(pod, uid)
             except ClusterFailure as failure:
-                if is_refusal_final(failure):
-                    return True  # without access to holds, no policy has asked for a replacement
                 _log.warning("cannot read a pod's hold; retrying", pod=str(pod), error=str(failure))
                 await asyncio.sleep(retry_delay(failure, next(delays)))
         return False

@@ -11,7 +11,7 @@ from cluster._permissions import (
     is_refusal_final,
     retry_until_decided,
 )
-from cluster.failures import ClusterFailure, Forbidden
+from cluster.failures import ClusterFailure, Forbidden, ServerFailure
 from cluster.resources import POLICIES
 from cluster.responses import RequestAttributes, failure_from_status
 from tests.controller import virtual_time
@@ -63,6 +63,12 @@ def test_earlier_responses_decide_what_a_refusal_means(responses, wanted):
     failure = virtual_time.run(last_failure(responses), "cluster")
     assert is_permission_missing(failure) == (wanted == "missing")
     assert is_refusal_final(failure) == (wanted != "unknown")
+
+
+def test_admission_that_is_not_ready_is_a_server_failure_and_no_denial():
+    status = {"message": 'responderpolicies "a" is forbidden: not yet ready to handle request'}
+    failure = failure_from_status(403, status, None, RequestAttributes("patch", POLICIES))
+    assert isinstance(failure, ServerFailure)
 
 
 def test_terminating_namespace_is_no_missing_permission():
