@@ -13,6 +13,7 @@ from cluster._hold.events import HoldEvents
 from cluster._hold.nodes import NodeReader
 from cluster._hold.pdbs import read_pdb_problem
 from cluster._hold.store import HoldStore, write_problem
+from cluster._permissions import is_permission_missing
 from cluster._policy_cache import PolicyCache
 from cluster._reads import get_or_none
 from cluster.client import Cluster
@@ -215,6 +216,8 @@ class WaitChecker:
             is_repelled = await self.is_repelled(key, pod.pod.uid, node)
             inputs = inputs._replace(node=node, is_repelled=is_repelled)
         if known.failure is not None:
+            if not policies and is_permission_missing(known.failure):
+                raise known.failure  # the gate's role may show it the policy that holds the pod
             known.require_current(decide_hold(self.hold_of(key, pod.pod.uid), inputs, now()))
         return inputs
 

@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import pytest
 
+from cluster.failures import Forbidden
 from cluster.leader_election import ElectionTimings
 from controller.wait import _http_probe
 from controller.wait.add_on import WaitSettings
@@ -17,7 +18,7 @@ from rules.policies import WAIT_RESPONDER
 from tests.autoscaler.test_add_on import JOB, RUNNER, in_virtual_time, usher
 from tests.controller.objects import target_of
 from tests.controller.program import states
-from tests.gate.hold_world import HoldWorld
+from tests.gate.hold_world import HoldWorld, NodeLink
 from tests.gate.simulation import LEASE
 
 PROBE = JOB | {"until": {"httpGet": {"port": 80}}}
@@ -65,6 +66,25 @@ async def test_pausing_usher_resets_the_clock_of_an_http_probe(world, problems, 
             world.pause("incident")
         await asyncio.sleep(120)
         assert ("limitTime" not in world.hold_status(uid)) is is_paused
+
+
+@in_virtual_time
+async def test_controller_that_may_not_list_policies_leaves_the_gates_hold(world, monkeypatch):
+    list_pages = NodeLink.pages
+
+    async def refuse_policies(link, resource, *arguments):
+        if resource.name.endswith("policies"):
+            raise Forbidden("forbidden", f"list {resource.name}")
+        async for page in list_pages(link, resource, *arguments):
+            yield page
+
+    monkeypatch.setattr(NodeLink, "pages", refuse_policies)
+    uid = world.add_pod("db", [JOB])
+    async with usher(world) as gate:
+        assert await gate.admit("jane", "db", "") == 429
+        recorded = world.hold_status(uid)
+        await asyncio.sleep(120)
+        assert world.hold_status(uid) == recorded
 
 
 @in_virtual_time
