@@ -118,3 +118,18 @@ def test_new_label_protects_a_pod_although_the_api_servers_cache_is_frozen():
         return await replica.evict("plain")
 
     assert "busy=true" in run(world, scene)
+
+
+@pytest.mark.parametrize(("has_policy", "reads"), [(False, 1), (True, 2)])
+def test_unprotected_pod_costs_a_second_read_only_beside_a_policy(has_policy, reads):
+    world = SlowWorld(0.01)
+    world.add_pod("plain", "node", "web")
+    if has_policy:
+        world.add_policy(atMost="1h")
+
+    async def scene(replica):
+        world.asked.clear()
+        return await replica.call("plain")
+
+    assert run(world, scene) == ""
+    assert world.asked == ["get pods/plain"] * reads
