@@ -30,6 +30,8 @@ class SeenRequest(NamedTuple):
     method: str
     path: str
     is_watch: bool
+    limit: int
+    """The page size of a list, or 0."""
 
     @property
     def is_write(self) -> bool:
@@ -133,7 +135,8 @@ class Proxy:
             await runner.cleanup()
 
     async def _handle(self, request: web.Request) -> web.StreamResponse:
-        seen = SeenRequest(request.method, request.path, "watch" in request.query)
+        limit = int(request.query.get("limit", 0))
+        seen = SeenRequest(request.method, request.path, "watch" in request.query, limit)
         self.seen.append(seen)
         if request.transport is not None:
             self._transports.add(request.transport)

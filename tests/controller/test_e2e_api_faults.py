@@ -293,7 +293,8 @@ async def test_quiet_watch_is_resumed_and_not_reported(
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
     assert [each.samples for each in failed.collect()] == [[]]
-    assert proxy.lists() == 1
+    first_list, *checks = (each.limit for each in proxy.seen if not each.is_watch)
+    assert (first_list, set(checks)) == (client_module.PAGE_SIZE, {1})
 
 
 async def test_surge_counts_a_stall_of_its_own_watch(
