@@ -16,7 +16,7 @@ from rules._hold.availability import WorkloadAnswer, record_answer
 from rules._hold.clock import last_call_time
 from rules._hold.limits import WaitDecision
 from rules._hold.phases import HoldInputs, decide_hold, record_interval
-from rules._hold.record import EvictionHold, LastPlace
+from rules._hold.record import EvictionHold, LastPlace, Phase
 
 _CALL_DELAY: Final = timedelta(minutes=1)
 """How much later than usual a call may be recorded, because it is first stored on a request."""
@@ -49,6 +49,8 @@ def held_neighbor(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Held
     if limit is None or inputs.is_disrupted or not hold.is_open:
         return None
     status = hold.status
+    if status.phase == Phase.RELEASED and decision.is_provisional:
+        return None  # another rule refused its eviction, and only a further call starts a wait
     called_until = last_call_time(status, now) + record_interval(status, now) + _CALL_DELAY
     return HeldNeighbor(
         _pod_name(hold), _workload_name(hold), limit, decision.is_provisional, called_until

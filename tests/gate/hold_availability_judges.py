@@ -7,7 +7,7 @@ and a denial by the latest.
 from itertools import pairwise
 
 from tests.gate.hold_availability_history import INSTANT, UNANSWERED, moments
-from tests.gate.hold_availability_schedules import ALL_AT_ONCE, NEVER
+from tests.gate.hold_availability_schedules import ALL_AT_ONCE, NEVER, Ban
 from tests.gate.hold_judge import RESTART, SLACK, Judge
 from tests.gate.hold_world import BEGIN
 from tests.gate.simulation import GATE_TIMEOUT
@@ -270,7 +270,8 @@ class PodJudge(Judge):
         scene, workload = self.scene, self.workload
         is_ordered = any(drain.style != ALL_AT_ONCE for drain in scene.drains)
         rounds = 3 if is_ordered else 1
-        since = time - rounds * scene.period - TURN - self.delay
+        turns = 2 if self.spec.ban is Ban.EVICTION else 1  # the turn before it stays unused
+        since = time - rounds * scene.period - turns * TURN - self.delay
         if since < self.pod.busy_until or not self.pod.calls_in_attempt(since):
             return
         if self._is_watch_late(since, time):

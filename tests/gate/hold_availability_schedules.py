@@ -378,9 +378,12 @@ def _balanced(chance):
 
 
 def _banned(chance):
-    """Each admission rule applies to one single replica. Two other workloads have none."""
-    bans = (*Ban, None, None)
-    workloads = _healthy_deployments(chance, *[1] * len(Ban), 1, 2)
+    """Each admission rule applies to one single replica, and a pair may not be evicted.
+
+    Another single replica and another pair have no rule.
+    """
+    bans = (*Ban, None, None, Ban.EVICTION)
+    workloads = _healthy_deployments(chance, *[1] * len(Ban), 1, 2, 2)
     return Scene(
         tuple(replace(each, ban=ban) for each, ban in zip(workloads, bans, strict=True)),
         (DrainSpec("node-0", style=chance.pick(ALL_AT_ONCE, IN_GROUPS, *STYLES)),),

@@ -53,6 +53,14 @@ def test_pod_evicted_last_waits_for_the_held_pod_on_its_node_with_the_latest_tim
     assert last(answer).status.limit_time == at(60)
 
 
+def test_pod_that_was_admitted_and_has_lost_its_turn_is_awaited_only_after_another_call():
+    with_turn = record_answer(called(serving(), OTHER), TURN, serving(), at(0))
+    admitted = called(serving(), with_turn)
+    refused_elsewhere = record_answer(admitted, NO_ROOM, serving(), at(2))
+    assert held_neighbor(refused_elsewhere, serving(), at(2)) is None
+    assert held_neighbor(called(serving(), refused_elsewhere, 2), serving(), at(2)) is not None
+
+
 def test_single_replica_is_held_past_its_own_time_limit_and_names_the_pod_it_waits_for():
     hold = last(ALONE)
     assert hold.status.reason == (
