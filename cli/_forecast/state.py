@@ -21,13 +21,13 @@ from cluster._registration.probe import GateAnswer
 from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
+from rules._warnings.installation import SYSTEM_NAMESPACES
 from rules.api import EvictionRequest
 from rules.field import Path
 from rules.policies import selector_matches
 
 GATE_WEBHOOKS: Final = ("gate.usher.dev", START_WEBHOOK)
 POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
-_NEVER_GATED: Final = ("kube-system", "kube-node-lease")
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +96,7 @@ class ClusterState:
     def is_called_for(self, names: Sequence[str], namespace: str) -> bool:
         """Whether a webhook with one of ``names`` selects ``namespace``."""
         if self.webhooks is None:  # assume the chart's defaults
-            return namespace not in (*_NEVER_GATED, self.own_namespace)
+            return namespace not in (*SYSTEM_NAMESPACES, self.own_namespace)
         labels = self.context.labels_of(namespace)
         selectors = (each.namespace_selector for each in self.webhooks if each.name in names)
         return any(selector_matches(selector, labels) for selector in selectors)
@@ -104,7 +104,7 @@ class ClusterState:
     def is_excluded(self, namespace: str) -> bool:
         """Whether the gate skips ``namespace``, or would if it were registered."""
         if not self.is_registered(GATE_WEBHOOKS):
-            return namespace in _NEVER_GATED
+            return namespace in SYSTEM_NAMESPACES
         return not self.is_called_for(GATE_WEBHOOKS, namespace)
 
     @property

@@ -1,6 +1,6 @@
 """Backward-compatible test case classes with positional arguments, accepted by ``run_cases``."""
 
-from typing import Any
+from typing import Any, ClassVar
 
 from cli.patching import PatchType
 from rules.api import ApiType, Time
@@ -27,3 +27,6 @@ class CaseFile(ApiType):
     namespace: str = "default"
     rbac: tuple[str, ...] = ()
     cases: tuple[Case, ...] = ()
+    policies: ClassVar[None] = None
+    namespace_labels: ClassVar[None] = None
+    mode: ClassVar[str] = "auto"

@@ -1,15 +1,15 @@
 """Run each test case through the admission rules, and compare its findings with those expected."""
 
-import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import Any
 
+from cli.cases._manifests import load_manifests
+from cli.cases._policy_effects import PolicyEffects, apply_policies
+from cli.cases._policy_files import load_policies
 from cli.cases.schema import Case, CaseTable
 from cli.exits import InputError
-from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import find_sources
 from cli.manifests.stored import StoredObject, StoredObjects
 from cli.patching import PatchType
@@ -17,11 +17,7 @@ from cli.rbac.authorizer import Authorizer, with_implied_groups
 from cli.rbac.reading import RbacManifests
 from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
 from cli.validation.findings import DocumentReport, Finding, Severity
-from cli.validation.reporting import report_unreadable
 from cli.validation.skipped_guards import explain_skipped_guards
-from cluster.files.documents import Document, UnreadableDocument
-from cluster.files.positions import SourcePosition
-from rules.decode import load
 from rules.evaluate import Policy
 from rules.request import User
 
@@ -36,9 +32,10 @@ class Result:
 def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> Iterator[Result]:
     """Run every case, with paths relative to ``folder`` and ``now`` as the default time.
 
-    Raises InputError for an unreadable file.
+    Raises InputError for an unreadable file or an invalid policy.
     """
     authorizer = _load_authorizer(table, folder)
+    shared = load_policies(table.policies or (), folder, table.namespace, now)
     for case in table.cases:
         settings = ValidationSettings(
             now=case.now or table.now or now,
@@ -48,13 +45,22 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             user=with_implied_groups(User(case.user, case.groups)) if case.user else None,
             authorizer=authorizer,
             namespace=table.namespace,
+            mode=table.mode,
             stored=_load_old_objects(case, folder),
             patch=case.patch,
             field_manager=case.field_manager,
         )
-        parts = list(_load_manifests(case.object, folder, nulls=case.patch == PatchType.MERGE))
+        parts = list(load_manifests(case.object, folder, nulls=case.patch == PatchType.MERGE))
         reports = [validate_manifest(part, settings, alone=len(parts) == 1) for part in parts]
-        yield Result(case.name, tuple(_case_failures(case, reports, settings)))
+        effects = PolicyEffects()
+        if isinstance(case, Case) and case.is_creation:  # The legacy class has no policies.
+            policies, labels = shared, table.namespace_labels
+            if case.policies is not None:
+                policies = load_policies(case.policies, folder, table.namespace, now)
+            if case.namespace_labels is not None:
+                labels = case.namespace_labels
+            effects = apply_policies(case, parts, policies, labels, settings)
+        yield Result(case.name, tuple(_case_failures(case, reports, effects, settings)))
 
 
 def _load_authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
@@ -70,31 +76,23 @@ def _load_authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
 
 
 def _load_old_objects(case: Case, folder: Path) -> StoredObjects:
-    parts = _load_manifests(case.old, folder, nulls=False) if case.old is not None else ()
+    parts = load_manifests(case.old, folder, nulls=False) if case.old is not None else ()
     return StoredObjects(
         [StoredObject(part, sound=not report_malformed(part).findings) for part in parts]
     )
 
 
-def _load_manifests(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
-    """Yield a test case's manifests, which are given either inline or as a file path."""
-    if not isinstance(given, str):
-        value = given if nulls else load(json.dumps(given).encode())
-        yield Manifest(Document(1, value, lambda: SourcePosition(1, 1)), value, ())
-        return
-    for source in find_sources([str(folder / given)]):
-        for part in read_manifest_file(source, nulls=nulls):
-            if isinstance(part, UnreadableDocument):
-                (finding,) = report_unreadable(part).findings
-                raise InputError(f"{source.name}:{finding.line}: {finding.text}")
-            yield part
-
-
 def _case_failures(
-    case: Case, reports: Sequence[DocumentReport], settings: ValidationSettings
+    case: Case,
+    reports: Sequence[DocumentReport],
+    effects: PolicyEffects,
+    settings: ValidationSettings,
 ) -> Iterator[str]:
     findings = [finding for report in reports for finding in report.findings]
-    if all(report.skipped for report in reports):
+    known = {(finding.rule, finding.severity) for finding in findings}
+    findings += (each for each in effects.findings if (each.rule, each.severity) not in known)
+    yield from effects.faults
+    if all(report.skipped for report in reports) and not effects.has_workloads:
         yield "nothing was validated: no object is of a kind with rules"
     unanswered = {guard for report in reports for guard in report.unanswered}
     if skipped := unanswered.intersection(case.denied):

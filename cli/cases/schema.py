@@ -1,12 +1,14 @@
 """The file format of ``usher test``."""
 
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
+from cli.cases._responders import NameOrResponder
 from cli.patching import PatchType
 from cli.suggestions import did_you_mean
 from cluster.files.models import FileModel, Timestamp
+from rules import formats
 from rules.catalog import RULES
 from rules.request import Operation
 
@@ -17,6 +19,25 @@ def _check_rule_id(name: str) -> str:
     return name
 
 
+def _check_path_or_object(value: Any) -> Any:
+    if not (value and isinstance(value, str | dict)):
+        raise ValueError("must be a path or an object")
+    return value
+
+
+def _check_labels(labels: dict[str, str]) -> dict[str, str]:
+    for key, value in labels.items():
+        if not formats.is_qualified_name(key):
+            raise ValueError(f"the key {key!a} {formats.QUALIFIED_NAME_HELP}")
+        if not formats.is_label_value(value):
+            raise ValueError(f"the value {value!a} {formats.LABEL_VALUE_HELP}")
+    return labels
+
+
+_PathOrObject = Annotated[
+    Any, AfterValidator(_check_path_or_object), WithJsonSchema({"type": ["string", "object"]})
+]
+_Labels = Annotated[dict[str, str], AfterValidator(_check_labels)]
 _RuleId = Annotated[
     str, AfterValidator(_check_rule_id), Field(json_schema_extra={"enum": [*RULES]})
 ]
@@ -43,6 +64,29 @@ class Case(FileModel):
     """All rules that must deny the write. If empty, it must be allowed."""
     warned: tuple[_RuleId, ...] | None = None
     """All rules that must warn. If absent, warnings are ignored."""
+    policies: tuple[_PathOrObject, ...] | None = None
+    """Replaces the file's policies."""
+    namespace_labels: _Labels | None = None
+    """Replaces the file's namespaceLabels."""
+    selected_by: tuple[str, ...] | None = None
+    """All policies that must select each pod or workload, as NAME or KIND/NAME."""
+    responders: tuple[NameOrResponder, ...] | None = None
+    """All responders that each new pod must have, including its own, in any order."""
+
+    @property
+    def is_creation(self) -> bool:
+        is_update = self.old is not None or self.patch or self.subresource
+        return not is_update and self.operation in (None, Operation.CREATE)
+
+    @model_validator(mode="after")
+    def _check_policy_fields(self) -> Self:
+        fields = (self.policies, self.namespace_labels, self.selected_by, self.responders)
+        if not self.is_creation and any(each is not None for each in fields):
+            raise ValueError(
+                "policies, namespaceLabels, selectedBy and responders apply only to a new object; "
+                "remove old, patch, subresource and operation"
+            )
+        return self
 
 
 class CaseTable(FileModel):
@@ -53,3 +97,16 @@ class CaseTable(FileModel):
     rbac: tuple[str, ...] = ()
     """Files and directories with all roles and bindings."""
     cases: list[Case] = Field(min_length=1)
+    policies: tuple[_PathOrObject, ...] | None = None
+    """The cluster's responder policies and Namespaces: files, directories or inline objects."""
+    namespace_labels: _Labels | None = None
+    """All labels of the pods' namespace. If absent, they come from its manifest, if any."""
+    mode: Literal["crd", "native", "auto"] = "auto"
+    """Where the cluster reads a pod's responders: the annotation (crd) or the field (native)."""
+
+    @model_validator(mode="after")
+    def _check_policies_are_given(self) -> Self:
+        for index, case in enumerate(self.cases):
+            if case.selected_by is not None and case.policies is None and self.policies is None:
+                raise ValueError(f"cases[{index}].selectedBy: requires policies")
+        return self

@@ -24,6 +24,11 @@ Examples:
     subresource: status
     object: changed.yaml
     denied: [responder-identity]
+  - name: the database is protected
+    policies: [policies/]
+    object: statefulset.yaml
+    selectedBy: [databases]
+    responders: [db.acme.io/failover]
 
 Exit codes: 0 all passed, 1 a case failed, 2 bad usage or input, 3 internal failure.
 """
@@ -40,6 +45,8 @@ def command(options: TestOptions) -> int:
     """Run test cases against the admission rules.
 
     A case gives an object, optionally the stored object and the user, and the rules that must deny
-    the write. Paths are relative to the case file. See docs/file-formats.md for all fields.
+    the write. It can also give policies, and say which of them must select a pod or workload and
+    which responders it gets. Paths are relative to the case file. See docs/file-formats.md for all
+    fields.
     """
     return run_suite(options.files, options.policy(), options.output)

@@ -7,6 +7,7 @@ The webhook also warns about the latter.
 from typing import Any, Final
 
 from cli.validation._mentions import CHECKED_MENTIONS
+from cli.validation._policies.check import SELECTED_WORKLOADS, SELECTED_WORKLOADS_DOC
 from rules._warnings import policies as policy_warnings
 from rules.rule import Enforcement, Rule
 
@@ -143,6 +144,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         """,
         Enforcement.WARN,
     ),
+    SELECTED_WORKLOADS: (SELECTED_WORKLOADS_DOC, Enforcement.AUDIT),
     CHECKED_MENTIONS: (
         """Each mention of Usher's API should be in a place where it can be judged.
 

@@ -11,6 +11,7 @@ from typing import Final
 from cli.manifests.objects import Manifest
 from cli.suggestions import did_you_mean
 from cli.validation import checks
+from cli.validation._policies.check import SELECTED_WORKLOADS
 from cli.validation.findings import Finding
 from cli.validation.reporting import field_warning
 from rules._warnings.policies import EFFECTIVE_POLICY
@@ -19,7 +20,13 @@ from rules.field import Path
 from rules.texts import printable
 
 PREFIX: Final = "ignore.usher.dev/"
-_SUPPRESSIBLE: Final = (*GUARDS, checks.KNOWN_FIELDS, checks.EFFECTIVE_RESPONDERS, EFFECTIVE_POLICY)
+_SUPPRESSIBLE: Final = (
+    *GUARDS,
+    checks.KNOWN_FIELDS,
+    checks.EFFECTIVE_RESPONDERS,
+    EFFECTIVE_POLICY,
+    SELECTED_WORKLOADS,
+)
 
 
 def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Finding]:

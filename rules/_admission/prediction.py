@@ -91,14 +91,14 @@ def predict_denial(new: NewPod, admission: PodAdmission, now: datetime) -> PodDe
         request = Request(Operation.CREATE, now, pod, namespace=pod.metadata.namespace)
         return evaluate(request, admission.policy).denied
 
-    pod, additions = _with_policy_responders(new) if admission.adds_responders else (new.pod, "")
+    pod, additions = with_policy_responders(new) if admission.adds_responders else (new.pod, "")
     violations = denied(pod)
     if not violations:
         return None
     return PodDenial(violations[0], "" if denied(new.pod) else additions)
 
 
-def _with_policy_responders(new: NewPod) -> tuple[Pod, str]:
+def with_policy_responders(new: NewPod) -> tuple[Pod, str]:
     """Return the pod after ``register-responders``, and that mutation's note."""
     if not new.policies:
         return new.pod, ""

@@ -2,6 +2,10 @@
 
 from dataclasses import dataclass
 from datetime import timedelta
+from typing import Final
+
+SYSTEM_NAMESPACES: Final = ("kube-system", "kube-node-lease")
+"""The chart excludes these, and its own namespace, from the gate and the pod webhooks."""
 
 
 @dataclass(frozen=True, slots=True)

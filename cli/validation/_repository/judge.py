@@ -14,7 +14,7 @@ from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import CHECKED_MENTIONS, concerns_usher, unchecked
 from cli.validation._placeholders import string_at
-from cli.validation._repository.build import Builder, BuildError, BuildLimitError
+from cli.validation._repository.build import Builder, BuildError, BuildLimitError, Built
 from cli.validation._repository.documents import File, Role, validate_as_applied
 from cli.validation._repository.files import read_text
 from cli.validation._repository.old import old_build
@@ -68,10 +68,13 @@ class Judge:
         """The text of the patches that deploying objects add, if a build has applied them."""
         self._compared_bases: set[Path] = set()
         self.unbuilt = Unbuilt()
+        self.builds: dict[Target, list[Built] | None] = {}
+        """What each target applies, or None if it was not built."""
 
     def judge_all(self) -> None:
         texts = {str(path): self._file_at(path).text for path in self._selection.files}
         for target in self._selection.targets(self._builder, texts):
+            self.builds[target] = None
             self._judge(target, self._selection.scope(target))
 
     @property
@@ -160,6 +163,8 @@ class Judge:
     def _build(self, target: Target) -> list[BuiltReport]:
         """Validate what a target applies. Raises BuildError."""
         built = self._builder.build(target.kustomization)
+        if target in self.builds:  # A base is not applied without its overlay.
+            self.builds[target] = built
         settings = self._plain_settings
         if self._selection.is_own(target):
             stored = old_build(target, self._selection.folders, self._options.old, self._builder)

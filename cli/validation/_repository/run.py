@@ -14,6 +14,7 @@ from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
 from cli.validation._placeholders import has_directives
+from cli.validation._policies.reporting import add_policy_notes
 from cli.validation._repository.boundary import LinkLeavesRepositoryError, real_path
 from cli.validation._repository.documents import File, Role
 from cli.validation._repository.files import is_chart_template
@@ -64,12 +65,18 @@ class RepositoryRun:
             self._judge.judge_all()
         unselected = sorted(self._judge.files_with_results - self._selected.keys())
         left_out: defaultdict[str, list[str]] = defaultdict(list)
+        applied: dict[Path, File] = {}
         for path, source in [*self._sources, *((path, self._source(path)) for path in unselected)]:
             documents, reason = self._account_for(path)
+            if not reason and path in self._selected:
+                applied[path] = self._file_at(path)
             if reason and not documents:
                 left_out[reason].append(source.name)
             else:
                 report.files.append(FileReport(source.name, documents))
+        if self._is_deployment:
+            builds, mutations = self._judge.builds, self._options.mutations
+            add_policy_notes(report, applied, builds, self._settings, mutations)
         report.files += self._scan_other_files()
         report.left_out_by_reason = dict(left_out)
         report.left_out += tuple(sorted(name for names in left_out.values() for name in names))

@@ -1,0 +1,1 @@
+"""Apply responder policies to manifests, for ``usher validate`` and ``usher test``."""

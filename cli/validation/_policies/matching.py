@@ -1,0 +1,136 @@
+"""Give the webhook's code the policies and labels that it would read from a cluster.
+
+That code selects and merges. This module only sets aside what the input does not decide.
+"""
+
+from collections import defaultdict
+from collections.abc import Container, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from msgspec.structs import replace
+
+from cli.manifests.objects import Manifest, nested_value
+from cli.validation._policies.labels import Labels, decided_part, requirements, undecided_keys
+from cli.validation._policies.workloads import Workload
+from rules._admission.prediction import NewPod
+from rules._disruption.selector_index import SelectorIndex
+from rules._warnings.installation import SYSTEM_NAMESPACES
+from rules.formats import is_dns_label
+from rules.mutation import ApiMode
+from rules.policies import AnyPolicy, ClusterResponderPolicy, policy_selects_pod
+from rules.policy.reading import read_policies
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class GivenPolicy:
+    """A policy in the input."""
+
+    manifest: Manifest
+    policy: AnyPolicy
+    namespace: str | None
+    """None for a ClusterResponderPolicy. Empty, or a placeholder, if it is not known."""
+
+    @property
+    def name(self) -> str:
+        return self.manifest.name.name
+
+    def __str__(self) -> str:
+        return f"{self.manifest.name.kind}/{self.name}"
+
+    def may_apply_in(self, namespace: str) -> bool:
+        if self.namespace is None or self.namespace == namespace:
+            return True
+        return not (is_dns_label(self.namespace) and is_dns_label(namespace))
+
+
+class Match(NamedTuple):
+    """A policy that selects a workload, or that may."""
+
+    given: GivenPolicy
+    decided: AnyPolicy
+    """The policy without the requirements that the input does not decide."""
+    unknown: tuple[str, ...]
+    """What else the match depends on. Empty if it is certain."""
+
+
+class PolicySet:
+    """Policies, in the order in which the webhook reads them."""
+
+    def __init__(self, policies: Iterable[GivenPolicy]) -> None:
+        self.policies = tuple(
+            sorted(policies, key=lambda each: (each.namespace is None, each.name))
+        )
+        self._index = SelectorIndex(
+            ("", each.policy.spec.pod_selector, each) for each in self.policies
+        )
+        self._compared: defaultdict[str, set[str]] = defaultdict(set)
+        for each in self.policies:
+            for key, values in requirements(each.policy.spec.pod_selector):
+                self._compared[key].update(values)
+
+    def matches(
+        self, workload: Workload, namespace_labels: Labels, skipped: Container[GivenPolicy] = ()
+    ) -> Iterator[Match]:
+        labels, candidates = workload.labels, self.policies
+        if all(labels.decide(key, values) for key, values in self._compared.items()):
+            candidates = self._index.candidates("", labels.values)
+        for each in candidates:
+            if each not in skipped and each.may_apply_in(workload.namespace):
+                found = _set_aside_unknown(each, workload, namespace_labels)
+                if policy_selects_pod(found.decided, labels.values, namespace_labels.values):
+                    yield found
+
+
+def _set_aside_unknown(given: GivenPolicy, workload: Workload, namespace_labels: Labels) -> Match:
+    policy = given.policy
+    selectors = [("pod", policy.spec.pod_selector, workload.labels)]
+    unknown = []
+    if isinstance(policy, ClusterResponderPolicy):
+        selectors.append(("namespace", policy.spec.namespace_selector, namespace_labels))
+    elif given.namespace != workload.namespace:
+        unknown.append("the namespace")
+    for subject, selector, labels in selectors:
+        if keys := undecided_keys(selector, labels):
+            unknown += (f"the {subject}'s label {key}" for key in dict.fromkeys(keys))
+            changes = {f"{subject}_selector": decided_part(selector, labels)}
+            policy = replace(policy, spec=replace(policy.spec, **changes))
+    return Match(given, policy, tuple(unknown))
+
+
+def policy_model(manifest: Manifest) -> type[AnyPolicy] | None:
+    schema = manifest.kind_schema
+    return schema.model if schema and issubclass(schema.model, AnyPolicy) else None
+
+
+def find_policies(manifests: Iterable[Manifest], default_namespace: str) -> Iterator[GivenPolicy]:
+    """Yield the policies that the webhook would use. It skips invalid ones."""
+    for manifest in manifests:
+        if model := policy_model(manifest):
+            namespace = manifest.name.namespace or default_namespace
+            is_cluster_wide = model is ClusterResponderPolicy
+            for policy in read_policies(model, [manifest.value]):
+                yield GivenPolicy(manifest, policy, None if is_cluster_wide else namespace)
+
+
+def find_namespaces(manifests: Iterable[Manifest]) -> dict[str, list[Any]]:
+    """Return the ``metadata.labels`` of the Namespaces, by name."""
+    found: dict[str, list[Any]] = {}
+    for each in manifests:
+        if (each.name.api_version, each.name.kind) == ("v1", "Namespace") and each.name.name:
+            labels = nested_value(each.value, "metadata", "labels")
+            found.setdefault(each.name.name, []).append(labels or {})
+    return found
+
+
+def new_pod(
+    workload: Workload, matches: Iterable[Match], namespace_labels: Labels, mode: ApiMode
+) -> NewPod:
+    """Return a workload's pod as the API server sends it to the webhook."""
+    pod, labels = workload.pod, dict(workload.labels.values)
+    pod = replace(pod, metadata=replace(pod.metadata, namespace=workload.namespace, labels=labels))
+    if mode is ApiMode.CRD:  # Such an API server drops the field.
+        pod = replace(pod, spec=replace(pod.spec, eviction_responders=()))
+    is_excluded = workload.namespace in SYSTEM_NAMESPACES
+    policies = [] if is_excluded else [each.decided for each in matches]
+    return NewPod(pod, policies, namespace_labels.values, is_native=mode is ApiMode.NATIVE)

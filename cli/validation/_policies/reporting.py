@@ -1,0 +1,110 @@
+"""Add the notes about policies to the report of ``usher validate``."""
+
+import os
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from cli.manifests.objects import Manifest
+from cli.rbac.options import DEFAULT_NAMESPACE
+from cli.validation._policies.groups import find_groups
+from cli.validation._policies.matching import policy_model
+from cli.validation._policies.notes import Note, PolicyReview
+from cli.validation._repository.build import Built
+from cli.validation._repository.documents import File
+from cli.validation._repository.targets import Target
+from cli.validation.admission import ValidationSettings
+from cli.validation.findings import DocumentReport, FileReport, Notice, Report, Severity
+from cli.validation.reporting import field_finding, manifest_report
+from cli.validation.suppressions import suppress
+from rules.mutations import register_responders
+
+
+def add_policy_notes(
+    report: Report,
+    files: Mapping[Path, File],
+    builds: Mapping[Target, Sequence[Built] | None],
+    settings: ValidationSettings,
+    mutations: Sequence[str],
+) -> None:
+    """Apply the policies in the selected ``files`` and their builds. Only those files get notes."""
+    if not _has_policy(files.values(), builds.values()):
+        return
+    manifests = {path: _manifests(file) for path, file in files.items()}
+    # Without --namespace, the tool that deploys an object can choose any namespace.
+    is_chosen = settings.is_namespace_given or settings.namespace != DEFAULT_NAMESPACE
+    groups = find_groups(manifests, builds, settings.namespace if is_chosen else "")
+    review = PolicyReview(list(groups), settings)
+    results: list[Note | Notice] = list(review.unused_policies())
+    if register_responders.MUTATION.name in mutations:
+        results += review.denied_workloads()
+    report.notices += dict.fromkeys(each for each in results if isinstance(each, Notice))
+    notes: defaultdict[str, list[DocumentReport]] = defaultdict(list)
+    for note in (each for each in results if isinstance(each, Note)):
+        path, document = _locate(note, manifests)
+        if path is not None and path in files:
+            notes[files[path].source.name].append(document)
+    report.files = [
+        _with_notes(each, notes[each.name]) if each.name in notes else each for each in report.files
+    ]
+
+
+def _has_policy(files: Iterable[File], builds: Iterable[Sequence[Built] | None]) -> bool:
+    if any("ResponderPolicy" in each.text for each in files):
+        return True
+    return any(policy_model(each.manifest) for built in builds for each in built or ())
+
+
+def _manifests(file: File) -> list[Manifest]:
+    return [each.manifest for each in file.checked() if each.manifest is not None]
+
+
+def _locate(
+    note: Note, files: Mapping[Path, Sequence[Manifest]]
+) -> tuple[Path | None, DocumentReport]:
+    """Put a note where its object is written, or else on line 1 of the kustomization."""
+    build, origin = note.group.build, note.group.origin(note.manifest)
+    candidates = files.get(origin, ()) if origin else ()
+    message = note.message
+    if build is None:
+        written = _before_substitution(note.manifest, candidates)
+    else:
+        written = _before_build(note.manifest, candidates)
+        message += f" (in the build of {os.path.relpath(build)})"
+    manifest = written or note.manifest
+    finding = field_finding(manifest, note.rule, message, note.field, severity=Severity.NOTE)
+    finding = next(suppress(note.manifest, [finding]))
+    if written is None:
+        return build, manifest_report(manifest, [replace(finding, line=1, column=1)])
+    return origin, manifest_report(manifest, [finding])
+
+
+def _before_substitution(applied: Manifest, written: Iterable[Manifest]) -> Manifest | None:
+    same = (each for each in written if each.document is applied.document)
+    return next((each for each in same if each.item == applied.item), None)
+
+
+def _before_build(built: Manifest, written: Iterable[Manifest]) -> Manifest | None:
+    """Find an object in its file, if that is unambiguous. Its name can have gained a prefix."""
+    same_kind = [each for each in written if each.name.kind == built.name.kind]
+    found = (
+        [each for each in same_kind if each.name == built.name]
+        or [each for each in same_kind if each.name.name == built.name.name]
+        or [each for each in same_kind if each.name.name in built.name.name]
+    )
+    return found[0] if len(found) == 1 else None
+
+
+def _with_notes(file: FileReport, notes: Iterable[DocumentReport]) -> FileReport:
+    documents = list(file.documents)
+    indexes = {(each.number, each.item, each.object): at for at, each in enumerate(documents)}
+    for note in dict.fromkeys(notes):
+        index = indexes.get((note.number, note.item, note.object))
+        if index is None:
+            documents.append(note)
+        else:
+            findings = [*documents[index].findings, *note.findings]
+            findings.sort(key=lambda finding: (finding.line, finding.column))
+            documents[index] = replace(documents[index], findings=tuple(findings))
+    return replace(file, documents=tuple(documents))

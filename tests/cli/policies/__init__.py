@@ -1,0 +1,1 @@
+"""Policies in ``usher validate`` and ``usher test``."""

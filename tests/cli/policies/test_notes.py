@@ -1,0 +1,275 @@
+"""``usher validate`` applies the input's policies to its workloads."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.cli.policies.objects import (
+    API_VERSIONS,
+    BACKUP,
+    BUDGET,
+    FAILOVER,
+    cluster_policy,
+    labeled,
+    namespace,
+    policy,
+    requires,
+    workload,
+    write,
+)
+from tests.examples.shell import ROOT
+
+STRICTEST = ("--strict", "--fail-on-warnings", "--fail-on-unchecked")
+UNUSED, DENIED = "selected-workloads", "response-budget"
+WEB, TYPO = labeled(app="web"), labeled(app="wbe")
+TOO_MANY = policy(WEB, FAILOVER, BACKUP)
+NAME = "kubernetes.io/metadata.name"
+POD_NAME = "statefulset.kubernetes.io/pod-name"
+JOB_NAME = "batch.kubernetes.io/job-name"
+
+
+def report(usher, *flags, path=".", exit_code=0):
+    run = usher("validate", "-o", "json", *BUDGET, *flags, path)
+    assert run.exit_code == exit_code, run.stdout + run.stderr
+    return json.loads(run.stdout)
+
+
+def notes(usher, *flags, **options):
+    findings = report(usher, *flags, **options)["findings"]
+    return [each for each in findings if each["severity"] == "note" and not each["unchecked"]]
+
+
+def rules(usher, objects, *flags, **options):
+    write("all.yaml", *objects)
+    return [each["rule"] for each in notes(usher, *flags, **options)]
+
+
+def places(usher, **options):
+    return [(each["file"], each["line"], each["rule"]) for each in notes(usher, **options)]
+
+
+def test_notes_name_the_objects_and_the_cause(usher):
+    write("all.yaml", policy(TYPO, name="typo"), TOO_MANY, workload())
+    run = usher("validate", *STRICTEST, *BUDGET, "-", stdin=Path("all.yaml").read_text())
+    assert run.exit_code == 0
+    unused, denied = run.stdout.splitlines()[:2]
+    assert unused == (
+        "<stdin>:7:3: note: spec.podSelector: 'app=wbe' selects none of the input's workloads in "
+        "the policy's namespace [selected-workloads] (ResponderPolicy shop/typo)"
+    )
+    assert denied == (
+        "<stdin>:34:3: note: spec.template: a new pod would be denied after register-responders "
+        "adds db.acme.io/failover (ResponderPolicy protect), db.acme.io/backup (ResponderPolicy "
+        "protect): Forbidden: should have at most 1 responders: 2 silent ones would hold an "
+        "eviction for 40 minutes [response-budget] (Deployment shop/web)"
+    )
+
+
+@pytest.mark.parametrize(
+    ("output", "mark"),
+    [("github", "::notice file="), ("junit", "<system-out>note"), ("sarif", '"ruleId"')],
+)
+def test_every_format_has_both_notes(usher, output, mark):
+    write("all.yaml", policy(TYPO, name="typo"), TOO_MANY, workload())
+    run = usher("validate", *STRICTEST, *BUDGET, "-o", output, ".")
+    assert (run.exit_code, run.stdout.count(mark)) == (0, 2)
+
+
+@pytest.mark.parametrize("kind", API_VERSIONS)
+@pytest.mark.parametrize("make", [policy, cluster_policy])
+def test_both_kinds_of_policy_apply_to_every_kind_of_workload(usher, make, kind):
+    assert rules(usher, [make(WEB), workload(kind)], *STRICTEST) == []
+    assert rules(usher, [make(TYPO), workload(kind)], *STRICTEST) == [UNUSED]
+    assert rules(usher, [make(WEB), workload(kind, own=[BACKUP])], *STRICTEST) == [DENIED]
+
+
+@pytest.mark.parametrize(
+    ("selector", "target", "expected"),
+    [
+        (requires(JOB_NAME, "Exists"), workload("CronJob"), [DENIED]),
+        (requires(JOB_NAME, "Exists"), workload(), [UNUSED]),
+        (requires(JOB_NAME, "Exists"), workload("Job", manualSelector=True), [UNUSED]),
+        (requires("job-name", "In", "web"), workload("Job"), [DENIED]),
+        (requires("job-name", "In", "web"), workload("CronJob"), [UNUSED]),
+        (requires("pod-template-hash", "DoesNotExist"), workload(), [UNUSED]),
+        (requires("pod-template-hash", "In", "abc"), workload(), []),
+        (requires(POD_NAME, "In", "web-0"), workload("StatefulSet"), []),
+        (requires(POD_NAME, "In", "wbe-0"), workload("StatefulSet"), [UNUSED]),
+        (requires(POD_NAME, "NotIn", "db-0"), workload("StatefulSet"), [DENIED]),
+        (requires("topology.kubernetes.io/zone", "In", "a"), workload(), []),
+        (requires("rollouts-pod-template-hash", "Exists"), workload("Rollout"), []),
+        (WEB, workload(labels={"app": "${APP}"}), []),
+        (WEB, workload(labels={"${KEY}": "web"}), []),
+        (WEB, workload(labels="${LABELS}"), []),
+        (WEB, workload(labels={}), [UNUSED]),
+    ],
+)
+def test_only_known_labels_of_pods_lead_to_a_note(usher, selector, target, expected):
+    assert rules(usher, [policy(selector, FAILOVER, BACKUP), target]) == expected
+
+
+@pytest.mark.parametrize(
+    ("selector", "namespaces", "expected"),
+    [
+        (labeled(team="a"), [], []),
+        (requires("team", "DoesNotExist"), [], []),
+        (labeled(team="a"), [namespace(team="a")], [DENIED]),
+        (labeled(team="a"), [namespace()], [UNUSED]),
+        (labeled(team="a"), [namespace(team="a"), namespace(team="b")], []),
+        (requires(NAME, "In", "shop"), [], [DENIED]),
+        (requires(NAME, "In", "shpo") | labeled(team="a"), [], [UNUSED]),
+    ],
+)
+def test_only_known_labels_of_namespaces_lead_to_a_note(usher, selector, namespaces, expected):
+    objects = [cluster_policy(WEB, FAILOVER, BACKUP, namespaces=selector), workload(), *namespaces]
+    assert rules(usher, objects, *STRICTEST) == expected
+    if expected == [UNUSED]:
+        assert notes(usher)[0]["field"] == "spec.namespaceSelector"
+    skipped = (
+        "policies skipped for Deployment shop/web: "
+        "ClusterResponderPolicy/everywhere (missing the namespace's label team)"
+    )
+    assert report(usher)["notices"] == ([] if expected else [skipped])
+
+
+@pytest.mark.parametrize(
+    ("of_policy", "of_workload", "flags", "expected"),
+    [
+        ("", "", (), [UNUSED, DENIED]),
+        ("shop", "", (), [UNUSED]),
+        ("", "shop", (), [UNUSED]),
+        ("shop", "", ("-n", "shop"), [UNUSED, DENIED]),
+        ("shop", "other", (), []),
+        ("kube-system", "kube-system", (), [UNUSED]),
+    ],
+)
+def test_namespaces(usher, of_policy, of_workload, flags, expected):
+    objects = [
+        policy(TYPO, name="typo", namespace=of_policy),
+        policy(WEB, FAILOVER, BACKUP, namespace=of_policy),
+        workload(namespace=of_workload),
+    ]
+    assert rules(usher, objects, *flags) == expected
+
+
+@pytest.mark.parametrize(
+    "flag",
+    [
+        "--mutations=fill-target-uid",
+        "--enforce=response-budget=warn",
+        "--response-budget=2",
+        "--audit-only",
+        "--stored",
+        "--operation=DELETE",
+    ],
+)
+def test_no_denial_if_the_cluster_would_not_deny(usher, flag):
+    assert rules(usher, [TOO_MANY, workload()], flag, *STRICTEST) == []
+
+
+@pytest.mark.parametrize(("mode", "expected"), [("crd", []), ("native", [DENIED])])
+def test_native_field_does_not_count_in_crd_mode(usher, mode, expected):
+    pod = workload("Pod", evictionResponders=[BACKUP])
+    assert rules(usher, [policy(WEB), pod], "--mode", mode) == expected
+
+
+def test_pod_that_the_mutation_skips_is_not_denied(usher):
+    assert rules(usher, [TOO_MANY, workload("Pod", schedulingGroup={"podGroupName": "a"})]) == []
+
+
+def test_error_is_not_repeated_as_a_note(usher):
+    assert rules(usher, [policy(WEB), workload(own=[FAILOVER, BACKUP])], exit_code=1) == []
+    invalid = policy(WEB, FAILOVER, BACKUP | {"priority": -1})
+    assert rules(usher, [invalid, workload()], exit_code=1) == []
+
+
+def test_policies_without_workloads_get_no_note(usher):
+    assert rules(usher, [policy(TYPO), cluster_policy(TYPO), namespace()]) == []
+
+
+def test_example_policies_get_no_note(usher):
+    run = usher("validate", *STRICTEST, ROOT / "examples/policies")
+    assert (run.exit_code, UNUSED in run.stdout) == (0, False), run.stdout
+
+
+def test_notes_can_be_suppressed(usher):
+    unused, denied = policy(TYPO, name="typo"), workload()
+    unused["metadata"]["annotations"] = {f"ignore.usher.dev/{UNUSED}": "for an operator"}
+    denied["metadata"]["annotations"] = {f"ignore.usher.dev/{DENIED}": "quick"}
+    write("all.yaml", {"apiVersion": "v1", "kind": "List", "items": [unused, TOO_MANY, denied]})
+    found = [(each["item"], each["suppressed"]) for each in notes(usher, *STRICTEST)]
+    assert found == [(0, "for an operator"), (2, "quick")]
+
+
+def test_plain_directories_are_one_cluster(usher):
+    write("policies/a.yaml", TOO_MANY)
+    write("apps/web.yaml", workload())
+    assert places(usher) == [("apps/web.yaml", 7, DENIED)]
+
+
+def test_directories_that_define_an_object_differently_are_separate_clusters(usher):
+    for cluster, responders, app in (
+        ("a", [FAILOVER, BACKUP], "web"),
+        ("b", [FAILOVER], "web"),
+        ("c", [FAILOVER], "renamed"),
+    ):
+        write(f"{cluster}/policies/a.yaml", policy(WEB, *responders))
+        write(f"{cluster}/apps/web.yaml", workload(labels={"app": app}))
+    assert places(usher) == [("a/apps/web.yaml", 7, DENIED), ("c/policies/a.yaml", 7, UNUSED)]
+
+
+def kustomization(folder, *objects, **fields):
+    if objects:
+        write(f"{folder}/all.yaml", *objects)
+    write(f"{folder}/kustomization.yaml", {"resources": ["all.yaml"]} | fields)
+
+
+def relabeled(app):
+    return [{"pairs": {"app": app}, "includeTemplates": True}]
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+def test_each_overlay_is_judged_as_it_is_built(usher):
+    kustomization("base", policy(WEB), workload(labels={}))
+    kustomization("good", resources=["../base"], labels=relabeled("web"), namePrefix="x-")
+    kustomization("bad", resources=["../base"], labels=relabeled("wbe"), namePrefix="x-")
+    (note,) = notes(usher)
+    assert (note["file"], note["line"]) == ("base/all.yaml", 7)
+    assert note["message"].endswith("(in the build of bad/kustomization.yaml)")
+    assert places(usher, path="bad") == [("bad/kustomization.yaml", 1, UNUSED)]
+    assert places(usher, path="good") == []
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+@pytest.mark.parametrize(
+    ("app", "fields", "is_unused"),
+    [("web", {}, False), ("wbe", {}, True), ("wbe", {"labels": relabeled("web")}, False)],
+)
+def test_policy_may_select_in_another_build_but_denies_nothing_there(usher, app, fields, is_unused):
+    kustomization("policies", TOO_MANY)
+    kustomization("apps", workload(name=app, namespace="other"), namespace="shop", **fields)
+    assert places(usher) == ([("policies/all.yaml", 7, UNUSED)] if is_unused else [])
+
+
+@pytest.mark.usefixtures("no_kustomize")
+def test_policy_is_not_applied_without_its_build(usher):
+    kustomization("app", policy(WEB), workload(labels={}), labels=relabeled("web"))
+    assert places(usher) == []
+
+
+def test_flux_directory_is_judged_with_its_variables(usher):
+    flux = {
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": {"name": "apps"},
+        "spec": {
+            "path": "./apps",
+            "sourceRef": {"kind": "GitRepository", "name": "flux-system"},
+            "postBuild": {"substitute": {"APP": "web"}},
+        },
+    }
+    write("clusters/apps.yaml", flux)
+    write("apps/all.yaml", workload(labels={"app": "${APP}"}), TOO_MANY)
+    write("elsewhere/pod.yaml", workload("Pod"))
+    assert places(usher) == [("apps/all.yaml", 7, DENIED)]
