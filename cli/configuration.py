@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 from click.core import ParameterSource
 
+from cli._map_options import takes_nested_map
 from cli.exits import InputError
 from cli.main import usher
 from cli.suggestions import did_you_mean
@@ -127,7 +128,17 @@ def _to_flag_values(option: click.Option, value: Any) -> str | list[str]:
     if option.multiple:
         if isinstance(value, list) and all(isinstance(item, str) for item in value):
             return value
+        if isinstance(value, dict) and takes_nested_map(option):
+            value = _flatten(value)
         if isinstance(value, dict) and all(isinstance(item, str) for item in value.values()):
             return [f"{name}={item}" for name, item in value.items()]
         raise click.BadParameter("must be one value, or a list or map of single values")
     raise click.BadParameter("must have one value")
+
+
+def _flatten(maps: dict[str, Any]) -> dict[str, Any]:
+    """Turn ``{a: {b: c}}`` into ``{a/b: c}``."""
+    for outer, inner in maps.items():
+        if not isinstance(inner, dict):
+            raise click.BadParameter(f"the value of '{outer}' must be a map")
+    return {f"{outer}/{key}": item for outer, inner in maps.items() for key, item in inner.items()}

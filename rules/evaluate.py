@@ -39,11 +39,17 @@ class Policy:
     """Groups whose guard violations are only audited."""
     installation: Installation = field(default_factory=Installation)
     """What the webhook's warnings about responder policies may assume."""
+    namespace_enforcement: Mapping[str, Mapping[str, Enforcement]] = field(default_factory=dict)
+    """Overrides of ``enforcement``, by guard id and then by namespace."""
 
-    def enforcement_for(self, rule: Rule[Any], groups: Iterable[str] = ()) -> Enforcement:
+    def enforcement_for(
+        self, rule: Rule[Any], groups: Iterable[str] = (), namespace: str = ""
+    ) -> Enforcement:
         if not rule.guard:
             return Enforcement.AUDIT if self.audit_only else Enforcement.DENY
         chosen = self.enforcement.get(rule.name, rule.enforcement)
+        if by_namespace := self.namespace_enforcement.get(rule.name):
+            chosen = by_namespace.get(namespace, chosen)
         lenient = self.audit_only or not self.break_glass.isdisjoint(groups)
         return Enforcement.AUDIT if lenient and chosen != Enforcement.OFF else chosen
 
@@ -190,7 +196,7 @@ class Validation:
         )
 
     def _enforcement(self, rule: Rule[Any]) -> Enforcement:
-        return self._policy.enforcement_for(rule, self._user.groups)
+        return self._policy.enforcement_for(rule, self._user.groups, self._request.namespace)
 
 
 def validates_deletion(kind: type[ValidatedObject]) -> bool:

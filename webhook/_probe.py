@@ -26,5 +26,5 @@ def is_probe(review: Review) -> bool:
 def answer_probe(review: Review, mode: GateMode, secret: str, policy: Policy) -> PendingReview:
     """Admit the dry run, with a warning that reports the gate's state and the settings for pods."""
     text = f"Usher's gate answered: no such pod (mode={mode} secret={secret})"
-    text += f". {describe_pod_admission(policy)}"
+    text += f". {describe_pod_admission(policy, review.namespace)}"
     return PendingReview({}, lambda _: encode(review, Decision(Answer.WARN, "probe"), text))

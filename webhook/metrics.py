@@ -10,10 +10,12 @@ from aiohttp.web import HTTPException
 from prometheus_client import CollectorRegistry, Counter, Histogram, disable_created_metrics
 
 from cluster.metrics import MetricFactory, register_process_metrics
+from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS
 from rules.evaluate import Verdict
 from rules.mutate import MutationResult
 from rules.request import STATUS
+from webhook._violation_counter import GuardViolationCounter
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, resource_plural
@@ -50,6 +52,7 @@ class WebhookMetrics:
             buckets=BUCKETS,
         )
         self._violations = new.counter("violations", "Rule violations.", "rule", "enforcement")
+        self._guard_violations = GuardViolationCounter(new)
         self._mutations = new.counter("mutations", "Mutations applied.", "mutation")
         self._skipped_guards = new.counter(
             "guards_unanswered", "Guards and mutations skipped because a lookup failed.", "rule"
@@ -99,6 +102,8 @@ class WebhookMetrics:
         self.record_request(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
             _cached_labeled_metric(self._violations, violation.rule, violation.enforcement).inc()
+            if violation.rule in GUARDS:
+                self._guard_violations.count(violation.rule, review.namespace)
         for guard in verdict.unanswered:
             _cached_labeled_metric(self._skipped_guards, guard).inc()
 

@@ -183,6 +183,9 @@ enforce:
   managing-priority: warn
   # A pod does not register more responders than `webhook.responseBudget` allows.
   response-budget: warn
+# Modes for single namespaces, which override `enforce` there. For example,
+# `{team-a: {responder-identity: warn}}`. `audit` overrides these too.
+enforceIn: {}
 
 # -- Certificates
 

@@ -1,5 +1,6 @@
 """Options that configure guards and mutations."""
 
+import re
 from typing import Annotated, Final, Literal, TypeAlias
 
 import click
@@ -9,6 +10,7 @@ from cli.settings.model import Option, Options
 from cli.suggestions import did_you_mean
 from rules.catalog import GUARDS, RULES
 from rules.evaluate import Policy
+from rules.formats import SHORT_NAME_HELP, is_dns_label
 from rules.mutate import MUTATIONS
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement
 
@@ -30,6 +32,19 @@ def _check_enforce_flag(setting: str) -> str:
     return setting
 
 
+def _check_enforce_in_flag(setting: str) -> str:
+    namespace, slash, enforcement = setting.rpartition("/")
+    if not slash:
+        raise ValueError(f"'{setting}' must be like team-a/responder-identity=warn")
+    if not is_dns_label(namespace):
+        raise ValueError(f"the namespace '{namespace}' {SHORT_NAME_HELP}")
+    try:
+        _check_enforce_flag(enforcement)
+    except ValueError as error:
+        raise ValueError(f"namespace {namespace}: {error}") from None
+    return setting
+
+
 def _check_break_glass_group(group: str) -> str:
     if group in _ALL_USERS:
         raise ValueError(f"{group} would exempt every user; use your own group or --audit-only")
@@ -44,6 +59,14 @@ class PolicyOptions(Options):
             "file. 'usher explain' lists the guards and their defaults.",
             metavar="GUARD=MODE",
             shell_complete=_complete_guard_name,
+        ),
+    ] = ()
+    enforce_in: Annotated[
+        tuple[Annotated[str, AfterValidator(_check_enforce_in_flag)], ...],
+        Option(
+            "Set a guard's mode in one namespace, where it overrides --enforce. May be repeated; "
+            "a map of namespaces in the configuration file.",
+            metavar="NAMESPACE/GUARD=MODE",
         ),
     ] = ()
     audit_only: Annotated[
@@ -80,11 +103,19 @@ class PolicyOptions(Options):
             response_budget=self.response_budget,
             controllers=frozenset(self.controllers),
             break_glass=frozenset(self.break_glass),
+            namespace_enforcement=self._namespace_enforcement(),
         )
 
     def _enforcement(self) -> dict[str, Enforcement]:
         pairs = (setting.split("=") for setting in self.enforce)
         return {name: Enforcement(mode) for name, mode in pairs}
+
+    def _namespace_enforcement(self) -> dict[str, dict[str, Enforcement]]:
+        by_guard: dict[str, dict[str, Enforcement]] = {}
+        for setting in self.enforce_in:
+            namespace, guard, mode = re.split("[/=]", setting)
+            by_guard.setdefault(guard, {})[namespace] = Enforcement(mode)
+        return by_guard
 
 
 class GuardOptions(PolicyOptions):

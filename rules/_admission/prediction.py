@@ -5,6 +5,7 @@ The gate publishes the settings that decide it, in its answer to the probe of ``
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Final, NamedTuple
 
@@ -23,9 +24,10 @@ from rules.request import Operation, Request
 from rules.rule import Enforcement
 
 _GUARDS: Final = tuple(rule for rule in catalog.POD if rule.guard)
+_ALL_DENY: Final = {guard.name: Enforcement.DENY for guard in _GUARDS}
 _find_settings: Final = re.compile(
     r"Usher validates pods \(audit-only=(True|False) deny=(\S*) response-budget=(\d{1,9}) "
-    r"pod-policies=(True|False)"
+    r"pod-policies=(True|False)(?: by-namespace=(True|False))?"
 ).search
 
 
@@ -35,21 +37,27 @@ class PodAdmission(NamedTuple):
     policy: Policy = Policy()
     adds_responders: bool = False
     """Whether policies add their responders to the pod first."""
+    varies_by_namespace: bool = False
+    """Whether the guards may have other modes in another namespace."""
+
+    def with_denying_guards(self) -> "PodAdmission":
+        """Return the settings of the strictest namespace that this installation can have."""
+        return self._replace(policy=replace(self.policy, enforcement=_ALL_DENY))
 
 
-STRICTEST: Final = PodAdmission(
-    Policy({guard.name: Enforcement.DENY for guard in _GUARDS}, response_budget=0),
-    adds_responders=True,
-)
+STRICTEST: Final = PodAdmission(Policy(_ALL_DENY, response_budget=0), adds_responders=True)
 """Every installation admits a pod that these settings admit."""
 
 
-def describe_pod_admission(policy: Policy) -> str:
+def describe_pod_admission(policy: Policy, namespace: str) -> str:
     """Return the warning that :func:`read_pod_admission` reads. Only append to its format."""
-    denying = (each.name for each in _GUARDS if policy.enforcement_for(each) == Enforcement.DENY)
+    modes = {each.name: policy.enforcement_for(each, namespace=namespace) for each in _GUARDS}
+    denying = (name for name, mode in modes.items() if mode == Enforcement.DENY)
+    varies = any(name in policy.namespace_enforcement for name in modes)
     return (
         f"Usher validates pods (audit-only={policy.audit_only} deny={','.join(denying)} "
-        f"response-budget={policy.response_budget} pod-policies={policy.installation.pod_policies})"
+        f"response-budget={policy.response_budget} pod-policies={policy.installation.pod_policies} "
+        f"by-namespace={varies})"
     )
 
 
@@ -58,13 +66,15 @@ def read_pod_admission(warnings: Iterable[str]) -> PodAdmission | None:
     found = next(filter(None, map(_find_settings, warnings)), None)
     if found is None:
         return None
-    audit_only, denying, budget, pod_policies = found.groups()
+    audit_only, denying, budget, pod_policies, varies = found.groups()
     enforcement = {
         guard.name: Enforcement.DENY if guard.name in denying.split(",") else Enforcement.OFF
         for guard in _GUARDS
     }
     policy = Policy(enforcement, audit_only == "True", int(budget))
-    return PodAdmission(policy, adds_responders=pod_policies == "True")
+    return PodAdmission(
+        policy, adds_responders=pod_policies == "True", varies_by_namespace=varies == "True"
+    )
 
 
 class NewPod(NamedTuple):

@@ -93,6 +93,9 @@ MATRIX: Final[dict[str, Values]] = {
             "response-budget": "off",
         }
     },
+    "tenants": {
+        "enforceIn": {"team-a": {"target-exists": "deny"}, "team-b": {"first-sync": "off"}}
+    },
     "webhook": {
         "webhook": {
             "port": 10250,

@@ -138,11 +138,18 @@ class Metrics:
     def fired(self, values=None):
         """Return the names of the alerts that fire at any time, for a chart with these values."""
         query = f'present_over_time(ALERTS{{alertstate="firing"}}[{self.minutes}m])'
-        question = {"expr": f"group by (alertname) ({query})", "eval_time": f"{self.minutes}m"}
         series = self._input(_job(values or {}))
+        return self._evaluate(query, "alertname", series, rules(values or {}))
+
+    def label_values(self, query, label):
+        """Return the values of a label in the result of a query at the end of the run."""
+        return self._evaluate(query, label, self._input(JOB), {"groups": []})
+
+    def _evaluate(self, query, label, series, rule_file):
+        question = {"expr": f"group by ({label}) ({query})", "eval_time": f"{self.minutes}m"}
         test = {"interval": "1m", "input_series": series, "promql_expr_test": [question]}
         with TemporaryDirectory() as folder:
-            Path(folder, "rules.yaml").write_text(json.dumps(rules(values or {})))
+            Path(folder, "rules.yaml").write_text(json.dumps(rule_file))
             tests = {"rule_files": ["rules.yaml"], "tests": [test]}
             Path(folder, "test.yaml").write_text(json.dumps(tests))
             run = subprocess.run(
@@ -155,7 +162,7 @@ class Metrics:
             )
         # The test expects no sample, so promtool prints those that it finds.
         output = run.stdout + run.stderr
-        names = set(re.findall(r'alertname="(\w+)"', output.partition("got:")[2]))
+        names = set(re.findall(rf'{label}="([\w-]+)"', output.partition("got:")[2]))
         assert bool(names) == bool(run.returncode), output
         return names
 

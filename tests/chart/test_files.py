@@ -111,6 +111,10 @@ def test_the_matrix_sets_no_value_to_its_default() -> None:
         {"audit": "yes"},
         {"enforce": {"responder-identity": "denied"}},
         {"enforce": {"nobodys-guard": "deny"}},
+        {"enforceIn": {"team-a": {"responder-identity": "denied"}}},
+        {"enforceIn": {"team-a": {"immutable-fields": "off"}}},
+        {"enforceIn": {"team-a": "deny"}},
+        {"enforceIn": {"Team_A": {"responder-identity": "deny"}}},
         {"image": {"digest": "latest"}},
         {"webhook": {"url": "http://usher.example.com"}},
         {"webhook": {"url": "https://usher.example.com?a=b"}},
@@ -194,6 +198,10 @@ def test_values_list_every_guard_with_its_default_enforcement() -> None:
     assert DEFAULTS["enforce"] == {name: RULES[name].enforcement.value for name in GUARDS}
 
 
+def test_every_guard_can_have_a_mode_in_a_namespace() -> None:
+    assert VALIDATOR.is_valid(DEFAULTS | {"enforceIn": {"team-a": DEFAULTS["enforce"]}})
+
+
 def test_values_list_every_mutation() -> None:
     assert DEFAULTS["webhook"]["mutations"] == list(MUTATIONS)
 
@@ -209,7 +217,7 @@ _QUERIES: Final = [
 
 @pytest.mark.parametrize(("title", "query"), _QUERIES, ids=[title for title, _ in _QUERIES])
 def test_dashboard_panels_query_existing_metrics(title: str, query: str) -> None:
-    assert problems(query.replace("$__rate_interval", "5m")) == []
+    assert problems(re.sub(r"\$__(rate_interval|range)", "5m", query)) == []
 
 
 def test_query_check_detects_unknown_metrics_and_labels() -> None:

@@ -1,74 +1,121 @@
-"""Each step of the rollout in docs/guards.md is stricter, and the last is the chart's defaults."""
+"""The values files and the query of the rollout in docs/guards.md."""
 
-import re
+import json
 from functools import cache
 from itertools import pairwise
-from typing import Final
 
 import pytest
 import yaml
 
-from rules.rule import Enforcement
-from tests.chart.rendering import Rendered, containers, render
-from tests.examples.shell import blocks, page
+from cli.validation.options import PolicyOptions
+from rules.catalog import GUARDS
+from tests.chart.promtool import STALE, WEBHOOK, Metrics, becomes, target
+from tests.chart.rendering import NAMESPACE, render
+from tests.chart.values import CHART
+from tests.docs.rollout import FILES, PAGE, TENANTS
+from tests.examples.shell import blocks
 
 pytestmark = pytest.mark.e2e
 
-_PAGE: Final = page("guards.md").partition("## Roll out the guards")[2]
-_FILES: Final = {
-    block.partition("\n")[0].removeprefix("# "): block for block in blocks(_PAGE, "yaml")
-}
-_STEPS: Final = [*_FILES, "your values"]
-_STRICTNESS: Final = ("off", "audit", "warn", "deny", "hold")
+STRICTNESS = ("off", "audit", "warn", "deny")
+DAY = 24 * 60
+"""In minutes."""
 
 
 @cache
-def _rendered(step: str) -> Rendered:
-    return render(yaml.safe_load(_FILES.get(step, "{}")))
+def rendered(step):
+    return render(yaml.safe_load(FILES.get(step, "{}")))
 
 
-def _modes(step: str) -> dict[str, int]:
-    """How strict each guard is after a step, and the gate."""
-    (webhook,) = (c for c in containers(_rendered(step).objects) if c["name"] == "webhook")
-    found = re.findall(r"--(?:enforce=)?([a-z-]+)=([a-z]+)(?:\n|$)", "\n".join(webhook["args"]))
-    return {name: _STRICTNESS.index(mode) for name, mode in found if mode in _STRICTNESS}
+def modes(chart, namespace, kind="Deployment"):
+    """Return each guard's mode, as Usher reads it from the workload's flags."""
+    workload = chart.one(kind)["spec"]
+    pod = workload.get("jobTemplate", {}).get("spec", workload)["template"]["spec"]
+    arguments = [each for container in pod["containers"] for each in container["args"]]
+
+    def values_of(flag):
+        return [each.removeprefix(flag) for each in arguments if each.startswith(flag)]
+
+    options = PolicyOptions(enforce=values_of("--enforce="), enforce_in=values_of("--enforce-in="))
+    policy = options.policy()
+    return {name: policy.enforcement_for(GUARDS[name], namespace=namespace) for name in GUARDS}
 
 
-def _policies(step: str) -> set[str]:
-    return {
-        webhook["failurePolicy"]
-        for each in _rendered(step).objects
-        for webhook in each.get("webhooks", ())
-    }
+def failure_policies(step):
+    webhooks = (hook for each in rendered(step).objects for hook in each.get("webhooks", ()))
+    return {webhook["failurePolicy"] for webhook in webhooks}
 
 
-def test_rollout_values_files_are_numbered_1_to_5() -> None:
-    assert [int(name[0]) for name in _FILES] == [1, 2, 3, 4, 5]
-    assert all(name.endswith(".yaml") for name in _FILES)
+@pytest.mark.parametrize("namespace", [*TENANTS, "new"])
+def test_no_step_is_more_lenient_than_the_one_before(namespace):
+    steps = [modes(rendered(step), namespace) for step in (*FILES, "defaults")]
+    assert set(steps[0].values()) == {"audit"}
+    for old, new in pairwise(steps):
+        assert [g for g in GUARDS if STRICTNESS.index(new[g]) < STRICTNESS.index(old[g])] == []
 
 
-def test_each_step_is_stricter_than_the_one_before() -> None:
-    for before, after in pairwise(_STEPS):
-        old, new = _modes(before), _modes(after)
-        assert old.keys() == new.keys()
-        assert {name for name in old if new[name] < old[name]} == set(), after
-        assert old != new or _policies(before) != _policies(after), after
+def test_tenant_that_is_ready_gets_the_defaults_in_the_second_step():
+    for namespace in TENANTS[:2]:
+        assert modes(rendered("2-tenants.yaml"), namespace) == modes(rendered("defaults"), "new")
 
 
-def test_nothing_fails_closed_before_the_last_step() -> None:
-    for step in _FILES:
-        assert _policies(step) == {"Ignore"}, step
-    assert _policies(_STEPS[-1]) == {"Fail", "Ignore"}
+def test_page_names_the_guards_that_the_second_step_denies_everywhere():
+    named = PAGE.partition("From this step on,")[2].partition("deny everywhere")[0]
+    for guard, mode in modes(rendered("2-tenants.yaml"), "new").items():
+        assert (f"`{guard}`" in named) is (mode == "deny")
 
 
-def test_rollout_guide_names_the_guards_that_each_values_file_switches_to_deny() -> None:
-    rows = re.findall(r"^\| (\d) \| ([^|]+) \|", _PAGE, re.MULTILINE)
-    named = {(guard, number) for number, cell in rows for guard in re.findall(r"`([\w-]+)`", cell)}
-    deny = _STRICTNESS.index(Enforcement.DENY.value)
-    turned = {
-        (name, after[0])
-        for before, after in pairwise(_FILES)
-        for name, mode in _modes(after).items()
-        if mode == deny != _modes(before)[name]
-    }
-    assert turned == named
+def test_nothing_fails_closed_before_the_last_step():
+    assert list(map(failure_policies, FILES)) == [{"Ignore"}, {"Ignore"}, {"Fail", "Ignore"}]
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "CronJob"])
+def test_audit_mode_overrides_the_modes_of_a_namespace(kind):
+    own = {"team-a": {"target-truth": "deny", "first-sync": "off"}}
+    chart = render({"audit": True, "reports": {"enabled": True}, "enforceIn": own})
+    expected = dict.fromkeys(GUARDS, "audit") | {"first-sync": "off"}
+    assert modes(chart, "team-a", kind) == expected
+
+
+def test_null_removes_a_namespace_or_one_of_its_modes():
+    assert "--enforce-in" not in render({"enforceIn": {"a": None, "b": {"first-sync": None}}}).text
+
+
+@pytest.mark.parametrize(("mode", "is_granted"), [("warn", True), ("off", False)])
+def test_guard_that_is_on_in_only_one_namespace_gets_its_permission(mode, is_granted):
+    own = {"123": {"responder-identity": mode}}
+    chart = render({"enforce": dict.fromkeys(GUARDS, "off"), "enforceIn": own})
+    assert ("[subjectaccessreviews]" in chart.text) is is_granted
+    assert modes(chart, "123")["responder-identity"] == mode
+
+
+def dashboard_query():
+    panels = json.loads((CHART / "files" / "dashboard.json").read_text())["panels"]
+    (panel,) = (each for each in panels if each["title"] == "Guard violations by namespace")
+    query = panel["targets"][0]["expr"]
+    return query.replace("$__range", "7d").replace("$namespace", NAMESPACE).replace("$job", ".*")
+
+
+def page_query():
+    (query,) = (each for each in blocks(PAGE, "promql") if "guard_violations" in each)
+    return query
+
+
+@pytest.mark.parametrize("query", [page_query, dashboard_query])
+def test_query_names_the_namespaces_that_violated_a_guard_in_the_last_week(query):
+    def exists(start, end):
+        return lambda now: 1 if start <= now < end else STALE if now == end else None
+
+    metrics, deleted = Metrics(minutes=9 * DAY), target("usher-old", "webhook-health")
+    metrics.scrape_minutes = 4  # promtool loads at most 10,000 samples
+    for namespace, scraped, value in (
+        ("once", WEBHOOK, becomes(1, before=None, minute=5 * DAY)),
+        ("again", WEBHOOK, becomes(2, before=1, minute=5 * DAY)),
+        ("before-an-upgrade", deleted, exists(3 * DAY, 4 * DAY)),
+        ("fixed", WEBHOOK, becomes(3, before=None, minute=DAY)),
+        ("fixed-before-an-upgrade", deleted, exists(DAY, 4 * DAY)),
+    ):
+        labels = {"guard": "requester-identity", "resource_namespace": namespace}
+        metrics.set("usher_webhook_guard_violations_total", scraped, value, **labels)
+    named = metrics.label_values(query(), "resource_namespace")
+    assert named == {"once", "again", "before-an-upgrade"}

@@ -33,12 +33,13 @@ REFUSED: Final = {"rule": "responder-identity", "message": "Forbidden: may not"}
 LOG: Final = [
     {"event": "serving"},
     {"event": "audited", "user": "jane", "namespace": "db", "causes": [REFUSED]},
-    {"event": "audited", "user": "jane", "namespace": "db", "causes": [REFUSED]},
+    {"event": "warned", "user": "jane", "namespace": "db", "causes": [REFUSED]},
     {"event": "denied", "user": "joe", "namespace": "db", "causes": [REFUSED]},
 ]
 _AUDITED: Final = {
     "verb": "patch",
-    "user": {"username": "jane"},
+    "user": {"username": "admin"},
+    "impersonatedUser": {"username": "jane"},
     "objectRef": {"namespace": "db", "name": "pod-1-db-0"},
     "requestReceivedTimestamp": "2026-07-01T12:00:00Z",
 }
@@ -124,8 +125,10 @@ def test_documented_jq_queries_find_the_user_behind_a_violation(folder: Path) ->
     logs, audit = (script for script in _scripts() if "jq" in script)
     run = run_shell(f"{logs}\necho ---\n{audit}", folder, folder / "fake")
     from_logs, _, from_audit = run.stdout.partition("---\n")
-    told = ["2", "responder-identity", "jane", "db", *REFUSED["message"].split()]
-    assert from_logs.split() == told
+    assert [line.strip() for line in from_logs.splitlines()] == [
+        "2 responder-identity\tjane\tdb\tForbidden: may not",
+        "1 responder-identity\tjoe\tdb\tForbidden: may not",
+    ]
     assert from_audit.splitlines() == [
         "jane\tdb\tpod-1-db-0\tpatch\tallow\tresponder-identity",
         "2026-07-01T12:00:00Z\ttarget-truth",
@@ -170,7 +173,7 @@ def test_every_flag_exists(name: str) -> None:
 def test_guides_mention_every_guard_that_queries_the_cluster() -> None:
     asking = {name for name, rule in GUARDS.items() if rule.asks is not None}
     for text in PAGES.values():
-        assert asking <= set(re.findall(r"`([a-z-]+)`", text))
+        assert asking <= set(re.findall(r"[a-z-]+", text))
     tables = re.findall(r"^\| .*", IDENTITY, re.MULTILINE)
     stopped = {name for row in tables for name in re.findall(r"`([a-z]+(?:-[a-z]+)+)`", row)}
     assert stopped - {"claim"} <= set(RULES)

@@ -24,6 +24,8 @@ def test_published_schemas_are_current():
     [
         ("{port: 443, timeout: 5s, bind: [a, b], tls-min-version: 1.3, offline: true}", True),
         ("{enforce: {first-sync: deny}, request-ttl: 3600, workers: 1}", True),
+        ("enforce-in: {team-a: {first-sync: deny}}", True),
+        ("enforce-in: {team-a: deny}", False),
         ("prot: 443", False),
         ("port: 65536", False),
         ("unhealthy-zone-threshold: 0", False),

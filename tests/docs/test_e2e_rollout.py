@@ -1,64 +1,148 @@
-"""The rollout in docs/guards.md, file by file, with the page's own commands on a cluster."""
+"""Three tenants go through the rollout in docs/guards.md, with the page's own commands."""
 
+import json
+import re
 import shlex
-from pathlib import Path
-from typing import Final
+import shutil
+import subprocess
+from urllib.request import ProxyHandler, build_opener
 
 import pytest
 import yaml
 
-from tests.chart.cluster import Cluster
-from tests.chart.release import Release
+from tests.chart.release import QUICK, flags
 from tests.chart.shared_release import cluster, release
+from tests.controlplane.availability import skip_or_fail
+from tests.docs.rollout import FILES, PAGE, TENANTS
+from tests.e2e.objects import REQUESTER, pod, request
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page
+from tests.examples.shell import blocks
+from tests.patience import PATIENCE
 
 __all__ = ["cluster", "release"]
 pytestmark = pytest.mark.e2e
 
-PAGE: Final = page("guards.md").partition("## Roll out the guards")[2]
-_OURS: Final = {
-    "image": {"registry": "registry.example.com"},
-    "replicas": 1,
-    "webhook": {"drainSeconds": 1},
+VALUES = {"replicas": 1, "webhook": {"drainSeconds": 1}}
+RESPONSES = {
+    "1-audit.yaml": ["nothing", "nothing", "nothing"],
+    "2-tenants.yaml": ["a denial", "a denial", "a warning"],
+    "3-deny.yaml": ["a denial", "a denial", "a warning"],
 }
-_ANSWERS: Final = {
-    "1-audit.yaml": "nothing",
-    "2-truth.yaml": "nothing",
-    "3-controllers.yaml": "nothing",
-    "4-responders.yaml": "a warning",
-    "5-requesters.yaml": "a refusal",
+"""What each tenant gets for a requester name that it may not use."""
+MAY_EVICT = {
+    "apiGroups": ["", "lifecycle.k8s.io"],
+    "resources": ["pods/eviction", "evictionrequests"],
+    "verbs": ["create"],
 }
-"""The responses to a user who requests an eviction under a foreign requester name."""
+MAY_USE_NAME = {
+    "apiGroups": ["lifecycle.k8s.io"],
+    "resources": ["evictionrequesters"],
+    "resourceNames": [REQUESTER],
+    "verbs": ["request"],
+}
 
 
-def _answer(release: Release) -> str:
-    run = release.lie()
-    if "spec.requester" not in run.errors:
-        return "nothing"
-    return "a refusal" if run.status else "a warning"
+class Tenant:
+    """A namespace with a pod, and an operator that requests the pod's eviction."""
+
+    def __init__(self, cluster, name):
+        self.name, self.operator = name, f"system:serviceaccount:{name}:operator"
+        self._plane = cluster.plane
+        self.kubectl("create", "namespace", name, check=True)
+        self.kubectl("create", "serviceaccount", "default")
+        cluster.call("POST", "/api/v1/nodes", {"metadata": {"name": name}})  # it has no kubelet
+        created = cluster.call("POST", f"/api/v1/namespaces/{name}/pods", pod(nodeName=name))
+        self._uid = created["metadata"]["uid"]
+        assert self.grant("evict", MAY_EVICT, self.operator) == ""
+
+    def kubectl(self, *arguments, **options):
+        return self._plane.kubectl(*arguments, "-n", self.name, **options)
+
+    def grant(self, name, rule, user, *impersonation):
+        """Create and bind a Role, and return kubectl's errors."""
+        role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role"}
+        role |= {"metadata": {"name": name}, "rules": [rule]}
+        created = self.kubectl("create", "-f", "-", *impersonation, stdin=json.dumps(role))
+        binding = ("create", "rolebinding", name, f"--role={name}", f"--user={user}")
+        return created.stderr or self.kubectl(*binding, *impersonation).stderr
+
+    def request(self, requester=REQUESTER):
+        document = request()
+        document["spec"]["requester"] = requester
+        document["spec"]["target"]["pod"]["uid"] = self._uid
+        create = ("create", "--dry-run=server", "-f", "-", "--as", self.operator)
+        return self.kubectl(*create, stdin=json.dumps(document))
+
+    def response(self, requester=REQUESTER):
+        run = self.request(requester)
+        if "rule requester-identity" not in run.stderr:
+            return run.stderr or "nothing"
+        return "a denial" if run.returncode else "a warning"
 
 
-@pytest.mark.exhaustive  # test_e2e_helm.py installs in audit mode, and then turns it off
-def test_documented_steps_go_from_audit_to_deny(
-    cluster: Cluster, release: Release, tmp_path: Path
-) -> None:
-    (tmp_path / "values.yaml").write_text(yaml.safe_dump(_OURS))
-    for block in blocks(PAGE, "yaml"):
-        (tmp_path / block.partition("\n")[0].removeprefix("# ")).write_text(block)
-    step, last = (block.strip().removeprefix("$ helm ") for block in blocks(PAGE, "console"))
+def logged_violators(cluster):
+    """Run the page's command. The fake kubelet does not serve ``kubectl logs``."""
+    (script,) = (each for each in blocks(PAGE, "sh") if each.startswith("kubectl logs"))
+    log = "".join(cluster.log(each["metadata"]["name"], "webhook") for each in cluster.pods())
+    printed = subprocess.check_output(
+        ["bash", "-c", script.partition("|")[2]], input=log, text=True
+    )
+    return {line.split("\t")[1] for line in printed.splitlines()}
 
-    def upgrade(command: str) -> None:
-        words = [str(tmp_path / w) if w.endswith(".yaml") else w for w in shlex.split(command)]
-        release.helm(*words, "--install", "--create-namespace")
+
+def counted_namespaces(cluster):
+    (own,) = cluster.pods()
+    url = f"http://{own['status']['podIP']}:8080/metrics"
+    with build_opener(ProxyHandler({})).open(url, timeout=PATIENCE) as response:
+        text = response.read().decode()
+    return set(re.findall(r'guard="requester-identity",resource_namespace="(.*?)"', text))
+
+
+def assert_only_violator(cluster, tenants, late):
+    eventually(lambda: late.request() and logged_violators(cluster), "the new pod is called")
+    assert [tenant.request().returncode for tenant in tenants] == [0, 0, 0]
+    assert logged_violators(cluster) == {late.operator}
+    assert counted_namespaces(cluster) == {late.name}
+
+
+def assert_grant_needs_a_cluster_administrator(late):
+    rule = yaml.safe_load(re.search(r"{apiGroups.*\]}", late.request().stderr)[0])
+    # No controller aggregates the role admin here, so bind its parts.
+    for level in ("admin", "edit", "view"):
+        selector = f"--selector=rbac.authorization.k8s.io/aggregate-to-{level}=true"
+        parts = late.kubectl("get", "clusterroles", selector, "-o=jsonpath={..metadata.name}")
+        for part in parts.stdout.split():
+            late.kubectl("create", "rolebinding", part, f"--clusterrole={part}", "--user=lead")
+
+    def grant_as_tenant():
+        return late.grant("name", rule, late.operator, "--as=lead")
+
+    eventually(lambda: "not currently held" in grant_as_tenant(), "RBAC prevents the escalation")
+    assert late.grant("delegation", rule, "lead") == ""
+    eventually(lambda: grant_as_tenant() == "", "the tenant passes the name on")
+    eventually(lambda: late.response() == "nothing", "the violation ends")
+
+
+def test_two_tenants_reach_deny_while_the_third_stays_at_warn(cluster, release, tmp_path):
+    if not shutil.which("jq"):
+        skip_or_fail("jq is not installed")
+    for name, text in {**FILES, "values.yaml": yaml.safe_dump(VALUES)}.items():
+        (tmp_path / name).write_text(text)
+    (command,) = (block.removeprefix("$ helm ") for block in blocks(PAGE, "console"))
+    *ready, late = tenants = [Tenant(cluster, name) for name in TENANTS]
+    for tenant in ready:
+        assert tenant.grant("name", MAY_USE_NAME, tenant.operator) == ""
+
+    assert FILES.keys() == RESPONSES.keys()
+    for step, responses in RESPONSES.items():
+        words = shlex.split(command.replace("1-audit.yaml", step))
+        words = [str(tmp_path / word) if word.endswith(".yaml") else word for word in words]
+        release.helm(*words, "--install", "--create-namespace", *flags(QUICK))
         cluster.await_rollout()
-
-    assert {path.name for path in tmp_path.iterdir()} == {"values.yaml", *_ANSWERS}
-    for name, answer in _ANSWERS.items():
-        upgrade(step.replace("2-truth.yaml", name))
-        eventually(lambda answer=answer: _answer(release) == answer, f"{name}: {answer}")
-        assert release.webhooks()["validate.usher.dev"]["failurePolicy"] == "Ignore"
-    upgrade(last)
+        eventually(lambda: len(cluster.pods()) == 1, "the previous pod is gone")
+        assert_only_violator(cluster, tenants, late)
+        assert [tenant.response("other.acme.io/drain") for tenant in tenants] == responses, step
+        assert logged_violators(cluster) == {tenant.operator for tenant in tenants}
     assert release.webhooks()["validate.usher.dev"]["failurePolicy"] == "Fail"
-    release.await_verdicts()
-    assert _answer(release) == "a refusal"
+    assert release.await_verdicts().status, "a namespace without modes of its own denies"
+    assert_grant_needs_a_cluster_administrator(late)

@@ -29,12 +29,14 @@ def _text(path: Path) -> str:
 
 
 def _value(path: str) -> bool:
-    """Whether the chart has a value of this path; GUARD stands for any."""
+    """Whether the chart has a value of this path; GUARD and NAMESPACE stand for any."""
     found: Any = VALUES
     for name in path.split("."):
-        if not isinstance(found, dict) or (name not in found and name != "GUARD"):
+        if not isinstance(found, dict) or (
+            name not in found and name not in ("GUARD", "NAMESPACE")
+        ):
             return False
-        found = found.get(name, "")
+        found = found.get(name, {})
     return True
 
 

@@ -28,6 +28,31 @@ def test_a_guard_is_enforced_as_configured(mode: Enforcement) -> None:
     assert evaluate(as_request(HEARTBEAT), policy).allowed is (mode != Enforcement.DENY)
 
 
+@pytest.mark.parametrize("cluster", Enforcement)
+@pytest.mark.parametrize("own", Enforcement)
+def test_mode_of_a_namespace_overrides_the_clusters_only_there(cluster, own):
+    guard, request = "target-exists", as_request(BY_ID["target-exists: no such pod"])
+    for namespace, expected in ((request.namespace, own), ("elsewhere", cluster)):
+        policy = Policy({guard: cluster}, namespace_enforcement={guard: {namespace: own}})
+        assert policy.enforcement_for(GUARDS[guard], namespace=request.namespace) == expected
+        actual, same = Validation(request, policy), Validation(request, Policy({guard: expected}))
+        assert actual.needed_lookups() == same.needed_lookups()
+        assert actual.verdict() == same.verdict()
+
+
+def test_audit_mode_and_break_glass_override_the_mode_of_a_namespace():
+    guard = GUARDS["heartbeat-spacing"]
+    own = {guard.name: {"team-a": Enforcement.DENY}}
+    for lenience in ({"audit_only": True}, {"break_glass": {"sre"}}):
+        policy = Policy(namespace_enforcement=own, **lenience)
+        assert policy.enforcement_for(guard, ["sre"], "team-a") == Enforcement.AUDIT
+
+
+def test_built_in_rules_have_no_mode_in_a_namespace():
+    own = {"immutable-fields": {as_request(TARGET).namespace: Enforcement.OFF}}
+    assert enforcements(TARGET, Policy(namespace_enforcement=own)) == [("immutable-fields", "deny")]
+
+
 def test_a_guard_that_is_off_is_silent() -> None:
     off = {"heartbeat-spacing": Enforcement.OFF}
     assert enforcements(HEARTBEAT, Policy(off)) == []

@@ -32,8 +32,8 @@ POLICIES = [
 NEW_PODS = [each.object for each in load_cases() if (each.object or {}).get("kind") == "Pod"]
 
 
-def published(settings):
-    return read_pod_admission(["other", f'299 - "{describe_pod_admission(settings)}"'])
+def published(settings, namespace="default"):
+    return read_pod_admission(["other", f'299 - "{describe_pod_admission(settings, namespace)}"'])
 
 
 @pytest.mark.parametrize("settings", POLICIES)
@@ -45,6 +45,21 @@ def test_predicted_pod_denial_equals_the_webhooks_decision_for_every_sample_pod(
         denial = predict_denial(new, published(settings), NOW)
         assert (denial and denial.violation) == next(iter(denied), None)
         assert denial is None or predict_denial(new, STRICTEST, NOW)
+
+
+def test_published_settings_are_those_of_the_probes_namespace():
+    own = {"response-budget": {"team-a": Enforcement.DENY}}
+    settings = Policy(response_budget=0, namespace_enforcement=own)
+    new, elsewhere = NewPod(decode_model(Pod, annotated(FIRST))), published(settings, "team-b")
+    assert predict_denial(new, published(settings, "team-a"), NOW)
+    assert not predict_denial(new, elsewhere, NOW)
+    assert elsewhere.varies_by_namespace
+    assert predict_denial(new, elsewhere.with_denying_guards(), NOW)
+
+
+def test_settings_of_release_0_8_apply_to_every_namespace():
+    text = "Usher validates pods (audit-only=False deny= response-budget=5 pod-policies=True)"
+    assert read_pod_admission([text]).varies_by_namespace is False
 
 
 def test_no_admission_settings_are_parsed_from_the_probe_warning_of_an_older_webhook():

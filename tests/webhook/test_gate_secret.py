@@ -161,6 +161,6 @@ def test_dry_run_for_the_probe_pod_reports_the_gate_state(tmp_path, settings, ta
             (warning,) = response["warnings"]
             assert warning == (
                 f"Usher's gate answered: no such pod ({state}). Usher validates pods "
-                "(audit-only=False deny= response-budget=5 pod-policies=True)"
+                "(audit-only=False deny= response-budget=5 pod-policies=True by-namespace=False)"
             )
         assert "warnings" not in site.call(_probe(), target=target).response

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import click
 
+from cli._map_options import takes_map, takes_nested_map
 from cli.cases.schema import CaseTable
 from cli.configuration import configurable_options
 from cli.main import usher
@@ -55,7 +56,9 @@ def _variants(option: click.Option) -> list[dict[str, Any]]:
     if not option.multiple:
         return [value]
     variants = [value, {"type": "array", "items": value}]
-    if "=" in (option.metavar or ""):
+    if takes_nested_map(option):
+        value = {"type": "object", "additionalProperties": value}
+    if takes_map(option):
         variants.append({"type": "object", "additionalProperties": value})
     return variants
 

@@ -54,6 +54,7 @@
   "drain-seconds" $v.webhook.drainSeconds
   "response-budget" $v.webhook.responseBudget
   "enforce" (include "usher.enforced" . | fromYamlArray)
+  "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
   "mutations" $v.webhook.mutations
   "controllers" $controllers
   "break-glass" $v.webhook.breakGlass

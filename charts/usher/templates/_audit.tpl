@@ -1,9 +1,25 @@
 {{/* How `audit` overrides other values. */}}
 
+{{/* The given mode of a guard, or at most "audit" in audit mode. Takes (list root mode). */}}
+{{- define "usher.guardMode" -}}
+{{- ternary "audit" (last .) (and (first .).Values.audit (ne (last .) "off")) -}}
+{{- end -}}
+
 {{/* How each guard is enforced, as a YAML list of GUARD=MODE. */}}
 {{- define "usher.enforced" -}}
 {{- range $guard, $mode := .Values.enforce }}
-- {{ $guard }}={{ ternary "audit" $mode (and $.Values.audit (ne $mode "off")) }}
+- {{ $guard }}={{ include "usher.guardMode" (list $ $mode) }}
+{{- end }}
+{{- end -}}
+
+{{/* The modes of single namespaces, as a YAML list of NAMESPACE/GUARD=MODE. */}}
+{{- define "usher.enforcedIn" -}}
+{{- range $namespace, $modes := .Values.enforceIn }}
+{{- range $guard, $mode := $modes }}
+{{- if $mode }}
+- {{ $namespace }}/{{ $guard }}={{ include "usher.guardMode" (list $ $mode) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end -}}
 

@@ -12,15 +12,21 @@
 {{- end -}}
 
 {{- define "usher.webhookClusterRules" -}}
-{{- $enforce := .Values.enforce -}}
+{{- /* The guards that are on in any namespace. */ -}}
+{{- $guards := dict -}}
+{{- range $modes := append (values .Values.enforceIn) .Values.enforce -}}
+{{- range $guard, $mode := $modes -}}
+{{- if has $mode (list "deny" "warn" "audit") }}{{ $_ := set $guards $guard true }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- $mutations := .Values.webhook.mutations -}}
-{{- if or (ne (index $enforce "requester-identity") "off") (ne (index $enforce "eviction-right") "off") (ne (index $enforce "responder-identity") "off") }}
+{{- if or (hasKey $guards "requester-identity") (hasKey $guards "eviction-right") (hasKey $guards "responder-identity") }}
 # The identity guards check the caller's permissions.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
 {{- end }}
-{{- if or (ne (index $enforce "target-truth") "off") (ne (index $enforce "target-pair") "off") (ne (index $enforce "target-exists") "off") (ne (index $enforce "eviction-right") "off") }}
+{{- if or (hasKey $guards "target-truth") (hasKey $guards "target-pair") (hasKey $guards "target-exists") (hasKey $guards "eviction-right") }}
 # Guards look up a target by name, and by UID if the name belongs to another pod.
 - apiGroups: [""]
   resources: [pods]

@@ -38,6 +38,7 @@ spec:
                 - --report
                 {{- include "usher.flags" (dict
                   "enforce" (include "usher.enforced" . | fromYamlArray)
+                  "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
                   "response-budget" .Values.webhook.responseBudget
                 ) | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}

@@ -76,15 +76,25 @@ def _has_custom_conditions(webhook: Webhook) -> bool:
     return any(each.name != _CHART_CONDITION for each in webhook.match_conditions)
 
 
+def depends_on_namespace(
+    candidates: Iterable[Candidate], admission: PodAdmission, context: PreflightContext
+) -> bool:
+    """Whether the modes of the candidates' own namespace can decide if one is admitted."""
+    if not admission.varies_by_namespace:
+        return False
+    strictest = admission.with_denying_guards()
+    return any(predict_denial(each.new, strictest, context.now) for each in candidates)
+
+
 def find_denials(
     candidates: Iterable[Candidate], admission: PodAdmission | None, context: PreflightContext
 ) -> dict[Key, DeniedReplacement]:
     """Without the webhook's settings, find only the violations of rules, which are not guards."""
-    found = {}
+    found, settings = {}, admission or PodAdmission()
     for each in candidates:
-        if denial := predict_denial(each.new, admission or PodAdmission(), context.now):
+        if denial := predict_denial(each.new, settings, context.now):
             doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
-            problem, remedy = _describe(denial, doubt), _remedy(each.evicted, denial)
+            problem, remedy = _describe(denial, doubt), _remedy(each.evicted, denial, settings)
             found[each.evicted.key] = DeniedReplacement(problem, remedy, is_certain=not doubt)
     return found
 
@@ -108,7 +118,7 @@ def _describe(denial: PodDenial, doubt: str) -> str:
     return f"{text}. Policies add {denial.additions}" if denial.additions else text
 
 
-def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
+def _remedy(pod: DrainedPod, denial: PodDenial, admission: PodAdmission) -> str:
     """No remedy may remove the pod before its replacement would be admitted."""
     if denial.additions:
         remedy = "change those policies before you drain or restart it"
@@ -117,7 +127,8 @@ def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
     else:
         remedy = "correct its pod template, and roll that out before you drain"
     if denial.violation.rule in GUARDS:
-        return f"{remedy}, or set the chart value enforce.{denial.violation.rule}=warn"
+        value = f"enforceIn.{pod.key.namespace}" if admission.varies_by_namespace else "enforce"
+        return f"{remedy}, or set the chart value {value}.{denial.violation.rule}=warn"
     return remedy
 
 

@@ -1,16 +1,20 @@
 """Read what decides whether Usher admits the replacements of drained pods.
 
-This takes at most one list of each kind, and one dry run.
+This takes at most one list of each kind, and one dry run. If guards on pods have modes for single
+namespaces, each namespace that violates such a guard takes another dry run.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.denials import (
     POD_WEBHOOK,
+    Candidate,
+    depends_on_namespace,
     find_candidates,
     find_denials,
     find_unchecked,
@@ -53,10 +57,27 @@ async def with_denied_replacements(
     candidates = list(find_candidates(covered, templates, pod_webhooks, context))
     if not candidates:
         return context
-    namespaces = (*sorted({each.evicted.metadata.namespace for each in candidates}), "default")
-    admission = await _ask_gate(cluster, webhooks, namespaces, context, denials)
-    denied = find_denials(candidates, admission, context)
-    unchecked = frozenset() if admission else find_unchecked(candidates).difference(denied)
+    ask_gate = partial(_ask_gate, cluster, webhooks, context, denials)
+    return await _with_predictions(context, candidates, ask_gate)
+
+
+async def _with_predictions(
+    context: PreflightContext,
+    candidates: Iterable[Candidate],
+    ask_gate: Callable[[Sequence[str]], Awaitable[PodAdmission | None]],
+) -> PreflightContext:
+    by_namespace: dict[str, list[Candidate]] = {}
+    for each in candidates:
+        by_namespace.setdefault(each.evicted.metadata.namespace, []).append(each)
+    shared = await ask_gate([*sorted(by_namespace), "default", *context.namespace_labels])
+    denied, unknown = {}, []
+    for namespace, pods in by_namespace.items():
+        needs_own = shared is not None and depends_on_namespace(pods, shared, context)
+        admission = await ask_gate([namespace]) if needs_own else shared
+        denied.update(find_denials(pods, admission, context))
+        if admission is None:
+            unknown.extend(pods)
+    unchecked = find_unchecked(unknown).difference(denied)
     return replace(context, denied_replacements=denied, unchecked_replacements=unchecked)
 
 
@@ -87,13 +108,16 @@ async def read_templates(
 async def _ask_gate(
     cluster: Cluster,
     webhooks: Iterable[Webhook],
-    namespaces: Sequence[str],
     context: PreflightContext,
     denials: list[Forbidden],
+    namespaces: Sequence[str],
 ) -> PodAdmission | None:
-    """Return the webhook's settings, or None if the gate is off, unavailable or too old."""
+    """Return the webhook's settings in the first of ``namespaces`` that has the gate.
+
+    Return None if there is none, or if the gate is unavailable or too old.
+    """
     gates = [each for each in webhooks if each.name in GATE_WEBHOOKS]
-    for namespace in (*namespaces, *context.namespace_labels):
+    for namespace in namespaces:
         if _selects(gates, namespace, context):
             warnings = await if_permitted(cluster.eviction_warnings(namespace), denials)
             return read_pod_admission(warnings or ())

@@ -35,7 +35,7 @@ class FakeCluster:
     """
 
     def __init__(self, settings, webhooks, **lists):
-        self.warnings = [describe_pod_admission(settings)] if settings else []
+        self.settings, self.probed = settings, []
         configuration = {"webhooks": [{"name": "gate.usher.dev"}, *webhooks]}
         self.lists = lists | {"validatingwebhookconfigurations": [configuration]}
         self.calls = 0
@@ -45,9 +45,10 @@ class FakeCluster:
         items = self.lists.get(resource.name, ())
         yield SimpleNamespace(items=[json.dumps(each).encode() for each in items])
 
-    async def eviction_warnings(self, _namespace):
+    async def eviction_warnings(self, namespace):
         self.calls += 1
-        return self.warnings
+        self.probed.append(namespace)
+        return [describe_pod_admission(self.settings, namespace)] if self.settings else []
 
 
 def owned(workload, number=0, *responders, **more):
@@ -200,3 +201,43 @@ def test_drain_warns_about_a_denied_replacement_and_check_fails(replica_sets):
     (remark,) = check_pod(state.pods[0], state.context).remarks
     assert (remark.reason, remark.effect) == ("replacement-denied", "warn")
     assert problem(state).subjects == (WEB,)
+
+
+def read_tenants(settings, gate_selector=None):
+    """The workloads in a and b exceed the response budget. The one in c does not."""
+    responders = {"a/Deployment/web": TWO, "b/Deployment/web": TWO, "c/Deployment/web": TWO[:1]}
+    state = cluster(*NODES, *map(owned, responders), heard=TWO)
+    owners = [owner(workload, *names) for workload, names in responders.items()]
+    for each in owners:
+        del each["metadata"]["ownerReferences"]
+    fake = FakeCluster(settings, [POD_WEBHOOK], replicasets=owners)
+    (configuration,) = fake.lists["validatingwebhookconfigurations"]
+    configuration["webhooks"][0]["namespaceSelector"] = gate_selector or {}
+    return asyncio.run(with_denied_replacements(fake, state.context, state.pods, [])), fake.probed
+
+
+@pytest.mark.parametrize(
+    ("everywhere", "in_b", "denied"),
+    [(Enforcement.WARN, Enforcement.DENY, "b"), (Enforcement.DENY, Enforcement.WARN, "a")],
+)
+def test_replacement_is_judged_by_the_modes_of_its_namespace(everywhere, in_b, denied):
+    own = {"response-budget": {"b": in_b}}
+    settings = replace(DENY, enforcement={"response-budget": everywhere}, namespace_enforcement=own)
+    context, probed = read_tenants(settings)
+    ((key, denial),) = context.denied_replacements.items()
+    assert key.namespace == denied
+    assert denial.remedy.endswith(f"enforceIn.{denied}.response-budget=warn")
+    assert set(probed) == {"a", "b"}
+
+
+def test_modes_of_guards_that_do_not_judge_pods_cost_no_dry_run():
+    own = {"requester-identity": {"b": Enforcement.WARN}}
+    context, probed = read_tenants(replace(DENY, namespace_enforcement=own))
+    assert (len(context.denied_replacements), probed) == (2, ["a"])
+
+
+def test_namespace_without_the_gate_is_not_checked_if_its_modes_may_differ():
+    settings = replace(DENY, namespace_enforcement={"response-budget": {"a": Enforcement.WARN}})
+    context, _ = read_tenants(settings, {"matchLabels": {"kubernetes.io/metadata.name": "a"}})
+    assert not context.denied_replacements
+    assert [key.namespace for key in context.unchecked_replacements] == ["b"]

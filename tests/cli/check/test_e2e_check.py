@@ -363,9 +363,13 @@ def _wait_for_report(check, workload, names, outcome):
 
 
 def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, tmp_path):
-    """The pods are older than the budget of one responder. Only one template has been corrected."""
-    own, added, corrected = (Workload(bed.cluster) for _ in range(3))
+    """The pods are older than the budget of one responder.
+
+    One template has been corrected, and in one namespace the guard still only warns.
+    """
+    own, added, corrected, lenient = (Workload(bed.cluster) for _ in range(4))
     own.deploy(FIRST, SECOND)
+    lenient.deploy(FIRST, SECOND)
     added.deploy(FIRST).policy(responders=ranked(SECOND))
     corrected.deploy(FIRST, SECOND)
     corrected.patch(corrected.path("deployments", "web"), {"spec": {"paused": True}})
@@ -395,11 +399,15 @@ def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, t
 
     assert not stays_down(own), "the guard only warns"
     flags = ("--gate-mutating", "--enforce=response-budget=deny", "--response-budget=1")
+    flags += (f"--enforce-in={lenient.namespace}/response-budget=warn",)
     with serving(bed.cluster, tmp_path, *flags, authority=bed.webhook.authority) as strict:
         bed.register(lambda _, hook: _called_at(hook, f":{bed.webhook.port}", f":{strict.port}"))
         try:
             eventually(lambda: stays_down(own), "the new settings are in effect")
-            for workload, expected in ((own, True), (added, True), (corrected, False)):
+            (named,) = check(own.name, lenient.name)["verdict"]["staysDown"]
+            assert named.startswith(f"{own.namespace}/")
+            for workload in (own, added, corrected, lenient):
+                expected = workload in (own, added)
                 assert stays_down(workload) is expected
                 evict = ("evict", *workload.originals, "-n", workload.namespace)
                 for command in (("drain", workload.name), evict):
