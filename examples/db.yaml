@@ -12,4 +12,11 @@ spec:
         usher.dev/eviction-responders: '[{"name": "db.acme.io/failover", "priority": 10000}]'
     spec:
       containers:
-        - {name: db, image: registry.k8s.io/pause:3.10}
+        - name: db
+          image: registry.k8s.io/pause:3.10
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile: {type: RuntimeDefault}

@@ -7,7 +7,7 @@ import pytest
 
 from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page
+from tests.examples.shell import ROOT, blocks, page
 from tests.nodes.terminal import Terminal
 from tools.nodes.images import RESPONDER, USHER
 
@@ -15,6 +15,7 @@ pytestmark = pytest.mark.real_nodes
 
 PAGE = page("quick-start.md")
 GUIDE = page("responders.md")
+JOB = "examples/quick-start/job.yaml"
 
 
 def test_quick_start_from_install_to_uninstall(cluster, tmp_path):
@@ -27,7 +28,8 @@ def test_quick_start_from_install_to_uninstall(cluster, tmp_path):
     assert image.partition("\n")[0] == f"make image IMAGE={USHER}"
     (surge,) = re.findall(r"`(--set \S+)` to `helm install`", PAGE)
     terminal.run(install.replace("--create-namespace", f"--create-namespace {surge}"))
-    terminal.run(protect.replace("--image=busybox", f"--image={RESPONDER}"))
+    (tmp_path / "job.yaml").write_text((ROOT / JOB).read_text().replace("busybox", RESPONDER))
+    terminal.run(protect.replace(JOB, "job.yaml"))
 
     with ThreadPoolExecutor() as threads:
         draining = threads.submit(terminal.run, f"{drain}echo $node > node")
