@@ -7,6 +7,8 @@ rules:
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions, evictions/status, evictionrequests/status]
     verbs: [create, patch]
+  # To change an Eviction's owners under the admission plugin OwnerReferencesPermissionEnforcement.
+  - {apiGroups: [lifecycle.k8s.io], resources: [evictions], verbs: [delete]}
   - {apiGroups: [""], resources: [pods], verbs: [get, list, watch]}
   - {apiGroups: [lifecycle.k8s.io], resources: [evictionrequests], verbs: [patch]}
   - apiGroups: [lifecycle.k8s.io]

@@ -715,7 +715,7 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
         pytest.param(
             {"controller": {"orphanTTL": "0s"}},
             set(),
-            {("delete", "evictions", "lifecycle.k8s.io")},
+            set(),  # changing an Eviction's owners needs the same permission
             id="orphan-ttl",
         ),
         pytest.param(

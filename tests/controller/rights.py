@@ -32,6 +32,7 @@ PERMISSIONS: Final[list[Object]] = [
         "resources": ["evictions", "evictions/status", "evictionrequests/status"],
         "verbs": ["create", "patch"],
     },
+    {"apiGroups": ["lifecycle.k8s.io"], "resources": ["evictions"], "verbs": ["delete"]},
     {"apiGroups": [""], "resources": ["pods"], "verbs": ["get", "list", "watch"]},
     {"apiGroups": ["lifecycle.k8s.io"], "resources": ["evictionrequests"], "verbs": ["patch"]},
     {

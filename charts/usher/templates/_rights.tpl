@@ -208,11 +208,10 @@
   resources: [evictionrequests]
   verbs: [delete]
 {{- end }}
-{{- if include "usher.seconds" .Values.controller.orphanTTL | float64 }}
+# For orphanTTL, and to change an Eviction's owners under OwnerReferencesPermissionEnforcement.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictions]
   verbs: [delete]
-{{- end }}
 {{ include "usher.patchLimitRules" . }}
 {{- end -}}
 
