@@ -14,7 +14,17 @@ import click
 from cli.exits import ClusterError, InputError
 from cli.settings.model import Option, Options
 from cluster._credential_failure import CredentialsUnavailable
-from cluster.failures import ClusterFailure, Forbidden, Gone, NotFound, Unauthenticated
+from cluster._denials import is_from_webhook
+from cluster.failures import (
+    ClusterFailure,
+    Conflict,
+    Forbidden,
+    Gone,
+    NotFound,
+    Rejected,
+    TooManyRequests,
+    Unauthenticated,
+)
 from cluster.kubeconfig import (
     DEFAULT_NAMESPACE,
     ConfigurationError,
@@ -144,7 +154,14 @@ def explain_failure(failure: ClusterFailure, *, page: str) -> str:
     if isinstance(failure, Forbidden):
         role = "" if isinstance(failure, Unauthenticated) else f" {page} has a complete Role."
         return printable(f"{failure.explanation}: {str(failure).rstrip('.')}.{role}")
-    reason = str(failure).rstrip(".")
+    return printable(f"{str(failure).rstrip('.')}. {_advice(failure)}".rstrip())
+
+
+def _advice(failure: ClusterFailure) -> str:
     if isinstance(failure, CredentialsUnavailable):
-        return printable(f"{reason}. Renew your credentials, then try again.")
-    return printable(f"{reason}. Is the API server up, and its address right? Then try again.")
+        return "Renew your credentials, then try again."
+    if isinstance(failure, Conflict | TooManyRequests):
+        return "Try again."
+    if isinstance(failure, Rejected) or is_from_webhook(failure):
+        return ""  # the API server has answered, and its message names the cause
+    return "Is the API server up, and its address right? Then try again."

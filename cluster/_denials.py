@@ -8,6 +8,7 @@ from cluster.failures import ClusterFailure, ServerFailure, TooManyRequests, Too
 ADMISSION_NOT_READY: Final = "not yet ready to handle request"
 """A starting API server's admission plugins reject writes until their caches are filled."""
 _names_gate: Final = re.compile(r'admission webhook "(\w+\.)?gate\.usher\.dev"').search
+_names_webhook: Final = re.compile(r'(admission|failed calling) webhook "').search
 _GATE_UNAVAILABLE: Final = "is still held, and Usher did not answer"
 """The message of the chart's admission policy."""
 _SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
@@ -17,6 +18,11 @@ _SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
 def is_from_gate(failure: ClusterFailure) -> bool:
     """Whether Usher itself has denied an eviction, so that other rules may not have seen it."""
     return bool(_names_gate(failure.message)) or _GATE_UNAVAILABLE in failure.message
+
+
+def is_from_webhook(failure: ClusterFailure) -> bool:
+    """Whether an admission webhook has denied the request, or could not be called."""
+    return bool(_names_webhook(failure.message))
 
 
 def is_from_pdb_check(failure: ClusterFailure) -> bool:

@@ -12,12 +12,14 @@ from cli.conformance.running import ScenarioResult, run_scenarios
 from cli.conformance.scenario_run import ResponderUnderTest
 from cli.conformance.simulated_controller import responder_list
 from cli.durations import Duration
-from cli.exits import CLEAN, VIOLATIONS, InputError
+from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.leases import LeaseOptions
 from cli.settings.model import Option, typed_command
 from cluster import clock
+from cluster.failures import Rejected
 from cluster.kubeconfig import Kubeconfig
 from rules.api import Pod, PodSpec
+from rules.guards import controller_fields, controller_objects
 from rules.responders import responder_list_error
 
 _EPILOG: Final = """\b
@@ -29,8 +31,14 @@ Examples:
      kubectl rollout status deployment/responder -n db'
 
 Exit codes: 0 passed, 1 a scenario failed, 2 usage error, no matching pod or an active controller,
-3 the API server is unavailable, 130 interrupted.
+3 the API server is unavailable or denies a request, 130 interrupted.
 """
+_CONTROLLER_GUARDS: Final = (controller_objects.RULE.name, controller_fields.RULE.name)
+_NOT_A_CONTROLLER: Final = (
+    "this command acts as the controller, and the guard {guard} denies that to your user. As a "
+    "cluster administrator, add '--as conformance --as-group system:masters'. Otherwise, list your "
+    "user in the chart value webhook.controllers; see {page}."
+)
 
 
 class ConformanceOptions(LeaseOptions, NamespaceOptions):
@@ -61,7 +69,8 @@ def command(options: ConformanceOptions) -> int:
     """Test a running responder against the protocol.
 
     Use a test cluster: no pod is evicted, but the responder does its real work on the pods several
-    times. This command acts as the controller, so run 'usher pause' first.
+    times. This command acts as the controller, so run 'usher pause' first. Unless the webhook
+    lists your user as a controller, add '--as conformance --as-group system:masters'.
     """
     responder = options.responder
     spec = PodSpec(eviction_responders=responder_list(responder))
@@ -100,4 +109,10 @@ async def _run_scenarios(
         err=True,
     )
     async with connect(kubeconfig, "usher-conformance") as cluster:
-        return await run_scenarios(cluster, subject, options.leases(), print_result)
+        try:
+            return await run_scenarios(cluster, subject, options.leases(), print_result)
+        except Rejected as denial:
+            for guard in _CONTROLLER_GUARDS:
+                if guard in denial.message:
+                    raise ClusterError(_NOT_A_CONTROLLER.format(guard=guard, page=PAGE)) from None
+            raise

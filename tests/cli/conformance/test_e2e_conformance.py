@@ -118,7 +118,7 @@ def faulty_responder(database: Database, kind: str) -> Iterator[None]:
 def test_example_responder_passes(database: Database) -> None:
     """As the page shows it, and restarted in mid-turn."""
     (steps,) = [block for block in blocks(_PAGE, "sh") if "usher conformance" in block]
-    assert f"usher conformance --responder {NAME} --selector {_SELECTOR} -n db\n" in steps
+    assert f"usher conformance --responder {NAME} --selector {_SELECTOR} -n db " in steps
     asked, done = database.folder / "restart", database.folder / "restarted"
     restart = f"touch {asked}; until test -e {done}; do sleep 0.1; done"
     with start_conformance(database, "--restart", restart) as process:
