@@ -220,15 +220,22 @@ def kill_group(pid: int) -> None:
 
 @contextmanager
 def running_cluster(
-    mode: Mode, folder: Path, *, audit: bool = False, arguments: Sequence[str] = ()
+    mode: Mode,
+    folder: Path,
+    *,
+    audit: bool = False,
+    restricted: bool = False,
+    arguments: Sequence[str] = (),
 ) -> Iterator[Cluster]:
-    """A cluster without anything installed."""
+    """A hardened cluster without anything installed."""
     if reason := why_not():
         skip_or_fail(reason)
     plane = ControlPlane(
         mode,
         workloads=True,
         real_pods=True,
+        hardened=True,
+        restricted=restricted,
         audit=audit,
         audit_bodies=False,
         extra_arguments=arguments,

@@ -9,6 +9,7 @@ from tests.chart.cluster import Cluster
 from tests.chart.release import MERGE_PATCH
 from tests.chart.scene import RESPONDER
 from tests.controlplane import Mode
+from tests.e2e.objects import RESTRICTED
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 
@@ -36,7 +37,7 @@ class Pods:
         spec = {
             "nodeName": self.namespace,
             "terminationGracePeriodSeconds": 0,
-            "containers": [{"name": "app", "image": "app"}],
+            "containers": [{"name": "app", "image": "app", **RESTRICTED}],
         }
         responders = [{"name": RESPONDER if responder is True else responder, "priority": 10_000}]
         if responder and self.cluster.plane.mode is Mode.NATIVE:

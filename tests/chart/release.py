@@ -11,6 +11,7 @@ from tests.chart.rendering import REGISTRY
 from tests.e2e.objects import eviction, request
 from tests.e2e.test_writes import finished_at_once
 from tests.e2e.waiting import eventually
+from tools.controlplane.identities import SUPERUSER
 
 Values = Mapping[str, Any]
 _REGISTRATION: Final = "/apis/admissionregistration.k8s.io/v1"
@@ -150,7 +151,9 @@ class Release:
         """Write an Eviction; why that was refused, or ""."""
         document = eviction()
         document["metadata"] = {"generateName": "written-"}
-        status, answer = self.cluster.plane.request("POST", _EVICTIONS, document)
+        status, answer = self.cluster.plane.request(
+            "POST", _EVICTIONS, document, identity=SUPERUSER
+        )
         return "" if status == 201 else str(answer.get("message", answer))
 
     def lie(self) -> Result:
@@ -174,11 +177,12 @@ class Release:
         The Eviction has no request, so the controller ends it first.
         """
         plane, path = self.cluster.plane, f"{_EVICTIONS}/pod-1-web-0"
-        plane.request("POST", _EVICTIONS, eviction())
+        plane.request("POST", _EVICTIONS, eviction(), identity=SUPERUSER)
         eventually(lambda: "status" in self.cluster.call("GET", path), "the Eviction has ended")
         run = plane.kubectl(
             *("patch", "evictions", "pod-1-web-0", "--subresource=status", "--type=merge"),
             *("-p", json.dumps({"status": finished_at_once()}), "--dry-run=server"),
+            identity=SUPERUSER,
         )
         return Result(run.returncode, run.stdout, run.stderr)
 

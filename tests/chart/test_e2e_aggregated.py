@@ -34,7 +34,7 @@ READS = (
 def release(request, tmp_path):
     try:
         binary_path("aggregated")
-        with ControlPlane(request.param, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(request.param, hardened=True, extra_arguments=NO_DIALING) as plane:
             cluster, rbac = Cluster(plane, tmp_path), "/apis/rbac.authorization.k8s.io/v1"
             rules = [
                 {"apiGroups": [group], "resources": [name], "verbs": ["get", "list", "watch"]}

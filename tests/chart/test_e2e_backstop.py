@@ -28,7 +28,7 @@ _VALUES = {
 @pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.NATIVE], ids=str)
 def release(request, tmp_path_factory):
     try:
-        with ControlPlane(request.param, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(request.param, hardened=True, extra_arguments=NO_DIALING) as plane:
             release = Release(Cluster(plane, tmp_path_factory.mktemp("backstop")))
             _install(release)
             yield release
@@ -72,7 +72,7 @@ def test_admission_policy_blocks_only_evictions_of_pods_with_an_active_hold(rele
     assert f"pod held {STILL_HELD}. Run the drain again." in errors
     assert pods.names() == {"held", "responding"}
 
-    assert pods.drain("--as=admin", "--as-group=system:masters", "--as-group=on call")[0] == 0
+    assert pods.drain("--as=admin", "--as-group=on call")[0] == 0
     assert pods.names() == set()
 
 

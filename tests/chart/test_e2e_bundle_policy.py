@@ -55,6 +55,7 @@ _METADATA: Final[dict[str, Any]] = {
 
 @pytest.fixture(scope="module", params=[Mode.CRD, Mode.CRD_1_30], ids=str)
 def plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
+    """Not hardened, so that the policy alone must deny a new owner reference."""
     try:
         with ControlPlane(request.param) as running:
             yield running

@@ -22,7 +22,7 @@ _SECRET = "s3cret" * 6
 @pytest.fixture(params=[Mode.NATIVE, Mode.CRD_1_30], ids=str)
 def cluster(request: pytest.FixtureRequest, tmp_path) -> Iterator[Cluster]:
     try:
-        with ControlPlane(request.param, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(request.param, hardened=True, extra_arguments=NO_DIALING) as plane:
             yield Cluster(plane, tmp_path)
     except NoToolchainError as error:
         skip_or_fail(str(error))
@@ -87,11 +87,11 @@ def test_fail_closed_gate_blocks_only_pods_with_responders_while_usher_is_down(
     assert 'failed calling webhook "closed.gate.usher.dev"' in failed.stderr
     assert _remaining(cluster) == protected
 
-    kubectl(*drain, "--as=admin", "--as-group=system:masters", "--as-group=on call", check=True)
+    kubectl(*drain, "--as=admin", "--as-group=on call", check=True)
     assert _remaining(cluster) == set()
 
     _create_pod(cluster, "default", "any")
     release.upgrade({"registration.gate.failurePolicy": "Fail"})
     eventually(lambda: _try_evict(cluster, "default", "any") == 500, "Fail applies to all pods")
-    kubectl(*drain, "--as=admin", "--as-group=system:masters", "--as-group=on call", check=True)
+    kubectl(*drain, "--as=admin", "--as-group=on call", check=True)
     assert _remaining(cluster) == set()

@@ -42,7 +42,7 @@ PATCHED = {
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     try:
-        with ControlPlane(Mode.CRD_1_34, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(Mode.CRD_1_34, hardened=True, extra_arguments=NO_DIALING) as plane:
             plane.kubectl("create", "namespace", NAMESPACE, check=True)
             yield Cluster(plane, tmp_path_factory.mktemp("limits"))
     except NoToolchainError as error:

@@ -16,6 +16,7 @@ from tests.chart.scene import DRAINER, ROLES, Scene
 from tests.controlplane import Mode
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
+from tools.controlplane.identities import SUPERUSER
 
 pytestmark = pytest.mark.e2e
 
@@ -371,5 +372,5 @@ def _leave_an_eviction_without_requests(cluster: Cluster) -> None:
         "spec": {"target": {"pod": {"name": "nobody", "uid": uid}}},
     }
     path = "/apis/lifecycle.k8s.io/v1alpha1/namespaces/default/evictions"
-    cluster.call("POST", path, body)
+    cluster.call("POST", path, body, identity=SUPERUSER)
     eventually(lambda: not cluster.exists(f"{path}/pod-1-nobody"), "it is deleted in time")

@@ -22,7 +22,7 @@ VALUES = {"mode": "native", "registration.validating.failurePolicy": "Ignore"}
 @pytest.fixture
 def release(request, tmp_path):
     try:
-        with ControlPlane(Mode.NATIVE, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(Mode.NATIVE, hardened=True, extra_arguments=NO_DIALING) as plane:
             yield Release(Cluster(plane, tmp_path), request.param)
     except NoToolchainError as error:
         skip_or_fail(str(error))

@@ -34,6 +34,7 @@ from tests.e2e.waiting import eventually
 from tests.gate.cloudnative_pg import OPERATOR, PATCH_PODS
 from tests.gate.scene import Webhook
 from tests.skips import native_only
+from tools.controlplane.identities import SUPERUSER
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
@@ -50,7 +51,7 @@ _WATCH_NAMESPACES: Final = {
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """With Kubernetes' own controllers and a node, but no webhook."""
     try:
-        with running_cluster(request.param) as cluster:
+        with running_cluster(request.param, hardened=True) as cluster:
             cluster.plane.start_controller_manager()
             cluster.plane.start_kubelet(NODE)
             rbac.grant_everywhere(cluster, WEBHOOK_USER, *rbac.ASK, _WATCH_NAMESPACES)
@@ -128,7 +129,7 @@ def test_garbage_collection_works_while_the_webhook_is_down(users: Users, webhoo
         "metadata": {"name": "pod-1-db-0", "ownerReferences": [_owner(each) for each in requests]},
         "spec": {"target": requests[0]["spec"]["target"]},
     }
-    users.call("POST", users.path("evictions"), eviction, identity="admin")
+    users.call("POST", users.path("evictions"), eviction, identity=SUPERUSER)
 
     def owners(found: Object) -> list[str]:
         return [each["name"] for each in found["metadata"].get("ownerReferences", [])]

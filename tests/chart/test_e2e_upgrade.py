@@ -25,7 +25,7 @@ _AKS = (
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     try:
-        with ControlPlane(Mode.CRD_1_30, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(Mode.CRD_1_30, hardened=True, extra_arguments=NO_DIALING) as plane:
             plane.kubectl("create", "namespace", NAMESPACE, check=True)
             yield Cluster(plane, tmp_path_factory.mktemp("upgrade"))
     except NoToolchainError as error:

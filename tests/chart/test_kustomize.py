@@ -158,7 +158,7 @@ def test_kustomize_name_prefix_or_suffix_fails_with_an_explanation(
 def plane() -> Iterator[ControlPlane]:
     """A separate cluster, because the webhook that is installed here never answers."""
     try:
-        with ControlPlane(Mode.CRD_1_34, extra_arguments=NO_DIALING) as plane:
+        with ControlPlane(Mode.CRD_1_34, hardened=True, extra_arguments=NO_DIALING) as plane:
             yield plane
     except NoToolchainError as error:
         skip_or_fail(str(error))

@@ -104,7 +104,7 @@ def test_schema_check_detects_unknown_fields_of_custom_resources() -> None:
 def plane(request: pytest.FixtureRequest) -> Iterator[ControlPlane]:
     """A control plane of this module's own."""
     try:
-        with ControlPlane(request.param) as running:
+        with ControlPlane(request.param, hardened=True) as running:
             yield running
     except NoToolchainError as error:
         skip_or_fail(str(error))

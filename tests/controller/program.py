@@ -170,6 +170,9 @@ class Users:
     Requests are made as their requester, reports as their responder, and all else as admin.
     """
 
+    container: Object = {"name": "c", "image": "c"}
+    """The container of each pod."""
+
     def __init__(self, cluster: Cluster) -> None:
         grant_users(cluster)
         self.cluster = cluster
@@ -198,7 +201,7 @@ class Users:
             {"name": responder, "priority": 9000 - place}
             for place, responder in enumerate(responders)
         ]
-        spec: Object = {"containers": [{"name": "c", "image": "c"}]}
+        spec: Object = {"containers": [self.container]}
         if node:
             spec["nodeName"] = node
         metadata = {"name": name, **metadata}
@@ -355,13 +358,13 @@ def now_timestamp() -> str:
 
 
 @contextmanager
-def prepared_cluster(mode: Mode, *, workloads: bool = False) -> Iterator[Cluster]:
+def prepared_cluster(mode: Mode, **options: bool) -> Iterator[Cluster]:
     """A cluster with an audit log, a node, Kubernetes' controllers, and all guards on deny.
 
-    The tests are skipped if no such cluster can be started.
+    ``options`` go to ControlPlane. The tests are skipped if no such cluster can be started.
     """
     try:
-        with running_cluster(mode, audit=True, workloads=workloads) as cluster:
+        with running_cluster(mode, audit=True, **options) as cluster:
             cluster.plane.start_controller_manager()
             cluster.plane.start_kubelet(NODE)
             with guarded(cluster, cluster.plane.folder / "usher", CONTROLLER, STRANGER):

@@ -106,7 +106,7 @@ def test_only_built_in_users_have_permissions(controlplane: ControlPlane) -> Non
         for user in IDENTITIES
         if controlplane.request("GET", _CONFIG_MAPS, identity=user)[0] == 200
     }
-    assert allowed == {"admin", "system:kube-controller-manager"}
+    assert allowed == {"admin", "superuser", "system:kube-controller-manager"}
 
 
 @only_native

@@ -5,12 +5,13 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.chart.cluster import running_cluster
 from tests.chart.release import flags
-from tests.chart.shared_release import SMALL, cluster
+from tests.chart.shared_release import SMALL
+from tests.controlplane import Mode
 from tests.docs.webhook_guide import follow_guide
 from tests.nodes.terminal import Terminal
 
-__all__ = ["cluster"]
 pytestmark = pytest.mark.e2e
 
 _PATIENT = {
@@ -19,6 +20,13 @@ _PATIENT = {
     "probes.readiness.failureThreshold": 30,
 }
 """For a loaded machine. tests/nodes runs the page without further values."""
+
+
+@pytest.fixture
+def cluster(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("guide")
+    with running_cluster(Mode.CRD_1_34, folder, restricted=True) as cluster:
+        yield cluster
 
 
 def test_webhook_guide_works_from_install_to_cleanup(cluster, tmp_path):

@@ -144,7 +144,8 @@ class Scene(Pods):
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with running_cluster(Mode.CRD_1_30, tmp_path_factory.mktemp("questions")) as cluster:
+    folder = tmp_path_factory.mktemp("questions")
+    with running_cluster(Mode.CRD_1_30, folder, restricted=True) as cluster:
         release = Release(cluster)
         release.install(VALUES)
         cluster.await_rollout()

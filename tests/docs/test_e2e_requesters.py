@@ -6,17 +6,23 @@ from typing import Final
 
 import pytest
 
-from tests.controller.program import Users, cluster, controller, states, users
-from tests.controlplane import binary_path
+from tests.controller.program import Users, controller, prepared_cluster, states, users
+from tests.controlplane import Mode, binary_path
 from tests.e2e.api import Object
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
 
-__all__ = ["cluster", "controller", "users"]
+__all__ = ["controller", "users"]
 pytestmark = pytest.mark.e2e
 
 FAILOVER: Final = "db.acme.io/failover"
 ASK, LOOK, TAKE_BACK = blocks(page("requesters.md"), "sh")
+
+
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
+def cluster(request):
+    with prepared_cluster(request.param, hardened=True) as cluster:
+        yield cluster
 
 
 def typed(users: Users, folder: Path, script: str) -> subprocess.CompletedProcess[str]:

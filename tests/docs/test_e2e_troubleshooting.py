@@ -37,7 +37,7 @@ spec:
 def plane() -> Iterator[ControlPlane]:
     """A separate cluster, because the webhooks that are registered here fail every write."""
     try:
-        with running_cluster(Mode.CRD_1_34) as cluster:
+        with running_cluster(Mode.CRD_1_34, hardened=True) as cluster:
             yield cluster.plane
     except NoToolchainError as error:
         skip_or_fail(str(error))
@@ -70,7 +70,7 @@ def _listening() -> Iterator[int]:
         yield server.getsockname()[1]
 
 
-def _printed(plane: ControlPlane, expected: str, identity: str = "admin", **client: Any) -> str:
+def _printed(plane: ControlPlane, expected: str, **client: Any) -> str:
     """What kubectl prints when the webhook is registered like this, once it is ``expected``."""
     configuration = {
         "apiVersion": "admissionregistration.k8s.io/v1",
@@ -99,7 +99,7 @@ def _printed(plane: ControlPlane, expected: str, identity: str = "admin", **clie
 
     def look() -> str | None:
         create = ("create", "--dry-run=server", "-f", "-")
-        run = plane.kubectl(*create, stdin=REQUEST, identity=identity)
+        run = plane.kubectl(*create, stdin=REQUEST)
         return run.stderr if expected in run.stderr else None
 
     return eventually(look, f"kubectl prints {expected!r}")
@@ -156,8 +156,5 @@ def test_failed_lookup_error_matches_the_page(plane: ControlPlane, usher: Usher)
     expected = "a required API server lookup failed; see the webhook's log"
     url = f"https://{HOST}:{usher.port}/validate"
     bundle = _trusting(usher.authority.pem_key_pair.certificate)
-    # An administrator's permissions need no lookup.
-    grant = ("create", "clusterrolebinding", "all", "--clusterrole=cluster-admin", "--user=drainer")
-    plane.kubectl(*grant, check=True)
-    _printed(plane, expected, identity="drainer", url=url, caBundle=bundle)
+    _printed(plane, expected, url=url, caBundle=bundle)
     _is_on_the_page(expected)

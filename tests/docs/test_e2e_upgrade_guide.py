@@ -28,7 +28,10 @@ PRIMARY = {"role": "primary"}
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with without_usher() as cluster, installed(cluster, tmp_path_factory.mktemp("usher")):
+    with (
+        without_usher(hardened=True) as cluster,
+        installed(cluster, tmp_path_factory.mktemp("usher")),
+    ):
         yield cluster
 
 

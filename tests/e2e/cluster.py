@@ -129,12 +129,10 @@ _NATIVE_GATES: Final = {"GenericWorkload": True}
 
 
 @contextmanager
-def running_cluster(
-    mode: Mode, *, audit: bool = False, workloads: bool = False
-) -> Iterator[Cluster]:
-    """A control plane of its own, with the API in it; ``workloads``: one that runs Deployments."""
+def running_cluster(mode: Mode, **options: bool) -> Iterator[Cluster]:
+    """A control plane of its own, with the API in it. ``options`` go to ControlPlane."""
     gates = _NATIVE_GATES if mode.is_native else {}
-    with ControlPlane(mode, audit=audit, workloads=workloads, feature_gates=gates) as plane:
+    with ControlPlane(mode, feature_gates=gates, **options) as plane:
         cluster = Cluster(plane)
         try:
             cluster.install_definitions()

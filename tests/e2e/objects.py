@@ -10,6 +10,15 @@ UID: Final = "9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11"
 FIRST: Final = "db.acme.io/failover"
 SECOND: Final = "mesh.example.com/drain"
 REQUESTER: Final = "nodes.acme.io/drain"
+RESTRICTED: Final = {
+    "securityContext": {
+        "allowPrivilegeEscalation": False,
+        "capabilities": {"drop": ["ALL"]},
+        "runAsNonRoot": True,
+        "seccompProfile": {"type": "RuntimeDefault"},
+    }
+}
+"""What a container needs under the Pod Security level ``restricted``."""
 
 
 def eviction(name: str = "pod-1-web-0", **metadata: Any) -> Object:

@@ -19,6 +19,7 @@ from tests.controlplane.process import ProcessError
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.forked import UsherProcess
+from tests.e2e.objects import RESTRICTED
 from tests.e2e.times import now
 from tests.e2e.waiting import eventually
 
@@ -220,7 +221,7 @@ _PROBE: Final[Object] = {
     "apiVersion": "v1",
     "kind": "Pod",
     "metadata": {"name": "probe", "annotations": {RESPONDERS_ANNOTATION: "unreadable"}},
-    "spec": {"containers": [{"name": "probe", "image": "probe"}]},
+    "spec": {"containers": [{"name": "probe", "image": "probe", **RESTRICTED}]},
 }
 
 

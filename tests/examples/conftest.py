@@ -1,4 +1,4 @@
-"""Namespaces for databases, on clusters whose webhook has every guard set to deny."""
+"""Namespaces for databases, on hardened clusters whose webhook has every guard set to deny."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -6,11 +6,18 @@ from pathlib import Path
 import pytest
 
 from tests.cli.conftest import usher
-from tests.controller.program import Program, cluster, controller
+from tests.controller.program import Program, controller, prepared_cluster
+from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.examples.responding import Database
 
-__all__ = ["cluster", "controller", "usher"]
+__all__ = ["controller", "usher"]
+
+
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
+def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    with prepared_cluster(request.param, hardened=True, restricted=True) as cluster:
+        yield cluster
 
 
 @pytest.fixture

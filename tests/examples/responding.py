@@ -18,6 +18,7 @@ from tests.controlplane.kubeconfig import render_kubeconfig
 from tests.controlplane.process import ChildProcess, ProcessError
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
+from tests.e2e.objects import RESTRICTED
 
 EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 PROGRAM: Final = EXAMPLES / "responder.py"
@@ -35,6 +36,8 @@ def documents(manifest: str) -> list[Object]:
 
 class Database(Users):
     """A namespace whose writes the webhook validates."""
+
+    container = Users.container | RESTRICTED
 
     def __init__(self, cluster: Cluster, folder: Path) -> None:
         super().__init__(cluster)

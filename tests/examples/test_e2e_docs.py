@@ -8,7 +8,7 @@ from tests.controller.program import running
 from tests.controlplane import binary_path
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tests.examples.responding import EXAMPLES
+from tests.examples.responding import EXAMPLES, NAME, Database
 from tests.examples.shell import blocks, page, run_shell
 from tests.examples.test_docs_controller import rights
 
@@ -50,6 +50,7 @@ def test_first_request_succeeds_with_the_documented_controller_permissions(
         program.wait_for_lead()
         _take_first_steps(cluster, tmp_path)
         eventually(lambda: "ResponderCompleted" in _events(cluster), "it is told by Events")
+        _check_second_owner(Database(cluster, tmp_path))
         assert [line for line in program.log() if "permission" in line["event"]] == []
 
 
@@ -67,6 +68,17 @@ def _take_first_steps(cluster: Cluster, folder: Path) -> None:
     )
     assert run.returncode == 0, run.stdout + run.stderr
     assert "Drained: promoting a replica of db-0" in run.stdout
+
+
+def _check_second_owner(database: Database) -> None:
+    """The hardened API server checks the controller's permission to add an owner."""
+    pod = database.create_pod("db-0", NAME)
+    database.request(pod, "first")
+    database.eviction("pod-1-db-0")
+    database.request(pod, "second")
+    database.wait_for(
+        "evictions", "pod-1-db-0", lambda found: len(found["metadata"]["ownerReferences"]) == 2
+    )
 
 
 def _events(cluster: Cluster) -> str:

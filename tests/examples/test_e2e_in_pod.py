@@ -38,7 +38,7 @@ run(prepare, namespace=os.environ["NAMESPACE"])
 
 @pytest.fixture(scope="module")
 def cluster():
-    with prepared_cluster(Mode.CRD_1_30) as cluster:
+    with prepared_cluster(Mode.CRD_1_30, hardened=True, restricted=True) as cluster:
         yield cluster
 
 

@@ -49,6 +49,8 @@ class ApiserverOptions:
     workloads: bool = False
     real_pods: bool = False
     extra_arguments: Sequence[str] = ()
+    hardened: bool = False
+    admission_configuration: Path | None = None
 
 
 def apiserver_arguments(options: ApiserverOptions) -> list[str]:
@@ -78,6 +80,10 @@ def apiserver_arguments(options: ApiserverOptions) -> list[str]:
     if not options.real_pods:
         # Fake pods need no token, and should not wait for their namespace's service account.
         arguments.append("--disable-admission-plugins=ServiceAccount")
+    if options.hardened:
+        arguments.append("--enable-admission-plugins=OwnerReferencesPermissionEnforcement")
+    if options.admission_configuration:
+        arguments.append(f"--admission-control-config-file={options.admission_configuration}")
     arguments += _switches("--feature-gates", options.feature_gates)
     arguments += _switches("--runtime-config", options.runtime_config)
     if options.audit_log and options.audit_policy:
@@ -173,5 +179,22 @@ def audit_policy(*, bodies: bool = True) -> str:
                 *([written] if bodies else []),
                 {"level": "Metadata"},
             ],
+        }
+    )
+
+
+def restricted_admission() -> str:
+    """Make the Pod Security level ``restricted`` the default of every namespace."""
+    pod_security = {
+        "apiVersion": "pod-security.admission.config.k8s.io/v1",
+        "kind": "PodSecurityConfiguration",
+        # Only pods are rejected. A workload's template gets a warning.
+        "defaults": {"enforce": "restricted", "warn": "restricted"},
+    }
+    return json.dumps(
+        {
+            "apiVersion": "apiserver.config.k8s.io/v1",
+            "kind": "AdmissionConfiguration",
+            "plugins": [{"name": "PodSecurity", "configuration": pod_security}],
         }
     )

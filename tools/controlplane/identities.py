@@ -1,12 +1,16 @@
 """Who can talk to a control plane: one bearer token for each user below.
 
-Only ``admin`` and ``system:kube-controller-manager`` (by the built-in roles) have rights of their
-own; tests grant the others what they need by RBAC.
+Only ``admin``, ``superuser`` and ``system:kube-controller-manager`` (by the built-in roles) have
+permissions of their own. Tests grant the others what they need by RBAC.
 """
 
 import secrets
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+SUPERUSER: Final = "superuser"
+"""A user who is in ``system:masters`` even on a hardened control plane."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +31,7 @@ def _service_account(namespace: str, name: str) -> Identity:
 
 _ALL = (
     Identity("admin", groups=("system:masters",)),
+    Identity(SUPERUSER, groups=("system:masters",)),
     Identity("responder-a"),
     Identity("responder-b"),
     Identity("drainer"),
@@ -44,9 +49,12 @@ IDENTITIES: Mapping[str, Identity] = {identity.user: identity for identity in _A
 """Every identity by user name. Tokens are random for each process and written nowhere else."""
 
 
-def token_file_lines() -> str:
+def token_file_lines(*, hardened: bool = False) -> str:
     """Render the content of ``--token-auth-file``: token, user, uid, quoted groups."""
-    return "".join(_token_line(identity) for identity in IDENTITIES.values())
+    identities = dict(IDENTITIES)
+    if hardened:
+        identities["admin"] = replace(identities["admin"], groups=())
+    return "".join(_token_line(identity) for identity in identities.values())
 
 
 def _token_line(identity: Identity) -> str:

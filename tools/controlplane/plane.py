@@ -22,9 +22,10 @@ from tools.controlplane.commands import (
     audit_policy,
     environment,
     etcd_arguments,
+    restricted_admission,
 )
 from tools.controlplane.credentials import Credentials, issue_credentials
-from tools.controlplane.identities import IDENTITIES, token_file_lines
+from tools.controlplane.identities import IDENTITIES, SUPERUSER, token_file_lines
 from tools.controlplane.kubeconfig import render_kubeconfig
 from tools.controlplane.mode import Mode
 from tools.controlplane.ports import HOST, PORT_ATTEMPTS, PORT_TAKEN, free_port
@@ -41,7 +42,7 @@ class ControlPlane:
     the tests are killed no process does.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - independent keyword options
         self,
         mode: Mode = Mode.NATIVE,
         *,
@@ -50,6 +51,8 @@ class ControlPlane:
         audit_bodies: bool = True,
         workloads: bool = False,
         real_pods: bool = False,
+        hardened: bool = False,
+        restricted: bool = False,
         feature_gates: Mapping[str, bool] | None = None,
         extra_arguments: Sequence[str] = (),
     ) -> None:
@@ -60,6 +63,9 @@ class ControlPlane:
         Jobs and Services; ``real_pods`` gives pods service account tokens, for a kubelet that runs
         them; ``feature_gates`` are set on top of the mode's; ``extra_arguments`` go to
         kube-apiserver.
+
+        With ``hardened``, ``admin`` is only bound to ``cluster-admin``, and changing an owner
+        reference needs permissions. ``restricted`` enforces that level of Pod Security.
         """
         self.mode = mode
         self._port = port
@@ -68,6 +74,8 @@ class ControlPlane:
         self._audit_read: tuple[int, tuple[dict[str, Any], ...]] = (0, ())
         self._workloads = workloads
         self._real_pods = real_pods
+        self._hardened = hardened
+        self._restricted = restricted
         self._extra_arguments = tuple(extra_arguments)
         self._feature_gates = dict(feature_gates or {})
         self.etcd_port = 0
@@ -105,6 +113,8 @@ class ControlPlane:
             self._write_files()
             self._start_etcd()
             self.start_apiserver()
+            if self._hardened:
+                self._bind_admin()
         except BaseException:
             self.stop()
             raise
@@ -182,6 +192,8 @@ class ControlPlane:
             workloads=self._workloads,
             real_pods=self._real_pods,
             extra_arguments=self._extra_arguments,
+            hardened=self._hardened,
+            admission_configuration=self.folder / "admission.json" if self._restricted else None,
         )
         return [str(binary_path(self.mode.apiserver)), *apiserver_arguments(options)]
 
@@ -386,8 +398,22 @@ class ControlPlane:
         issue_credentials(self.folder)
         tokens = self.folder / "tokens.csv"
         tokens.touch(mode=0o600)
-        tokens.write_text(token_file_lines())
+        tokens.write_text(token_file_lines(hardened=self._hardened))
         (self.folder / "audit-policy.json").write_text(audit_policy(bodies=self._audit_bodies))
+        if self._restricted:
+            (self.folder / "admission.json").write_text(restricted_admission())
+
+    def _bind_admin(self) -> None:
+        path = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+        binding = {
+            "metadata": {"name": "test-bed-admin"},
+            "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"},
+            "subjects": [{"kind": "User", "name": "admin"}],
+        }
+        status, answer = self.request("POST", path, binding, identity=SUPERUSER)
+        if status != HTTPStatus.CREATED:
+            raise ProcessError(f"cannot bind admin to cluster-admin: {answer}")
+        wait_until(lambda: self.request("GET", path)[0] == HTTPStatus.OK, *self._processes())
 
     def _start_etcd(self) -> None:
         for attempt in range(1, PORT_ATTEMPTS + 1):

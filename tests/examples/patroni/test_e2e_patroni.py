@@ -27,7 +27,7 @@ def patroni(tmp_path_factory):
         # Not under tmp_path, which only the current user can read.
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
         install(folder / "env")
-        cluster, _ = stack.enter_context(gated(Mode.CRD_1_30, workloads=True))
+        cluster, _ = stack.enter_context(gated(Mode.CRD_1_30, workloads=True, hardened=True))
         cluster.plane.start_scheduler()
         stack.enter_context(controlled(cluster, tmp_path_factory.mktemp("controller")))
         patroni = stack.enter_context(closing(Patroni(cluster, folder, folder / "env/bin")))
