@@ -28,5 +28,4 @@ class CaseFile(ApiType):
     rbac: tuple[str, ...] = ()
     cases: tuple[Case, ...] = ()
     policies: ClassVar[None] = None
-    namespace_labels: ClassVar[None] = None
     mode: ClassVar[str] = "auto"

@@ -2,13 +2,21 @@
 
 import base64
 import json
+import os
+import random
 from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
 from typing import Final
 
 import pytest
 
+from cli.cases.running import run_cases
+from cli.cases.schema import CaseTable
 from rules.api import RESPONDERS_ANNOTATION
+from rules.evaluate import Policy
 from rules.policies import POLICY_API_VERSION, POLICY_GROUP
+from tests.cli.policies.drawing import draw_labels, draw_pod, draw_policies
 from tests.e2e import rbac
 from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster, path_of
@@ -119,9 +127,14 @@ def registered(cluster: Cluster, namespace: str, document: Object, query: str = 
     assert answer.ok, answer.message
     if cluster.is_native:
         assert RESPONDERS_ANNOTATION not in answer.body["metadata"].get("annotations", {})
-        native: list[Object] = answer.body["spec"].get("evictionResponders", [])
+    return stored_responders(cluster, answer.body)
+
+
+def stored_responders(cluster: Cluster, stored: Object) -> list[Object]:
+    if cluster.is_native:
+        native: list[Object] = stored["spec"].get("evictionResponders", [])
         return native
-    annotations = answer.body["metadata"].get("annotations", {})
+    annotations = stored["metadata"].get("annotations", {})
     annotated: list[Object] = json.loads(annotations.get(RESPONDERS_ANNOTATION, "[]"))
     return annotated
 
@@ -145,6 +158,40 @@ def test_pod_with_generate_name_gets_the_responders_of_policies(
     document = pod()
     document["metadata"] = {"generateName": "web-"}
     assert registered(mutating, namespace, document) == [{"name": FIRST, "priority": 10000}]
+
+
+def test_usher_test_predicts_the_responders_of_random_pods(
+    mutating: Cluster, namespace: str
+) -> None:
+    dice = random.Random(os.environ["USHER_TEST_SEED"])
+    drawn = (draw_labels(dice) | {LABEL: "yes"} for _ in range(5))
+    labels = {mutating.new_namespace(each): each for each in drawn}
+    policies = list(draw_policies(dice, list(labels), 50))
+    for each in policies:
+        answer = mutating.create(each["metadata"].get("namespace", ""), each)
+        assert answer.ok, answer.message
+    selector = {"matchLabels": {"kubernetes.io/metadata.name": namespace}}
+    add_policy(mutating, f"last-{namespace}", (SECOND, 5000), namespaceSelector=selector)
+    eventually(
+        lambda: len(registered(mutating, namespace, pod("probe"), "?dryRun=All")) == 2,
+        "the last policy is known",
+    )
+    cases = []
+    for name in list(labels) * 30:
+        document = draw_pod(dice, name)
+        answer = mutating.create(name, document, "?dryRun=All")
+        assert answer.ok, answer.message
+        case = {"name": json.dumps(document), "object": document, "namespaceLabels": labels[name]}
+        cases.append(case | {"responders": stored_responders(mutating, answer.body)})
+
+    def failures(given: list[Object]) -> list[object]:
+        mode = "native" if mutating.is_native else "crd"
+        table = CaseTable.model_validate({"mode": mode, "policies": given, "cases": cases})
+        results = run_cases(table, Path(), Policy(), datetime.now(UTC))
+        return [each for each in results if each.faults]
+
+    assert failures(policies) == []
+    assert failures([]), "no policy has added a responder"
 
 
 def test_a_request_gets_the_uid_of_the_live_pod(mutating: Cluster, namespace: str) -> None:
