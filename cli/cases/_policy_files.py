@@ -27,13 +27,13 @@ class PolicyFiles(NamedTuple):
 
 
 def load_policies(
-    entries: Sequence[Any], folder: Path, default_namespace: str, now: datetime
+    entries: Sequence[Any], field: str, folder: Path, default_namespace: str, now: datetime
 ) -> PolicyFiles:
-    """Read paths and inline objects. Raises InputError."""
+    """Read paths and inline objects, which the case file has at ``field``. Raises InputError."""
     settings = ValidationSettings(now=now, namespace=default_namespace)
     manifests: list[Manifest] = []
     for index, entry in enumerate(entries):
-        place = str(folder / entry) if isinstance(entry, str) else f"policies[{index}]"
+        place = str(folder / entry) if isinstance(entry, str) else f"{field}[{index}]"
         found = list(_valid_manifests(entry, place, folder, settings))
         if not (any(map(policy_model, found)) or find_namespaces(found)):
             message = f"{place}: has no ResponderPolicy, ClusterResponderPolicy or Namespace"
@@ -42,7 +42,7 @@ def load_policies(
     policies: dict[tuple[str | None, str], GivenPolicy] = {}
     for each in find_policies(manifests, default_namespace):
         if policies.setdefault((each.namespace, each.name), each).policy.spec != each.policy.spec:
-            raise InputError(f"policies: {each} is defined in two ways; give those of one cluster")
+            raise InputError(f"{field}: {each} is defined in two ways; give those of one cluster")
     return PolicyFiles(PolicySet(policies.values()), find_namespaces(manifests))
 
 

@@ -35,8 +35,8 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
     Raises InputError for an unreadable file or an invalid policy.
     """
     authorizer = _load_authorizer(table, folder)
-    shared = load_policies(table.policies or (), folder, table.namespace, now)
-    for case in table.cases:
+    shared = load_policies(table.policies or (), "policies", folder, table.namespace, now)
+    for index, case in enumerate(table.cases):
         settings = ValidationSettings(
             now=case.now or table.now or now,
             policy=policy,
@@ -56,7 +56,8 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
         if isinstance(case, Case) and case.is_creation:  # The legacy class has no policies.
             policies, labels = shared, table.namespace_labels
             if case.policies is not None:
-                policies = load_policies(case.policies, folder, table.namespace, now)
+                field = f"cases[{index}].policies"
+                policies = load_policies(case.policies, field, folder, table.namespace, now)
             if case.namespace_labels is not None:
                 labels = case.namespace_labels
             effects = apply_policies(case, parts, policies, labels, settings)

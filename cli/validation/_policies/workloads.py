@@ -94,7 +94,7 @@ def _with_controller_labels(labels: Labels, manifest: Manifest, name: str | None
         case "Job":
             patterns = _job_patterns(spec, ANY_VALUE)
             if name:
-                named = {key: name for key in _JOB_NAMES if key in patterns}
+                named: dict[str, str] = {key: name for key in _JOB_NAMES if key in patterns}
                 labels = labels._replace(values={**labels.values, **named})
                 patterns = {key: each for key, each in patterns.items() if key not in named}
     return labels.with_patterns(patterns)

@@ -154,6 +154,7 @@ def test_guards_see_the_added_responders_of_new_pods_only(usher):
     shared = {"policies": [policy(WEB, FAILOVER, BACKUP)]}
     assert faults(usher, *BUDGET, shared=shared)[0].startswith("is denied by response-budget")
     assert faults(usher, *BUDGET, shared=shared, denied=["response-budget"]) == []
+    assert faults(usher, *BUDGET, "--enforce-in=shop/response-budget=warn", shared=shared) == []
     assert faults(usher, "--response-budget=1", shared=shared, warned=["response-budget"]) == []
     assert faults(usher, *BUDGET, shared=shared, object=workload("Pod"), old=workload("Pod")) == []
 
@@ -173,7 +174,7 @@ def test_guards_see_the_added_responders_of_new_pods_only(usher):
         ({"policies": ["missing.yaml"]}, "missing.yaml: no such file or directory"),
         ({"policies": ["web.yaml"]}, "web.yaml: has no ResponderPolicy"),
         ({"policies": ["invalid.yaml"]}, "invalid.yaml:8: spec.podSelector.app: unknown field"),
-        ({"policies": [policy(None)]}, "policies[0]: spec.podSelector: Required"),
+        ({"policies": [policy(None)]}, "cases[0].policies[0]: spec.podSelector: Required"),
         ({"policies": [policy(WEB) | {"kind": "ResponderPolcy"}]}, "not 'ResponderPolcy'"),
         ({"policies": [policy(WEB), policy({})]}, "ResponderPolicy/protect is defined in two ways"),
     ],

@@ -159,6 +159,7 @@ def test_namespaces(usher, of_policy, of_workload, flags, expected):
         "--mutations=fill-target-uid",
         "--enforce=response-budget=warn",
         "--response-budget=2",
+        "--enforce-in=shop/response-budget=warn",
         "--audit-only",
         "--stored",
         "--operation=DELETE",
