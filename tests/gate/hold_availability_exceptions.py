@@ -101,9 +101,18 @@ def no_spare_room(second):
     """Pods that moved earlier have taken the room that the replacement needs."""
     if second.workload.spec.is_tied:
         return False
+    if any(_lost_its_head_start(pod, second) for pod in second.workload.pods):
+        return True
     return second.lacks_node and not any(
         pod.deleted > second.time for pod in second.remaining_neighbors
     )
+
+
+def _lost_its_head_start(replacement, second):
+    """Whether it is starting now, and with room would have been ready before the outage."""
+    startup = replacement.spec.startup
+    was_early = replacement.created + startup <= second.outage_start
+    return was_early and replacement.scheduled <= second.time < replacement.scheduled + startup
 
 
 def needed_workload_down(second):
