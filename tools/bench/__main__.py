@@ -60,7 +60,11 @@ def main() -> None:
     parser.add_argument(
         "--quick", action="store_true", help="only allowed and denied reviews, at 8 connections"
     )
+    parser.add_argument(
+        "--baseline", type=Path, metavar="USHER", help="another release's command, to compare with"
+    )
     options = parser.parse_args()
+    baseline = [str(options.baseline.absolute())] if options.baseline else []
     console = Console()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -68,8 +72,10 @@ def main() -> None:
         figures: Figures = {"machine": _machine()}
         seconds, rounds = options.seconds, options.rounds
         counts = (8,) if options.quick else CONNECTIONS
-        figures["throughput"] = throughput(folder, seconds, rounds, console, counts)
-        figures["denials"] = denials(folder, seconds, rounds, console)
+        figures["throughput"] = throughput(
+            folder, seconds, rounds, console, counts, (*LOADED, *baseline)
+        )
+        figures["denials"] = denials(folder, seconds, rounds, console, (*NAMES, *baseline))
         if not options.quick:
             figures["growth"] = growth(folder, seconds, console)
             figures["patches"] = patches(folder, options.patches, options.rounds, console)
@@ -81,34 +87,41 @@ def main() -> None:
 
 
 def throughput(
-    folder: Path, seconds: int, rounds: int, console: Console, counts: Sequence[int]
+    folder: Path,
+    seconds: int,
+    rounds: int,
+    console: Console,
+    counts: Sequence[int],
+    names: Sequence[str],
 ) -> Figures:
     """Requests a second and latencies of the webhooks, and Usher's ratio to the others by pairs."""
     runs: dict[int, Rows] = {connections: [] for connections in counts}
-    ready: dict[str, list[float]] = {name: [] for name in LOADED}
+    ready: dict[str, list[float]] = {name: [] for name in names}
     for number in range(rounds):
         for connections in counts:
             loads = {}
-            for name in LOADED:
+            for name in names:
                 _progress.print(f"round {number + 1}: {name}, {connections} connections")
                 with running(name, folder) as server:
                     ready[name].append(server.ready_seconds)
                     loads[name] = _press_admitted(server, folder, connections, seconds)
             runs[connections].append(loads)
-    result = _table(runs, LOADED, console)
-    result["ready_seconds"] = {name: _median(ready[name]) for name in LOADED}
+    result = _table(runs, names, console)
+    result["ready_seconds"] = {name: _median(ready[name]) for name in names}
     starts = ", ".join(f"{name} {value:.2f} s" for name, value in result["ready_seconds"].items())
     console.print(f"start to ready: {starts}")
     return result
 
 
-def denials(folder: Path, seconds: int, rounds: int, console: Console) -> Figures:
+def denials(
+    folder: Path, seconds: int, rounds: int, console: Console, names: Sequence[str]
+) -> Figures:
     """The same for a review that is denied, with all causes; Usher logs each, Go logs none."""
     rows: Rows = []
     causes = {}
     for number in range(rounds):
         loads = {}
-        for name in NAMES:
+        for name in names:
             _progress.print(f"round {number + 1}: {name}, denials")
             with running(name, folder) as server:
                 body = refused(datetime.now(UTC))
@@ -117,7 +130,7 @@ def denials(folder: Path, seconds: int, rounds: int, console: Console) -> Figure
                 loads[name] = press(server, body, folder, connections=8, seconds=seconds)
         rows.append(loads)
     console.print("\ndenials: " + ", ".join(f"{n} with {c} causes" for n, c in causes.items()))
-    return {**_table({8: rows}, NAMES, console), "causes": causes}
+    return {**_table({8: rows}, names, console), "causes": causes}
 
 
 def _causes(answer: bytes) -> int:

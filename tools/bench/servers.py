@@ -23,6 +23,12 @@ SERVER_CORE: Final = "0"
 LOAD_CORE: Final = "1"
 
 _TICKS: Final = os.sysconf("SC_CLK_TCK")
+_TENANTS: Final = [
+    f"--enforce-in=team-{number}/{guard}=warn"
+    for number in range(1000)
+    for guard in ("responder-identity", "controller-fields")
+]
+"""Modes in other namespaces, for the guards that judge the reviews."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,10 +63,13 @@ def issue_certificates(folder: Path) -> Path:
 
 @contextmanager
 def running(name: str, folder: Path) -> Iterator[Server]:
-    """Run the webhook ``name`` ("usher", "go" or "bare") with the certificates of ``folder``."""
+    """Run the webhook ``name`` ("usher", "go" or "bare") with the certificates of ``folder``.
+
+    Any other name is the path of another release's ``usher`` command.
+    """
     port = free_port()
     began = time.monotonic()
-    with (folder / f"{name}.log").open("wb") as log:
+    with (folder / f"{Path(name).name}.log").open("wb") as log:
         process = subprocess.Popen(
             ["taskset", "-c", SERVER_CORE, *_command(name, port, folder)],
             env={"GOMAXPROCS": "1", "PATH": "/usr/bin:/bin"},
@@ -82,8 +91,14 @@ def _command(name: str, port: int, folder: Path) -> list[str]:
         return [str(binary_path("gowebhook")), f"--port={port}", f"--cert-dir={folder}"]
     if name == "bare":
         return [sys.executable, "-m", "tools.bench.bare", str(port), str(folder)]
+    if name == "usher":
+        return [str(Path(sys.executable).parent / "usher"), *_serve(port, folder), *_TENANTS]
+    return [name, *_serve(port, folder)]
+
+
+def _serve(port: int, folder: Path) -> list[str]:
     return [
-        str(Path(sys.executable).parent / "usher"), "serve", "--bind", "127.0.0.1",
+        "serve", "--bind", "127.0.0.1",
         "--port", str(port), "--health-bind", "127.0.0.1", "--health-port", str(free_port()),
         "--tls-cert", str(folder / "tls.crt"), "--tls-key", str(folder / "tls.key"),
         "--drain-seconds", "0", "--log-format", "json", "--offline",
