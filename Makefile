@@ -15,7 +15,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
-.PHONY: test-kubernetes-1-38 test-database
+.PHONY: test-kubernetes-1-38 test-database test-extended-chart test-extended-drains test-extended-api
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
 .PHONY: slow-tests test-models test-sweep hold-models
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
@@ -127,10 +127,22 @@ slow-tests: setup
 		--ignore $(SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
 
 test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
-	$(MAKE) fuzz
 
-test-extended-e2e: binaries
-	$(E2E) -m "($(EXTENDED)) and not real_nodes" --durations=20
+test-extended-e2e: test-extended-chart test-extended-drains test-extended-api ## The next three
+
+EXTENDED_E2E = $(E2E) -m "($(EXTENDED)) and not real_nodes" --durations=20
+CHART_TESTS := tests/chart tests/compat tests/docs tests/examples tests/image
+DRAIN_TESTS := tests/autoscaler tests/cli tests/gate tests/outage tests/surge tests/upgrade tests/wait
+
+test-extended-chart: binaries ## The extended tests of the chart, upgrades and examples
+	$(EXTENDED_E2E) $(CHART_TESTS)
+
+test-extended-drains: binaries ## The extended tests of drains and commands
+	$(EXTENDED_E2E) $(DRAIN_TESTS)
+
+test-extended-api: binaries ## The extended tests of admission, the controller and all else
+	$(MAKE) fuzz
+	$(EXTENDED_E2E) $(addprefix --ignore=,$(CHART_TESTS) $(DRAIN_TESTS))
 
 # The local cluster needs cgroup v1, so machines with cgroup v2 use kind.
 CLUSTER ?= $(if $(wildcard /sys/fs/cgroup/cgroup.controllers),kind,local)

@@ -17,9 +17,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [test, models, offline, prebuilt, extended]
+        stage:
+          - test
+          - models
+          - offline
+          - prebuilt
+          - extended-chart
+          - extended-drains
+          - extended-api
+          - extended-nodes
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.stage == 'extended' && 150 || 45 }}
+    # Without a cache, an extended stage first compiles Kubernetes.
+    timeout-minutes: ${{ startsWith(matrix.stage, 'extended') && 75 || 45 }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -32,12 +41,12 @@ jobs:
             3.13
             3.11
       - uses: actions/setup-go@v6
-        if: matrix.stage == 'extended'
+        if: startsWith(matrix.stage, 'extended')
         with:
           go-version-file: tools/binaries/drain-tools/go.mod
           cache: false
       - uses: helm/kind-action@v1
-        if: matrix.stage == 'extended'
+        if: matrix.stage == 'extended-nodes'
         with:
           install_only: true
       - uses: actions/cache@v5

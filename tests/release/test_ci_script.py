@@ -11,6 +11,7 @@ import pytest
 
 from tools import ROOT
 
+EXTENDED_E2E = ("test-extended-chart", "test-extended-drains", "test-extended-api")
 STAND_IN = """#!/bin/sh
 echo "${0##*/} $*" >> calls
 [ "$1" != "$FAILING" ]
@@ -35,7 +36,7 @@ def ci(tmp_path):
 
 
 def results(done):
-    return dict(re.findall(r"^(\w+) +(passed|FAILED) in +\d+ s", done.stdout, re.MULTILINE))
+    return dict(re.findall(r"^([\w-]+) +(passed|FAILED) in +\d+ s", done.stdout, re.MULTILINE))
 
 
 def make_targets(folder):
@@ -48,9 +49,15 @@ def test_default_run_calls_make_test_and_no_extended_tests(ci, tmp_path):
     assert sorted(make_targets(tmp_path)) == wanted
 
 
-def test_extended_stage_calls_the_named_command(ci, tmp_path):
-    assert ci("extended").returncode == 0
-    assert make_targets(tmp_path) == ["setup", "test-extended"]
+def test_extended_names_four_stages_that_all_run_after_a_failure(ci, tmp_path):
+    done = ci("extended", failing="test-extended-chart")
+    assert make_targets(tmp_path) == ["setup", "binaries", *EXTENDED_E2E, "test-extended-nodes"]
+    assert (done.returncode, results(done)["extended-chart"]) == (1, "FAILED")
+
+
+def test_extended_stage_runs_alone(ci, tmp_path):
+    assert ci("extended-api").returncode == 0
+    assert make_targets(tmp_path) == ["setup", "binaries", "test-extended-api"]
 
 
 @pytest.mark.parametrize(
@@ -90,11 +97,23 @@ def collected(files, *flags, fewer=False):
     return {line for line in text.splitlines() if "::" in line}
 
 
-def collected_by(target, files):
-    """Return the tests in ``files`` that a target of the Makefile selects."""
+def last_command(target):
     command = ["make", "--dry-run", "--no-print-directory", target]
     recipe = subprocess.check_output(command, cwd=ROOT, text=True)
-    words = shlex.split(recipe.splitlines()[-1])
+    return shlex.split(recipe.splitlines()[-1])
+
+
+def test_last_extended_stage_takes_every_folder_that_the_others_do_not_name():
+    chart, drains, rest = map(last_command, EXTENDED_E2E)
+    named = [word for word in (*chart, *drains) if word.startswith("tests/")]
+    assert len(set(named)) == len(named)
+    assert all((ROOT / folder).is_dir() for folder in named)
+    assert [word for word in rest if "tests/" in word] == [f"--ignore={each}" for each in named]
+
+
+def collected_by(target, files):
+    """Return the tests in ``files`` that the markers of a target of the Makefile select."""
+    words = last_command(target)
     markers = words[words.index("-m") + 1]
     return collected(files, "-m", markers, fewer="USHER_TEST_FEWER=1" in words)
 
