@@ -2,7 +2,8 @@
 
 Other clients create an EvictionRequest. ``controller-fields`` defines the controllers. The garbage
 collector and the namespace controller may update and delete Evictions. Once an Eviction is being
-deleted, any user with update permission may remove its finalizers.
+deleted, any user with update permission may remove its finalizers. A responder must add no
+finalizer: its watch shows the deletion.
 
 Why: deleting an Eviction restarts all of its responders, and creating one can take a name or evict
 a pod without a request. A missing owner gets it garbage-collected; a finalizer keeps it forever.
@@ -34,7 +35,14 @@ from rules.request import Operation
 from rules.rule import Context, DenialReason, Rule
 
 _NAME = Path("metadata.name")
-_UPDATE_REMEDY = "if it should be, list it under 'controllers' in the configuration of usher serve"
+_UPDATE_REMEDIES = {
+    "metadata.ownerReferences": (
+        "if it should be, list it under 'controllers' in the configuration of usher serve"
+    ),
+    "metadata.finalizers": (
+        "a responder must add no finalizer, and can watch for the Eviction's deletion instead"
+    ),
+}
 _REMEDIES = {
     Operation.CREATE: "to have a pod evicted, create an EvictionRequest",
     Operation.DELETE: "to have an eviction canceled, withdraw every EvictionRequest for the pod",
@@ -54,7 +62,7 @@ def _check(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator
         return
     for field in _protected_fields(new, old, context):
         if context.operation == Operation.UPDATE:
-            what, remedy = "may be changed", _UPDATE_REMEDY
+            what, remedy = "may be changed", _UPDATE_REMEDIES[field]
         else:
             what = f"Evictions may be {context.operation.lower()}d"
             remedy = _REMEDIES[context.operation]
