@@ -41,6 +41,7 @@ from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.stored_status import validate_stored_status
 from cli.validation.suppressions import suppress
 from rules._wait.table import is_duration
+from rules._warnings.target_uid import EVICTS_SUCCESSOR
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
 from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
 from rules.evaluate import Policy, Validation, Violation
@@ -398,7 +399,10 @@ def _to_finding(
     is_new_request = isinstance(request.object, EvictionRequest) and request.old_object is None
     if settings.fills_uids and is_new_request and error.field == _UID and rule == "required-fields":
         rule, severity = fill_target_uid.MUTATION.name, Severity.NOTE
-        message = "not set: Usher fills it in if the pod exists, other API servers refuse this"
+        message = (
+            "not set: Usher fills it in if the pod exists, other API servers refuse this; "
+            f"{EVICTS_SUCCESSOR}"
+        )
         return field_finding(
             manifest, rule, message, error.field, severity=severity, type_=error.type
         )

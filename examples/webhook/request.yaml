@@ -1,4 +1,5 @@
 # Requests the eviction of pod.yaml's pod. Usher's mutating webhook fills in the pod's UID.
+# Apply it only once: after the request's TTL, it would evict the next pod named db-0.
 apiVersion: lifecycle.k8s.io/v1alpha1
 kind: EvictionRequest
 metadata:

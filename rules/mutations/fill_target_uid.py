@@ -3,6 +3,9 @@
 If the pod does not exist, the UID stays empty and validation rejects the request. If an update
 leaves out the UID again, as ``kubectl replace`` does, the webhook restores the stored one.
 
+The client gets a warning: once the request has been deleted, as after its TTL, applying the same
+manifest again evicts the next pod with that name.
+
 Why: the UID protects a pod recreated under the same name, but users usually know only the name.
 Source: Usher's own mutation.
 Before: {target: {pod: {name: web-0}}}

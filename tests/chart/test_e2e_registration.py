@@ -581,6 +581,23 @@ def test_unchanged_manifests_can_be_written_again(meshed: Users) -> None:
         assert "spec.target" in _kubectl(meshed, write, request)
 
 
+@pytest.mark.parametrize(
+    "write", [("create",), ("apply",), ("apply", "--server-side")], ids=" ".join
+)
+def test_only_a_request_without_a_uid_gets_a_warning(meshed: Users, write: tuple[str, ...]) -> None:
+    def warnings(request: Object) -> str:
+        arguments = (*write, "--validate=false", "-f", "-")
+        run = meshed.cluster.kubectl(meshed.namespace, *arguments, document=request)
+        assert run.returncode == 0, run.stderr
+        return run.stderr
+
+    uid = meshed.create_pod("db-0")["metadata"]["uid"]
+    assert warnings(request_for("with-uid", "db-0", uid)) == ""
+    by_name = request_for("by-name", "db-0")
+    del by_name["spec"]["target"]["pod"]["uid"]
+    assert warnings(by_name).count("evicts the next pod with that name") == 1
+
+
 @native_only
 def test_unchanged_manifest_with_the_native_field_can_be_written_again(meshed: Users) -> None:
     for number, write in enumerate(_WRITES):

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import rules.mutations
+from rules._warnings.target_uid import filled_uid_warnings
 from rules.facts import (
     CLUSTER_POLICIES,
     NATIVE_RESPONDERS,
@@ -20,7 +21,7 @@ from rules.facts import (
     PodLookup,
     PoliciesLookup,
 )
-from rules.mutate import MUTATIONS, MutationPolicy, MutationRun
+from rules.mutate import MUTATIONS, UNCHANGED, MutationPolicy, MutationRun
 from rules.mutation import ApiMode, Mutation
 from rules.patch import PatchOperation
 from tests.cases import change, load_cases
@@ -112,6 +113,9 @@ def test_missing_uid_is_filled_in_from_the_live_pod() -> None:
     )
     assert revision.steps == (PatchOperation("/spec/target/pod/uid", UID),)
     assert [made.mutation for made in revision.made] == ["fill-target-uid"]
+    (warning,) = filled_uid_warnings(revision)
+    assert "evicts the next pod with that name" in warning
+    assert filled_uid_warnings(UNCHANGED) == []
     assert UID in revision.made[0].note
 
 

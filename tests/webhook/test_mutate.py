@@ -149,6 +149,12 @@ def test_mutation_is_returned_as_a_json_patch(site: Running, cluster: FakeCluste
             "uid": UID,
             "allowed": True,
             "patchType": "JSONPatch",
+            "warnings": [
+                (
+                    "spec.target.pod.uid: not set, so applying this request again after its TTL "
+                    "evicts the next pod with that name; set the UID, or apply it once"
+                )
+            ],
             "auditAnnotations": {
                 "mutations": "fill-target-uid",
                 "changes": f"spec.target.pod.uid: {POD_UID}",
