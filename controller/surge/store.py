@@ -61,6 +61,8 @@ class SurgeStore:
         self._key = key
         self._version = ""
         """Resource version of the ConfigMap; "" for none."""
+        self._owners: list[Document] = []
+        """Its owner references. Usher sets none, and may lack the permission to remove them."""
         self._last_check: datetime | None = None
         """When the ConfigMap was last checked. None while it has no entries."""
         self._entries: dict[str, StoredSurge] = {}
@@ -91,6 +93,7 @@ class SurgeStore:
         found = await get_or_none(self._cluster, CONFIG_MAPS, self._key)
         config_map = found or {"metadata": {"resourceVersion": ""}}
         self._version = config_map["metadata"]["resourceVersion"]
+        self._owners = config_map["metadata"].get("ownerReferences", [])
         self._entries = dict(self._decode_entries(config_map.get("data") or {}))
         text = config_map["metadata"].get("annotations", {}).get(_FAILURES_ANNOTATION, "{}")
         try:
@@ -165,6 +168,7 @@ class SurgeStore:
             self._version = ""  # the ConfigMap was deleted; the retry creates it
             raise
         self._version = written["metadata"]["resourceVersion"]
+        self._owners = written["metadata"].get("ownerReferences", [])
         self._entries, self._failures = entries, failures
 
     async def _write(
@@ -183,4 +187,6 @@ class SurgeStore:
         if not self._version:
             return await self._cluster.create(CONFIG_MAPS, self._key.namespace, document)
         document["metadata"]["resourceVersion"] = self._version
+        if self._owners:
+            document["metadata"]["ownerReferences"] = self._owners
         return await self._cluster.replace(CONFIG_MAPS, self._key, document)

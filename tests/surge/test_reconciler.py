@@ -89,6 +89,18 @@ async def test_config_map_that_is_deleted_during_a_surge_is_recreated():
     turn.cancel()
 
 
+async def test_write_keeps_the_owners_of_the_config_map():
+    """Under OwnerReferencesPermissionEnforcement, Usher's role may not remove them."""
+    world = World()
+    await (await loaded(world)).save_failure("web", "1", PROBLEM)
+    owners = [{"apiVersion": "apps/v1", "kind": "Deployment", "name": "usher", "uid": "1"}]
+    world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]["metadata"]["ownerReferences"] = owners
+    store = await loaded(world)
+    for revision in ("2", "3"):
+        await store.save_failure("web", revision, PROBLEM)
+        assert world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]["metadata"]["ownerReferences"] == owners
+
+
 async def test_failed_surge_is_remembered_for_an_hour_and_only_for_the_same_revision():
     world = World()
     await (await loaded(world)).save_failure("web", "1", PROBLEM)
