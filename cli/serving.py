@@ -87,7 +87,7 @@ def _cluster_connector(options: ServeOptions) -> tuple[Connect, Kubeconfig | Non
     _log.info("cluster", mode=mode, context=context, offline=False, off=[])
     from cluster.lookups import open_lookup_client  # noqa: PLC0415 - offline servers need no client
 
-    connect = partial(open_lookup_client, kubeconfig)
+    connect = partial(open_lookup_client, kubeconfig, options.common_labels)
 
     async def load_credentials() -> None:
         async with connect():

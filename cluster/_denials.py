@@ -11,6 +11,10 @@ _names_gate: Final = re.compile(r'admission webhook "(\w+\.)?gate\.usher\.dev"')
 _names_webhook: Final = re.compile(r'(admission|failed calling) webhook "').search
 _GATE_UNAVAILABLE: Final = "is still held, and Usher did not answer"
 """The message of the chart's admission policy."""
+_names_other_rule: Final = re.compile(
+    r'admission webhook "[^"]*(?<!\.usher\.dev)" denied the request'
+    r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"
+).search
 _SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
 """The only 500 that is known to come after admission (pkg/registry/core/pod/storage)."""
 
@@ -23,6 +27,14 @@ def is_from_gate(failure: ClusterFailure) -> bool:
 def is_from_webhook(failure: ClusterFailure) -> bool:
     """Whether an admission webhook has denied the request, or could not be called."""
     return bool(_names_webhook(failure.message))
+
+
+def is_from_other_rule(message: str) -> bool:
+    """Whether a webhook or admission policy of the cluster has denied a write of Usher's objects.
+
+    The chart's own admission policies deny none of these writes.
+    """
+    return bool(_names_other_rule(message))
 
 
 def is_from_pdb_check(failure: ClusterFailure) -> bool:

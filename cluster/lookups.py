@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Final
 
+from cluster._own_objects import OwnObjectsClient
 from cluster._permissions import AuthorizerFailure
 from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster, Document
@@ -192,10 +193,12 @@ class LookupClient:
 
 
 @asynccontextmanager
-async def open_lookup_client(kubeconfig: Kubeconfig | None) -> AsyncIterator[LookupClient]:
+async def open_lookup_client(
+    kubeconfig: Kubeconfig | None, common_labels: Mapping[str, str] | None = None
+) -> AsyncIterator[LookupClient]:
     """Connect with ``kubeconfig``, or with the in-cluster configuration if it is None.
 
     Raises ConfigurationError if the configuration is unusable.
     """
-    async with Cluster(kubeconfig, "usher-webhook") as cluster:
+    async with OwnObjectsClient(kubeconfig, "usher-webhook", common_labels or {}) as cluster:
         yield LookupClient(cluster)

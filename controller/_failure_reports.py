@@ -43,7 +43,7 @@ _PATIENCE_SECONDS: Final = 15.0
 """How long a failure that may be temporary lasts before it is reported."""
 _REFRESH_SECONDS: Final = 60.0
 """How long a message is kept. Each write of it causes a retry, whose message may differ again."""
-_MAX_MESSAGE: Final = 400
+_MAX_MESSAGE: Final = 600
 
 
 @dataclass

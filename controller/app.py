@@ -1,6 +1,7 @@
 """The controller process: wires informers, reconcilers, add-ons and leader election."""
 
 import asyncio
+import json
 import signal
 from collections.abc import Iterable
 from contextlib import suppress
@@ -13,6 +14,7 @@ from typing import Any, Final, TypeAlias
 import structlog
 
 from cluster import _upstream
+from cluster._own_objects import COMMON_LABELS_ANNOTATION, OwnObjectsClient
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import ControllerElector, LeaderRole, UnelectedLeader
@@ -86,8 +88,8 @@ async def run(settings: Settings) -> None:
         loop.add_signal_handler(signum, task.cancel if task else loop.stop)
     with suppress(asyncio.CancelledError):
         metrics = Metrics()
-        async with Cluster(
-            settings.kubeconfig, AGENT, observe=metrics.observe_api_request
+        async with OwnObjectsClient(
+            settings.kubeconfig, AGENT, settings.common_labels, observe=metrics.observe_api_request
         ) as cluster:
             await Controller(cluster, settings, metrics).run()
     _log.info("stopped")
@@ -232,6 +234,7 @@ class Controller:
             "usher.dev/reclaim-taints": ",".join(settings.wait.reclaim_taints),
             "usher.dev/surge": str(settings.has_surge).lower(),
             "usher.dev/annotate-held-nodes": str(settings.annotate_held_nodes).lower(),
+            COMMON_LABELS_ANNOTATION: json.dumps(dict(settings.common_labels)),
             _upstream.LEASE_KEY: self._stand_down.state.value,
         }
         for add_on in self._add_ons:

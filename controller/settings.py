@@ -1,6 +1,6 @@
 """The controller's settings, and the add-ons that they enable."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
@@ -61,6 +61,8 @@ class Settings:
     """Whether to pause cluster-autoscaler's scale-down of a node whose pods are held."""
     chart_fullname: str = ""
     """The prefix of the chart's roles and admission policies. If empty, they are not checked."""
+    common_labels: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """Labels for every object that the controller creates."""
 
     @property
     def has_surge(self) -> bool:

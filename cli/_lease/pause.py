@@ -9,10 +9,12 @@ from typing import Final, NamedTuple
 from cli._lease.choice import FoundLeases, lease_name
 from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
+from cluster._denials import is_from_other_rule
+from cluster._own_objects import RUNBOOK
 from cluster._permissions import retry_until_decided
 from cluster.client import Cluster
 from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
-from cluster.failures import ClusterFailure, Forbidden
+from cluster.failures import ClusterFailure, Forbidden, Rejected
 from cluster.resources import LEASES
 from rules.times import format_time
 
@@ -31,7 +33,11 @@ def leases_to_change(found: FoundLeases) -> list[Leadership]:
 
     Raises InputError.
     """
-    chosen = found.choose()
+    try:
+        chosen = found.choose()
+    except InputError as error:
+        hint = f"If the controller's log says that a rule rejects its Lease, see {RUNBOOK}"
+        raise InputError(f"{error.message}. {hint}") from None
     if found.named:
         return [state for state in found.states if state.lease == found.named]
     return found.leaders or [chosen]
@@ -96,6 +102,14 @@ async def _annotate(
             lease = await retry_until_decided(write)
         except Forbidden as denied:
             denials.append(denied)
+        except Rejected as denial:
+            if not is_from_other_rule(denial.message):
+                raise
+            raise Rejected(
+                f"another admission rule rejects the controller's Lease: {denial}. If it requires "
+                f"a label, run 'kubectl label lease -n {key.namespace} {key.name} --overwrite "
+                f"KEY=VALUE'. Otherwise exempt the Lease from it; see {RUNBOOK}"
+            ) from None
         else:
             changes.append(LeaseChange(before, read_leader_status(key, lease, cluster.time.now())))
     if not changes:

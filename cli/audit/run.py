@@ -3,11 +3,12 @@
 from collections.abc import Iterator
 from typing import Annotated
 
-from cli.clients import ClusterOptions, connect, run
+from cli.clients import ClusterOptions, run
 from cli.exits import BAD_INPUT, CLEAN
 from cli.manifests.sources import find_sources
 from cli.output.destinations import ReportOptions, write_report
 from cli.progress import progress_counter, with_progress_bar
+from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings.model import Option
 from cli.settings.values import Now
 from cli.validation.admission import ValidationSettings
@@ -19,7 +20,7 @@ from cluster import clock
 from cluster.kubeconfig import Kubeconfig
 
 
-class AuditOptions(ClusterOptions, GuardOptions, ReportOptions):
+class AuditOptions(ClusterOptions, GuardOptions, ReportOptions, CommonLabelsOptions):
     files: tuple[str, ...] = ()
     namespace: Annotated[
         str | None, Option("Audit only this namespace.  [default: all]", "-n", metavar="NAMESPACE")
@@ -66,9 +67,11 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
     # Importing the client takes longer than reading a small dump.
     from cli.audit.publishing import publish  # noqa: PLC0415
     from cli.audit.reading import ClusterAudit  # noqa: PLC0415
+    from cluster._own_objects import OwnObjectsClient  # noqa: PLC0415
 
     namespace = options.namespace or ""
-    async with connect(kubeconfig, "usher-audit") as cluster:
+    cluster = OwnObjectsClient(kubeconfig, "usher-audit", options.common_labels, retries=10)
+    async with cluster:
         await cluster.ask_time()
         report = Report(
             options.now or cluster.time.now(),

@@ -8,7 +8,8 @@ from typing import Final
 import click
 from click.core import ParameterSource
 
-from cli.clients import ClusterOptions, connect, run
+from cli.clients import ClusterOptions, run
+from cli.drain._client import DrainClient
 from cli.drain.running import DrainRun
 from cli.drain.targets import Targets
 from cluster.client import Cluster
@@ -26,7 +27,7 @@ def run_drain(
     """Evict the targets that ``find`` returns, or withdraw their requests. Return the exit code."""
 
     async def connect_and_run() -> int:
-        async with connect(kubeconfig, "usher-drain") as cluster:
+        async with DrainClient(kubeconfig, course.leases) as cluster:
             action = course.withdraw if withdraw else course.run
             return await action(cluster, await course.attempt(partial(find, cluster)))
 

@@ -30,6 +30,8 @@ from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
+from cluster._denials import is_from_other_rule
+from cluster._own_objects import RUNBOOK
 from cluster._permissions import is_permission_missing
 from cluster._reads import if_permitted
 from cluster.client import Cluster
@@ -50,6 +52,7 @@ class DrainRun:
         """Prepare a drain of the pods in ``namespace``, or in all namespaces if it is empty."""
         self._settings = wish
         self.namespace = namespace
+        self.leases = wish.leases
         self._printer = DrainPrinter(as_json=wish.as_json)
         self.has_written = False
         """Whether the run has changed the cluster."""
@@ -62,7 +65,7 @@ class DrainRun:
         observer = StatusCache(
             cluster,
             self.namespace,
-            self._settings.leases,
+            self.leases,
             partial(decode, DrainedPod),
             _summarize_pod,
             pod_fields=_field_selectors(targets.nodes),
@@ -90,7 +93,7 @@ class DrainRun:
             self._printer.print_preflight(results, overview, is_dry_run=dry_run is not DryRun.NONE)
             self._printer.warn_of_suspended_deadline(spec.deadline, overview)
         if not is_refused and dry_run is not DryRun.CLIENT:
-            await _server_dry_run(drain, self.attempt, is_complete=dry_run is DryRun.SERVER)
+            await self._server_dry_run(drain)
         if is_refused or dry_run is not DryRun.NONE:
             return VIOLATIONS if is_blocked else CLEAN
         self._printer.print_findings(results)
@@ -115,6 +118,24 @@ class DrainRun:
         except Forbidden as denied:
             if not is_permission_missing(denied):
                 raise
+
+    async def _server_dry_run(self, drain: Drain) -> None:
+        """Send the drain's writes as dry runs. Raise ClusterError if admission denies one."""
+        is_complete = self._settings.dry_run is DryRun.SERVER
+        try:
+            await self.attempt(partial(drain.server_dry_run, is_complete=is_complete))
+        except Rejected as refused:
+            message = printable(
+                f"nothing was changed, because the API server rejected a dry run: {refused}"
+            )
+            # Without --dry-run=server, `usher evict` has tried only to write a request.
+            is_emergency = self._settings.then_evict and self.namespace and not is_complete
+            if is_emergency and is_from_other_rule(refused.message):
+                message += (
+                    f"\nSee {RUNBOOK}. If you cannot wait, this removes a pod, but ignores its "
+                    f"PDB: kubectl delete pod -n {self.namespace} POD"
+                )
+            raise ClusterError(message) from None
 
     async def _cordon_and_evict(self, drain: Drain, spec: DrainSpec, volumes: DetachWait) -> int:
         self.has_written = True
@@ -226,12 +247,3 @@ def _field_selectors(nodes: tuple[str, ...]) -> list[str]:
 
 def _summarize_pod(pod: DrainedPod) -> PodSummary:
     return PodSummary(pod.metadata.uid, pod.spec.node_name, pod.is_terminating)
-
-
-async def _server_dry_run(drain: Drain, attempt: Attempt, *, is_complete: bool) -> None:
-    """Send the drain's writes as dry runs. Raise ClusterError if admission denies one."""
-    try:
-        await attempt(partial(drain.server_dry_run, is_complete=is_complete))
-    except Rejected as refused:
-        message = f"nothing was changed, because the API server rejected a dry run: {refused}"
-        raise ClusterError(printable(message)) from None

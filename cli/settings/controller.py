@@ -13,6 +13,7 @@ from cli.clients import ClusterOptions
 from cli.durations import Duration
 from cli.leases import LeaseHolderOptions
 from cli.nodes.rates import NodeEvictionRateOptions
+from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option, Options
 from cli.settings.values import HealthBind, HealthPort, Labels
@@ -168,7 +169,12 @@ def _check_gate_idle_timeout(timeout: timedelta) -> timedelta:
 
 
 class ControllerOptions(
-    ResponderPolicyOptions, ElectionOptions, NodeHealthOptions, SurgeOptions, ClusterOptions
+    ResponderPolicyOptions,
+    ElectionOptions,
+    NodeHealthOptions,
+    SurgeOptions,
+    ClusterOptions,
+    CommonLabelsOptions,
 ):
     mode: Annotated[
         ApiMode,
@@ -272,6 +278,7 @@ class ControllerOptions(
             installation=self.installation(self.gate, self.gate_exclude_namespace),
             annotate_held_nodes=self.annotate_held_nodes,
             chart_fullname=self.chart_fullname,
+            common_labels=self.common_labels,
             node_health=self.node_health_settings(),
             surges=self.surge_settings(lease),
             kubeconfig=self.load_kubeconfig(),

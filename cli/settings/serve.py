@@ -12,6 +12,7 @@ from pydantic import Field
 from cli.clients import ClusterOptions
 from cli.durations import Duration
 from cli.leases import LeaseOptions
+from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
@@ -26,7 +27,9 @@ from webhook.settings import WebhookSettings
 _TLS_VERSIONS: Final = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
 
 
-class ServeOptions(ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyOptions):
+class ServeOptions(
+    ResponderPolicyOptions, LeaseOptions, ClusterOptions, PolicyOptions, CommonLabelsOptions
+):
     bind: Annotated[
         tuple[str, ...], Option("Address to listen on. May be repeated.", metavar="ADDRESS")
     ] = WebhookSettings.bind

@@ -1,4 +1,4 @@
-"""Add what has no record to the status: pods on cordoned nodes, and what a quota rejects."""
+"""Add what has no record to the status: pods on cordoned nodes, and what the cluster rejects."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,6 +11,7 @@ from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.reading.preflight import complete_context, explain_denials
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.targets import list_pods
+from cli.status._rejections import GateError, describe_rejections, list_rejections
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.live import StatusCache
@@ -35,12 +36,22 @@ class NodeStatusCache(StatusCache[PartialPod]):
         self._denials: list[str] = []
         self._quota_denials: list[str] = []
         self._quotas: Sequence[ResourceQuota] = ()
+        self._rejections: Sequence[GateError] = ()
+
+    async def list_once(self) -> None:
+        await super().list_once()
+        # Not polled, because API servers keep no cache of Events.
+        self._rejections = await list_rejections(self.cluster, self._selection.namespace)
 
     def overview(self, selection: PodFilter) -> Overview:
         holds, requests = _unstored_holds(self._quotas), _unstored_requests(self._quotas)
         overview = super().overview(selection)
-        overview = with_unlisted(overview, evictions=bool(requests), holds=bool(holds))
         unexplained = overview.present - {each.uid for each in overview.evictions}
+        if self._rejections:
+            listed = {each.uid for each in super().overview(PodFilter()).evictions}
+            recorded = listed & {each.spec.pod.uid for each in self.holds()}
+            holds += describe_rejections(self._rejections, overview.present - recorded)
+        overview = with_unlisted(overview, evictions=bool(requests), holds=bool(holds))
         reasons = {each.uid: each.unschedulable for each in self._remaining}
         unknown = (*overview.unknown, *self._denials, *self._quota_denials, *holds, *requests)
         return overview._replace(

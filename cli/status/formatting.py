@@ -8,6 +8,8 @@ from typing import Final
 from cli.status._upstream_evictor import AWAITING_EVICTOR
 from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
+from cluster._denials import is_from_gate
+from cluster.failures import ClusterFailure
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
 from rules._controller_failure import with_controller_failure
 from rules._disruption.pdb_counts import clarify_counts
@@ -50,6 +52,8 @@ def _describe_rejection(refusal: EvictionAttempts) -> str:
         return f"blocked by PDB {printable(budget)}{attempts}"
     if refusal.answer is AttemptResult.REFUSED:
         return "rejected by the API server"
+    if is_from_gate(ClusterFailure(refusal.words)):
+        return "delayed by Usher's gate"
     return "delayed by another webhook"
 
 
@@ -159,7 +163,7 @@ def describe_leader(leadership: Leadership, now: datetime) -> str:
         renewed = (
             f" (Lease renewed {format_ago(leadership.heard, now)})" if leadership.heard else ""
         )
-        text = f"no leader{renewed}; check that the controller is running"
+        text = f"no leader{renewed}; check that the controller is running, and read its log"
     return f"{text}; {leadership.stood_down}" if leadership.stood_down else text
 
 

@@ -234,6 +234,13 @@ def test_json_has_the_same_keys_for_every_pod() -> None:
         ),
         (f"{STUCK_TERMINATING_PREFIX}a finalizer", "evicting", 'stuck terminating: "a finalizer"'),
         (DEFERRED_MESSAGE.format(count=1, words="busy"), "evicting", 'another webhook: "busy"'),
+        (
+            DEFERRED_MESSAGE.format(
+                count=1, words='admission webhook "start.gate.usher.dev" denied'
+            ),
+            "evicting",
+            "delayed by Usher's gate",
+        ),
     ],
 )
 def test_status_names_the_cause_of_a_stuck_eviction(message, state, text) -> None:

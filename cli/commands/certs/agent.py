@@ -13,14 +13,16 @@ from cli.certs._agent import AgentProcess
 from cli.certs._errors import explain_error
 from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions
 from cli.certs.storage import StorageOptions
+from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings.model import Option, typed_command
 from cli.settings.values import HealthBind
+from cluster._own_objects import OwnObjectsClient
 from cluster._registration.client import RegistrationClient
 
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
 
 
-class AgentOptions(SubjectNameOptions, LifetimeOptions, StorageOptions):
+class AgentOptions(SubjectNameOptions, LifetimeOptions, StorageOptions, CommonLabelsOptions):
     served: Annotated[
         Address | None,
         Option(
@@ -62,7 +64,8 @@ def command(options: AgentOptions) -> None:
     # Load the kubeconfig now: the agent's process must not depend on the options.
     kubeconfig = options.load_kubeconfig() if location.secret or location.targets else None
     connect = partial(RegistrationClient, kubeconfig, "usher-certs")
-    location = replace(location, cluster=connect)
+    writer = partial(OwnObjectsClient, kubeconfig, "usher-certs", options.common_labels)
+    location = replace(location, cluster=writer)
     process = AgentProcess(location, settings, options.health_bind, options.health_port, connect)
     server = Server(process.run, (options.log_format, options.log_level))
     run_server(server, explain_error, may_restart=kubeconfig is None)

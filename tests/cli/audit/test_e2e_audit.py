@@ -164,8 +164,9 @@ def test_policy_reports_are_created_updated_and_deleted_with_the_objects(
     kind = "reports" if "openreports" in reports else "policyreports"
     path = f"{reports}/namespaces/{namespace}/{kind}/{NAME}"
     set_status(cluster, namespace, eviction(), unstarted())
-    assert run_audit(usher, cluster, "--report").exit_code == 0
+    assert run_audit(usher, cluster, "--report", "--common-labels=team=ops").exit_code == 0
     report = cluster.api("GET", path).body
+    assert report["metadata"]["labels"] == {"team": "ops", "app.kubernetes.io/managed-by": NAME}
     assert report["summary"] == {"pass": 0, "fail": 1, "warn": 0, "error": 0, "skip": 0}
     (result,) = report["results"]
     assert (result["rule"], result["result"]) == ("start-times", "fail")
