@@ -191,7 +191,8 @@ enforceIn: {}
 
 certificates:
   # Issuer of the serving certificate. `own`: Usher runs its own CA, renews certificates and updates
-  # `caBundle`. `cert-manager`: cert-manager does. `secret`: you provide it.
+  # `caBundle`. `cert-manager`: cert-manager does. `secret`: you provide it. A running release needs
+  # the manual's steps under "Change the certificate source".
   source: own
   # Settings for source `own`.
   own:
@@ -411,9 +412,9 @@ affinity: {}
 priorityClassName: ""
 # RuntimeClass of the pods.
 runtimeClassName: ""
-# Extra pod labels.
+# Extra labels of all pods, including those of `helm test` and the reports.
 podLabels: {}
-# Annotations of the pods.
+# Annotations of all pods, including those of `helm test` and the reports.
 podAnnotations: {}
 # Annotations of the Deployments.
 deploymentAnnotations: {}
@@ -575,7 +576,8 @@ reports:
 # -- Network
 
 networkPolicy:
-  # Create a NetworkPolicy for Usher's pods. It restricts only ports until you set the peers below.
+  # Create NetworkPolicies for all of the chart's pods. They allow DNS, and restrict only ports
+  # until you set the peers below.
   enabled: false
   # Allowed webhook clients, as in `ingress[].from`. Empty allows all. API servers usually need an
   # `ipBlock`.
@@ -605,7 +607,7 @@ flowSchema:
 nameOverride: ""
 # Replaces the generated prefix of object names. At most 50 characters.
 fullnameOverride: ""
-# Extra labels for every object.
+# Extra labels for every object of the chart, and for every object that Usher's pods create.
 commonLabels: {}
 
 # -- Use as a subchart

@@ -4,6 +4,7 @@ from typing import Final
 
 import click
 
+from cli.commands.audit import command as audit
 from cli.commands.certs.agent import command as agent
 from cli.commands.certs.inspect import command as inspect
 from cli.commands.controller import command as controller
@@ -17,6 +18,7 @@ COMMANDS: Final[dict[tuple[str, ...], click.Command]] = {
     ("certs", "agent"): agent,
     ("certs", "inspect"): inspect,
     ("leader",): leader,
+    ("audit",): audit,
 }
 """The commands, by their leading arguments."""
 

@@ -235,10 +235,14 @@ def test_referenced_ports_and_volumes_exist(case: str) -> None:
     for service in rendered(case).all("Service"):
         found = _ports(deployments, service["spec"]["selector"])
         assert {port["targetPort"] for port in service["spec"]["ports"]} <= found
-    for policy in rendered(case).all("NetworkPolicy"):
+    for policy in _ingress_policies(rendered(case)):
         allowed = {port["port"] for rule in policy["spec"]["ingress"] for port in rule["ports"]}
         found = _ports(deployments, policy["spec"]["podSelector"]["matchLabels"])
         assert allowed == {port for port in found if isinstance(port, int)}
+
+
+def _ingress_policies(found: Rendered) -> list[Object]:
+    return [each for each in found.all("NetworkPolicy") if "Ingress" in each["spec"]["policyTypes"]]
 
 
 def _ports(deployments: list[Object], selector: dict[str, str]) -> set[int | str]:
@@ -277,7 +281,7 @@ def test_selectors_find_the_pods_of_one_deployment_or_of_all(case: str) -> None:
     assert found.one("Service", _name(case))["spec"]["selector"] in selectors
     common = [
         *(e["spec"]["selector"] for e in found.all("Service") if e["spec"].get("clusterIP")),
-        *(e["spec"]["podSelector"]["matchLabels"] for e in found.all("NetworkPolicy")),
+        *(e["spec"]["podSelector"]["matchLabels"] for e in _ingress_policies(found)),
         *(e["spec"]["selector"]["matchLabels"] for e in found.all("PodMonitor")),
     ]
     for selector in common:
@@ -521,7 +525,7 @@ def test_durations_have_the_syntax_of_the_flags(text):
 @pytest.mark.parametrize("is_enabled", [False, True])
 def test_wait_probes_open_the_network_policy_to_pods_only(is_enabled):
     found = render({"controller": {"waitProbes": is_enabled}, "networkPolicy": {"enabled": True}})
-    _, *more = found.one("NetworkPolicy")["spec"]["egress"]
+    _api, _dns, _dns_pods, *more = found.one("NetworkPolicy", RELEASE)["spec"]["egress"]
     to_pods = {"to": [{"namespaceSelector": {}}], "ports": [{"protocol": "TCP"}]}
     assert more == ([to_pods] if is_enabled else [])
     for name in ("webhook", "controller"):

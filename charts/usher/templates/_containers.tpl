@@ -81,6 +81,7 @@ args:
   {{- include "usher.logFlags" $root | nindent 2 }}
   {{- end }}
   {{- include (printf "usher.%sArguments" $part) $root | nindent 2 }}
+  {{- include "usher.commonLabelsFlag" $root | nindent 2 }}
   {{- with $own.extraArgs }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

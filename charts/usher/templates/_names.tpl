@@ -45,6 +45,13 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | quote }}
 {{- end -}}
 
+{{/* The flag that passes commonLabels on to the objects that a container creates. */}}
+{{- define "usher.commonLabelsFlag" -}}
+{{- $pairs := list -}}
+{{- range $key, $value := .Values.commonLabels }}{{ $pairs = append $pairs (printf "%s=%s" $key $value) }}{{ end -}}
+{{- with $pairs }}{{ include "usher.flags" (dict "common-labels" (join "," .)) }}{{ end -}}
+{{- end -}}
+
 {{/* Object metadata. Takes a dict with `root` and, optionally, `suffix` or `name`, `labels`,
      `annotations` and `clusterWide`. */}}
 {{- define "usher.metadata" -}}

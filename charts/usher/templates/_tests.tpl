@@ -8,10 +8,9 @@ metadata:
   name: {{ printf "%s%s" (include "usher.fullname" .root) .suffix | quote }}
   namespace: {{ .root.Release.Namespace | quote }}
   labels:
-    {{- include "usher.merged" (list $v.commonLabels (include "usher.ownLabels" .root | fromYaml) (include "usher.testLabels" .root | fromYaml)) | nindent 4 }}
+    {{- include "usher.merged" (list $v.commonLabels $v.podLabels (include "usher.ownLabels" .root | fromYaml) (include "usher.testLabels" .root | fromYaml)) | nindent 4 }}
   annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation
+    {{- include "usher.merged" (list $v.podAnnotations (dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation")) | nindent 4 }}
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 120

@@ -23,6 +23,11 @@ spec:
   isCA: true
   commonName: usher-ca
   secretName: {{ $name }}-ca
+  {{- with .Values.commonLabels }}
+  secretTemplate:
+    labels:
+      {{- toYaml . | nindent 6 }}
+  {{- end }}
   duration: 87600h
   privateKey: {algorithm: ECDSA, size: 256}
   issuerRef: {group: cert-manager.io, kind: Issuer, name: {{ $name }}-self-signed}
@@ -39,6 +44,11 @@ kind: Certificate
 {{ include "usher.metadata" (dict "root" .) }}
 spec:
   secretName: {{ include "usher.secretName" . | quote }}
+  {{- with .Values.commonLabels }}
+  secretTemplate:
+    labels:
+      {{- toYaml . | nindent 6 }}
+  {{- end }}
   dnsNames:
     {{- toYaml $hosts | nindent 4 }}
   {{- with $addresses }}

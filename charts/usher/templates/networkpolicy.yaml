@@ -31,15 +31,7 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
   egress:
-    # The API server, by its address: no DNS is needed.
-    - ports:
-        {{- range $at.apiServerPorts }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-      {{- with $at.apiServerTo }}
-      to:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+    {{- include "usher.commonEgress" . | nindent 4 }}
     {{- if and .Values.controller.enabled .Values.controller.waitProbes }}
     # The controller asks held pods whether they may be evicted, on any port that they declare.
     - to:
@@ -47,7 +39,27 @@ spec:
       ports:
         - {protocol: TCP}
     {{- end }}
-    {{- with $at.extraEgress }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+---
+# The pods of `helm test` and of the reports. They listen on no port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+{{ include "usher.metadata" (dict "root" . "suffix" "-jobs") }}
+spec:
+  podSelector:
+    matchExpressions:
+      - key: app.kubernetes.io/name
+        operator: In
+        values: [{{ include "usher.fullname" . }}-test, {{ include "usher.fullname" . }}-reports]
+  policyTypes: [Egress]
+  egress:
+    {{- include "usher.commonEgress" . | nindent 4 }}
+    # `helm test` connects to the webhook. On the host network, that matches no selector.
+    - ports:
+        - {port: {{ int .Values.webhook.port }}, protocol: TCP}
+      {{- if not .Values.hostNetwork }}
+      to:
+        - podSelector:
+            matchLabels:
+              {{- include "usher.podLabels" . | nindent 14 }}
+      {{- end }}
 {{- end }}

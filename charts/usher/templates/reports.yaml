@@ -1,7 +1,7 @@
 {{- include "usher.resolveValues" . -}}
 {{- if .Values.reports.enabled }}
 {{- $name := printf "%s-reports" (include "usher.fullname" .) }}
-{{- $labels := dict "app.kubernetes.io/name" $name }}
+{{- $labels := set (include "usher.ownLabels" . | fromYaml) "app.kubernetes.io/name" $name }}
 apiVersion: batch/v1
 kind: CronJob
 {{ include "usher.metadata" (dict "root" . "suffix" "-reports") }}
@@ -11,13 +11,20 @@ spec:
   successfulJobsHistoryLimit: 1
   failedJobsHistoryLimit: 1
   jobTemplate:
+    metadata:
+      labels:
+        {{- include "usher.merged" (list .Values.commonLabels $labels) | nindent 8 }}
     spec:
       backoffLimit: 2
       activeDeadlineSeconds: 3600
       template:
         metadata:
           labels:
-            {{- include "usher.merged" (list .Values.commonLabels (include "usher.ownLabels" . | fromYaml) $labels) | nindent 12 }}
+            {{- include "usher.merged" (list .Values.commonLabels .Values.podLabels $labels) | nindent 12 }}
+          {{- with .Values.podAnnotations }}
+          annotations:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
         spec:
           restartPolicy: Never
           serviceAccountName: {{ $name | quote }}
@@ -41,6 +48,7 @@ spec:
                   "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
                   "response-budget" .Values.webhook.responseBudget
                 ) | nindent 16 }}
+                {{- include "usher.commonLabelsFlag" . | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}
               {{- with .Values.reports.resources }}
               resources:

@@ -1,0 +1,109 @@
+"""What a hardened namespace demands holds for every pod and object of the chart."""
+
+import pytest
+
+from cluster._own_objects import writes_own_object
+from cluster.resources import Resource
+from cluster.responses import RequestAttributes
+from cluster.transport import HttpRequest
+from rules.decode import decode
+from rules.policies import LabelSelector, selector_matches
+from tests.chart.parameters import parsed
+from tests.chart.rendering import RELEASE, render
+
+pytestmark = pytest.mark.e2e
+
+COMMON = {"team": "platform", "acme.io/tier": "1"}
+PROXY = {"ports": [{"port": 3128, "protocol": "TCP"}]}
+HARDENED = {
+    "commonLabels": COMMON,
+    "podLabels": {"mesh": "off"},
+    "podAnnotations": {"acme.io/inject": "false"},
+    "networkPolicy": {"enabled": True, "extraEgress": [PROXY]},
+    "reports": {"enabled": True},
+}
+VARIANTS = {
+    "sidecar": {},
+    "separate": {"topology": "separate", "hostNetwork": True},
+    "cert-manager": {"certificates": {"source": "cert-manager"}},
+}
+
+
+@pytest.fixture(scope="module", params=VARIANTS)
+def chart(request):
+    return render(HARDENED | VARIANTS[request.param])
+
+
+def with_templates(objects):
+    """Yield each object, and the templates of the objects that come of it."""
+    for each in objects:
+        yield each
+        spec = each.get("spec", {})
+        yield from with_templates(spec[key] for key in ("template", "jobTemplate") if key in spec)
+
+
+def pods(chart):
+    found = [each for each in with_templates(chart.objects) if "containers" in each.get("spec", {})]
+    assert len(found) == chart.text.count(" containers:\n") >= 4
+    return found
+
+
+def selects(selector, pod):
+    return selector_matches(decode(LabelSelector, selector), pod["metadata"]["labels"])
+
+
+def egress(chart, pod):
+    policies = (each["spec"] for each in chart.all("NetworkPolicy"))
+    (policy,) = (each for each in policies if selects(each["podSelector"], pod))
+    assert "Egress" in policy["policyTypes"]
+    return policy["egress"]
+
+
+def test_every_object_and_template_has_the_common_labels(chart):
+    for each in with_templates(chart.objects):
+        assert COMMON.items() <= each["metadata"]["labels"].items()
+    for each in chart.all("Certificate"):
+        assert each["spec"]["secretTemplate"]["labels"] == COMMON
+
+
+def test_every_pod_has_the_pod_labels_and_annotations(chart):
+    for pod in pods(chart):
+        assert pod["metadata"]["labels"]["mesh"] == "off"
+        assert pod["metadata"]["annotations"]["acme.io/inject"] == "false"
+
+
+def test_every_pod_may_reach_the_api_server_dns_and_the_extra_destinations(chart):
+    for pod in pods(chart):
+        ports = [port for rule in egress(chart, pod) if "to" not in rule for port in rule["ports"]]
+        allowed = {f"{each['protocol']}/{each['port']}" for each in ports}
+        assert {"TCP/443", "TCP/6443", "UDP/53", "TCP/53", "TCP/3128"} <= allowed
+
+
+def test_helm_test_may_reach_the_webhook(chart):
+    webhook = chart.one("Deployment", RELEASE)["spec"]["template"]
+    rules = egress(chart, chart.one("Pod", f"{RELEASE}-test"))
+    (rule,) = (each for each in rules if {"port": 9443, "protocol": "TCP"} in each["ports"])
+    if webhook["spec"].get("hostNetwork"):
+        assert "to" not in rule
+    else:
+        assert selects(rule["to"][0]["podSelector"], webhook)
+
+
+def test_every_container_that_writes_gets_the_common_labels(chart):
+    for pod in pods(chart):
+        if pod["metadata"]["annotations"].get("helm.sh/hook") != "test":
+            for container in (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"]):
+                assert parsed(container["args"])[1]["common_labels"] == COMMON
+
+
+def test_every_kind_that_usher_may_create_gets_the_common_labels():
+    chart = render(HARDENED | {"surge": {"enabled": True}, "roles": {"enabled": False}})
+    rules = [
+        rule for kind in ("Role", "ClusterRole") for r in chart.all(kind) for rule in r["rules"]
+    ]
+    created = {name for rule in rules if "create" in rule["verbs"] for name in rule["resources"]}
+    calls = (RequestAttributes("create", Resource("", "v1", name)) for name in created)
+    unlabeled = {
+        call.name for call in calls if not writes_own_object(HttpRequest("POST", call, ""))
+    }
+    assert unlabeled == {"pods/eviction", "subjectaccessreviews"}  # neither is stored
