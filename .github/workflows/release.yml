@@ -17,6 +17,7 @@ jobs:
     permissions:
       contents: read
       packages: write
+      id-token: write # cosign signs as this workflow
     env:
       REGISTRY_HOST: ${{ vars.REGISTRY_HOST }}
     steps:
@@ -40,15 +41,16 @@ jobs:
           platforms: arm64
           cache-image: false
       - uses: docker/setup-buildx-action@v4
-      - uses: docker/login-action@v4 # Helm also reads Docker's credentials
+      - uses: docker/login-action@v4 # Helm and cosign also read Docker's credentials
         with:
           registry: ${{ env.REGISTRY_HOST }}
           username: ${{ github.actor }}
           password: ${{ github.token }}
-      - name: Build everything, and push the image and the chart
+      - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
+      - name: Build everything, and push and sign the image and the chart
         run: |
           owner=$(tr '[:upper:]' '[:lower:]' <<< "$GITHUB_REPOSITORY_OWNER")
-          make release "VERSION=${GITHUB_REF_NAME#v}" "REGISTRY=$REGISTRY_HOST/$owner" \
+          make release "VERSION=${GITHUB_REF_NAME#v}" "REGISTRY=$REGISTRY_HOST/$owner" KEY=identity \
             "URL=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v6
         with:
@@ -63,10 +65,12 @@ jobs:
     timeout-minutes: 10
     permissions:
       contents: write
+      id-token: write
     steps:
       - uses: actions/download-artifact@v7
         with:
           name: release
+      - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
       - name: Create the GitHub release
         env:
           GH_TOKEN: ${{ github.token }}
@@ -78,6 +82,10 @@ jobs:
           rm -r python
           sed -i 's|  python/|  |' SHA256SUMS
           sha256sum --check SHA256SUMS
+          sha256sum image.json >> SHA256SUMS
+          # These changes have invalidated the first job's signature.
+          rm SHA256SUMS.sigstore.json
+          cosign sign-blob --yes --bundle=SHA256SUMS.sigstore.json SHA256SUMS
           flags=(--verify-tag --title "$GITHUB_REF_NAME" --notes-file RELEASE_NOTES.md)
           if [[ "$GITHUB_REF_NAME" == *-* ]]; then
             flags+=(--prerelease)

@@ -100,6 +100,28 @@ def test_checksums_are_signed(
     ]
 
 
+def test_pushed_image_and_chart_are_signed_by_digest(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The programs are stubs."""
+    stubs = {
+        "engine": f"""echo '{{"containerimage.digest": "sha256:1"}}' > {tmp_path}/image.json""",
+        "helm": "echo Pushed: usher >&2; echo Digest: sha256:2 >&2",
+        "cosign": f'echo "$@" >> {tmp_path}/calls',
+    }
+    for name, script in stubs.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setattr("tools.release.publishing.binary_path", tmp_path.joinpath)
+    (tmp_path / f"usher-{VERSION}.tgz").touch()
+    publish(tmp_path, VERSION, Targets(REGISTRY), engine="engine", key="identity")
+    assert (tmp_path / "calls").read_text().splitlines() == [
+        f"sign --yes {REGISTRY}/usher@sha256:1",
+        f"sign --yes {REGISTRY}/charts/usher@sha256:2",
+    ]
+
+
 def test_packages_are_uploaded_to_the_configured_index(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,4 +1,4 @@
-"""The GitHub workflows. The release workflow's scripts run with stubs for ``make`` and ``gh``."""
+"""The GitHub workflows. The release workflow's scripts run with stubs for the programs."""
 
 import os
 import subprocess
@@ -27,6 +27,7 @@ def run_step(name: str, folder: Path, **variables: str) -> subprocess.CompletedP
     steps = (step for job in RELEASE["jobs"].values() for step in job["steps"])
     (script,) = (step["run"] for step in steps if step.get("name", "").startswith(name))
     stubs = 'make() { echo "$@"; }; gh() { echo "$@"; }\n'
+    stubs += 'cosign() { cp "$4" "${3#--bundle=}"; }\n'  # the signature is a copy of the file
     return subprocess.run(
         ["bash", "-e", "-c", stubs + script],
         cwd=folder,
@@ -37,11 +38,11 @@ def run_step(name: str, folder: Path, **variables: str) -> subprocess.CompletedP
     )
 
 
-def test_each_release_job_has_one_write_permission_and_no_secret() -> None:
+def test_each_release_job_writes_to_one_place_and_signs_without_a_secret() -> None:
     assert RELEASE["permissions"] == {}
     assert {name: job["permissions"] for name, job in RELEASE["jobs"].items()} == {
-        "packages": {"contents": "read", "packages": "write"},
-        "files": {"contents": "write"},
+        "packages": {"contents": "read", "packages": "write", "id-token": "write"},
+        "files": {"contents": "write", "id-token": "write"},
     }
     assert "secrets." not in str(RELEASE)
 
@@ -70,17 +71,19 @@ def test_release_builds_the_tagged_version_for_a_lowercase_registry_path(tmp_pat
         "release",
         "VERSION=1.2.0",
         "REGISTRY=registry.example.com/acme",
+        "KEY=identity",
         "URL=https://example.com/Acme/Usher/releases/download/v1.2.0",
     ]
 
 
 @pytest.mark.parametrize(("version", "is_prerelease"), [("1.2.0", False), ("1.2.0-rc.1", True)])
-def test_release_attaches_every_file_with_matching_checksums(
+def test_release_attaches_every_file_with_signed_checksums(
     tmp_path: Path, version: str, *, is_prerelease: bool
 ) -> None:
     folder, names = tmp_path / version, (NOTES, f"{PYTHON}/usher.whl")
     (folder / PYTHON).mkdir(parents=True)
-    for name in names:
+    signature = f"{CHECKSUMS}.sigstore.json"
+    for name in (*names, "image.json", signature):
         (folder / name).touch()
     (folder / CHECKSUMS).write_text("".join(f"{sha256().hexdigest()}  {name}\n" for name in names))
 
@@ -88,5 +91,10 @@ def test_release_attaches_every_file_with_matching_checksums(
     assert done.returncode == 0, done.stderr
     arguments = done.stdout.splitlines()[-1].split()
     assert arguments[:3] == ["release", "create", f"v{version}"]
-    assert set(arguments[-3:]) == {f"./{NOTES}", f"./{CHECKSUMS}", "./usher.whl"}
+    signed = (folder / signature).read_text()
+    assert signed == (folder / CHECKSUMS).read_text()
+    covered = {line.split()[1] for line in signed.splitlines()}
+    assert covered == {NOTES, "usher.whl", "image.json"}
+    attached = {each.removeprefix("./") for each in arguments if each.startswith("./")}
+    assert attached == covered | {CHECKSUMS, signature}
     assert ("--prerelease" in arguments) == is_prerelease

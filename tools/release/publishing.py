@@ -1,6 +1,7 @@
 """Signs what was built, and sends it where one is told. Nothing has a default address."""
 
 import json
+import re
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -42,9 +43,19 @@ def publish(folder: Path, version: str, targets: Targets, *, engine: str, key: s
         if key:
             _show("cosign", "sign", *_by(key), f"{image}@{digest}")
         (chart,) = folder.glob("usher-*.tgz")
-        _show(binary_path("helm"), "push", chart, f"oci://{targets.registry}/charts")
+        digest = _push_chart(chart, targets.registry)
+        if key:
+            _show("cosign", "sign", *_by(key), f"{targets.registry}/charts/usher@{digest}")
     if targets.index:
         _show(UV, "publish", f"--publish-url={targets.index}", *files(folder / PYTHON))
+
+
+def _push_chart(chart: Path, registry: str) -> str:
+    """Push the chart, and return its digest. Raises CalledProcessError."""
+    command = [str(binary_path("helm")), "push", str(chart), f"oci://{registry}/charts"]
+    done = subprocess.run(command, check=True, capture_output=True, text=True)  # noqa: S603 - ours
+    (digest,) = re.findall(r"^Digest: (\S+)$", done.stdout + done.stderr, re.MULTILINE)
+    return str(digest)
 
 
 def _by(key: str) -> Sequence[str]:
