@@ -250,6 +250,7 @@ rule: setup ## Scaffold a rule: make rule NAME=my-rule
 
 docs: setup ## Generate the documents that come from code
 	$(BIN)/usher explain -o markdown > docs/rules.md
+	$(BIN)/python -m tools.generate.findings
 	$(BIN)/python -m tools.generate.metrics > docs/metrics.md
 	$(BIN)/python -m tools.generate.platforms
 	$(BIN)/python -m tools.generate.schemas

@@ -45,6 +45,9 @@ nav:
       - Responder protocol: responder-protocol.md
       - Python SDK: sdk.md
       - Rules: rules.md
+      - The rules of keepAvailable: keep-available-reference.md
+      - Findings of usher check: findings.md
+      - Assumptions of the forecast: forecast.md
       - API: api.md
       - Commands: commands.md
       - Configuration and file formats: file-formats.md

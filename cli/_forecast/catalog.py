@@ -1,6 +1,6 @@
 """Every finding of ``usher check`` and of the preflight of ``usher drain``, in report order.
 
-docs/check.md lists them, except for the preflight's reasons, which docs/rules.md explains.
+``make docs`` writes docs/findings.md from their docstrings.
 """
 
 from typing import Final

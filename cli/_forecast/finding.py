@@ -2,10 +2,12 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import KW_ONLY, dataclass
-from typing import NamedTuple, TypedDict, Unpack
+from typing import Final, NamedTuple, TypedDict, Unpack
 
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.preflight.check import PreflightCheck
+
+REMEDY_LABEL: Final = "Remedy:"
 
 
 class Occurrence(NamedTuple):
@@ -25,7 +27,7 @@ Finder = Callable[[Forecast], Iterable[Occurrence]]
 class Finding:
     name: str
     doc: str
-    """The text for ``usher explain``."""
+    """For ``usher explain`` and the manual: the meaning, and a paragraph with ``REMEDY_LABEL``."""
     find: Finder
     _: KW_ONLY
     is_note: bool = False

@@ -8,6 +8,7 @@ from typing import Any, Final
 import click
 from msgspec import to_builtins
 
+from cli._finding_docs import finding_docs
 from cli._forecast.catalog import FINDINGS
 from cli._tiers import HEADINGS, INTRODUCTIONS
 from cli.exits import InputError
@@ -49,11 +50,7 @@ def command(rule: str | None, output: str, **_: Any) -> None:
 def _select_rule_docs(name: str | None) -> list[RuleDoc]:
     if name is None:
         return list(rule_docs().values())
-    known = dict(rule_docs())
-    for each, finding in FINDINGS.items():
-        kind = "a note" if finding.is_note else "a problem (exit code 1)"
-        doc = RuleDoc(each, finding.doc, "", "", "", "", "", "", "", "", "finding", kind, (), ())
-        known.setdefault(each, doc)
+    known = rule_docs() | finding_docs()
     if name not in known and name not in FAMILIES:
         hint = did_you_mean(name, [*known, *FAMILIES]) or "; 'usher explain' lists all of them"
         raise InputError(f"no rule '{name}'{hint}")

@@ -2,7 +2,7 @@
 
 In and NotIn need values; Exists and DoesNotExist may not have any.
 
-Why: a policy with an invalid selector would be ignored.
+Why: such a policy would add no responders, and its wait could hold other pods than intended.
 Source: apimachinery pkg/apis/meta/v1/validation, ``ValidateLabelSelector``.
 Admitted: {matchLabels: {app: web}, matchExpressions: [{key: tier, operator: In, values: [db]}]}
 Refused: {matchExpressions: [{key: tier, operator: In}]}

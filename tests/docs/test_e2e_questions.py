@@ -375,3 +375,29 @@ def test_docs_show_how_to_end_holds(cluster, scene, terminal):
     terminal.run(switch_on)
     cluster.await_rollout()
     assert scene.hold("kept")["limitTime"] == limit
+
+
+@pytest.mark.exhaustive
+def test_docs_set_up_keep_available(cluster, scene, terminal):
+    guide = Answer("keep-available.md", "Keep workloads available")
+    enable, apply, verify, check, remove = guide.blocks("sh")
+    for name in ("store-0", "store-1"):
+        scene.add_pod(name, owner("example.com/v1", "Store", "store"))
+
+    terminal.run(apply)  # without the first step
+    status = ("get", "clusterresponderpolicies")
+    eventually(lambda: "SurgeOff" in scene.kubectl(*status), "the policy says that surge is off")
+    terminal.run(remove)
+
+    terminal.run(enable)
+    terminal.run(apply)
+    guide.assert_explains(terminal.run(verify), "STATUS", "Effective", "MATCHED PODS")
+    cluster.await_rollout()
+    # The other tests' namespaces may have problems, which would change the exit code.
+    report = terminal.run(f"{check.strip()} || [ $? = 1 ]")
+    guide.assert_explains(report, "PROTECTED BY", "keep-available")
+    eventually(lambda: scene.evict("store-0") == 201, "the first replica gets its turn")
+    scene.hold("store-1")
+
+    terminal.run(remove)
+    eventually(lambda: scene.evict("store-1") == 201, "the second replica is no longer held")

@@ -5,6 +5,7 @@ import pytest
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool, is_ready
 from tests.controlplane.fake_kubelet import RUN_SECONDS, STOP_SECONDS
+from tests.docs.answer import Answer
 from tests.docs.upgrade_guide import (
     APPLY_POLICY,
     CHECK,
@@ -128,6 +129,8 @@ def test_guide_keeps_a_single_replica_up_and_needs_force_for_a_bare_pod(pool, gu
     guide.run(APPLY_POLICY)
     report = guide.run(CHECK).replace(pool.namespace, "shop")
     assert " ".join(OUTAGE_LINE.split()) in " ".join(report.split())
+    verification = Answer("keep-available.md", "3. Verify")
+    verification.assert_explains(report, "Will briefly run twice", "No ready pod for a time")
     guide.run(CORDON)
     guide.run(DRAIN_HELD)
     assert "debug" in guide.run(DRAIN_REST, exit_codes=(1,))

@@ -38,7 +38,10 @@ def run_pod(cluster, name, grace_seconds):
 
 def test_finding_added_by_the_contributor_guide_passes_lint_and_is_explained(tree):
     tree.lint()
-    assert "A pod may take more than an hour to stop." in tree.run("usher", "explain", NAME)
+    manual = (tree.root / "docs/findings.md").read_text(encoding="utf-8")
+    for text in (tree.run("usher", "explain", NAME), manual):
+        assert "A pod may take more than an hour to stop." in text
+        assert "or allow that much time for the drain." in text
 
 
 @pytest.mark.e2e
@@ -66,7 +69,7 @@ def test_finding_added_by_the_contributor_guide_passes_type_import_and_docs_chec
     ("file", "advice"),
     [
         ("cli/_forecast/catalog.py", "add grace_periods.FINDINGS to cli/_forecast/catalog.py"),
-        ("docs/check.md", f"add a row for {NAME} to docs/check.md"),
+        ("docs/findings.md", "run 'make docs'"),
     ],
 )
 def test_skipping_a_step_of_the_contributor_guide_fails_a_test_that_names_the_step(
@@ -81,7 +84,8 @@ def test_skipping_a_step_of_the_contributor_guide_fails_a_test_that_names_the_st
     ("start", "advice"),
     [
         ("@FINDINGS", "decorate a function of grace_periods.py"),
-        ('    """', f"give the function of {NAME} a docstring"),
+        (('    """', "    Remedy"), f"give the function of {NAME} a docstring"),
+        ("    Remedy", f"add a remedy to the docstring of {NAME}"),
     ],
 )
 def test_omitting_a_line_of_a_new_finding_fails_a_test_that_says_what_to_add(tree, start, advice):

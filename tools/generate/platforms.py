@@ -1,12 +1,13 @@
-"""Write the table of platforms in docs/drain-tools.md: ``python -m tools.generate.platforms``."""
+"""Write the manual's two tables of platforms: ``python -m tools.generate.platforms``."""
 
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
 from cli._forecast.prediction.platforms import PLATFORMS, Marker, Platform
 from rules.times import format_duration
 
-PAGE: Final = Path(__file__).parents[2] / "docs" / "drain-tools.md"
+_DOCS: Final = Path(__file__).parents[2] / "docs"
 _START: Final = "<!-- 'make docs' generates this table. -->\n\n"
 _HEADINGS: Final = (
     "Platform",
@@ -14,16 +15,27 @@ _HEADINGS: Final = (
     "Default limit for each node",
     "At the limit",
     "To change the limit, set",
-    "How `usher check` recognizes a node",
 )
 
 
-def with_current_table(page: str) -> str:
+def current_tables() -> dict[Path, str]:
+    """Return the table that each page should have."""
+    markers = (_row(each.name, _describe(each.marker)) for each in PLATFORMS if each.marker)
+    return {
+        _DOCS / "drain-tools.md": _table(_HEADINGS, map(_platform_row, PLATFORMS)),
+        _DOCS / "forecast.md": _table(("Platform", "Its nodes have"), markers),
+    }
+
+
+def with_table(page: str, table: str) -> str:
     """Replace the table that follows the generator's comment."""
     before, rest = page.split(_START)
     _, _, after = rest.partition("\n\n")
-    rows = [_row(*_HEADINGS), "|---" * len(_HEADINGS) + "|", *map(_platform_row, PLATFORMS)]
-    return before + _START + "\n".join(rows) + "\n\n" + after
+    return f"{before}{_START}{table}\n\n{after}"
+
+
+def _table(headings: Sequence[str], rows: Iterable[str]) -> str:
+    return "\n".join([_row(*headings), "|---" * len(headings) + "|", *rows])
 
 
 def _platform_row(platform: Platform) -> str:
@@ -36,7 +48,6 @@ def _platform_row(platform: Platform) -> str:
         format_duration(platform.limit) if platform.limit else "No limit",
         f"{_capitalize(at_limit)}.",
         _capitalize(platform.setting) or "No setting",
-        _describe(platform.marker) if platform.marker else "It does not.",
     )
 
 
@@ -54,4 +65,5 @@ def _capitalize(text: str) -> str:
 
 
 if __name__ == "__main__":
-    PAGE.write_text(with_current_table(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+    for path, current in current_tables().items():
+        path.write_text(with_table(path.read_text(encoding="utf-8"), current), encoding="utf-8")

@@ -31,7 +31,15 @@ def _unmanaged_nodes(forecast: Forecast) -> list[ObjectWithSpec]:
 
 @FINDINGS.problem("leftover-annotation")
 def _leftover_annotations(forecast: Forecast) -> Iterator[Occurrence]:
-    """A node keeps Usher's annotation, so cluster-autoscaler skips it."""
+    """A node keeps Usher's annotation, so cluster-autoscaler skips it.
+
+    Usher has paused the node's scale-down, and cannot end the pause: `controller.annotateHeldNodes`
+    is off, or the controller has no leader.
+
+    Remedy: Remove the node's annotations `cluster-autoscaler.kubernetes.io/scale-down-disabled` and
+    `usher.dev/scale-down-disabled`.
+    See docs/upgrade-and-uninstall.md#remove-ushers-annotations-and-taint-from-nodes.
+    """
     for node in _unmanaged_nodes(forecast):
         if OWNER_ANNOTATION in node.metadata.annotations:
             yield Occurrence(
@@ -43,7 +51,13 @@ def _leftover_annotations(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("leftover-taint")
 def _leftover_taints(forecast: Forecast) -> Iterator[Occurrence]:
-    """A node keeps Usher's taint, so the scheduler avoids it."""
+    """A node keeps Usher's taint, so the scheduler avoids it.
+
+    The taint is left from a paused scale-down. Nothing removes it while
+    `controller.annotateHeldNodes` is off, or the controller has no leader.
+
+    Remedy: Run `kubectl taint node NAME usher.dev/scale-down-paused-`.
+    """
     for node in _unmanaged_nodes(forecast):
         if any(taint["key"] == PAUSE_TAINT_KEY for taint in node.spec.get("taints", ())):
             yield Occurrence(
@@ -55,7 +69,15 @@ def _leftover_taints(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("autoscaler-delayed")
 def _delays(forecast: Forecast) -> Iterator[Occurrence]:
-    """cluster-autoscaler spends its attempts on held pods."""
+    """cluster-autoscaler keeps trying to drain a node whose pod is held.
+
+    Each attempt evicts the node's other pods, and delays the removal of other nodes.
+
+    Remedy: If the policy waits for the pod's end, `minAge` or `windows`, set the chart value
+    `controller.annotateHeldNodes=true`. Otherwise, lower `atMost`, or run the pod on nodes that are
+    not scaled down.
+    See docs/drain-tools.md#cluster-autoscaler.
+    """
     if forecast.state.leadership is None:
         return
     context = forecast.state.context

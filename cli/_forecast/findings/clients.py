@@ -16,7 +16,13 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.note("no-readiness-probe")
 def _without_readiness_probes(forecast: Forecast) -> Iterator[Occurrence]:
-    """A Service can send requests to a replacement that does not listen yet."""
+    """A Service can send requests to a replacement that does not listen yet.
+
+    The protected workload has no readiness probe, startup probe or readiness gate.
+
+    Remedy: Add a `readinessProbe` to the container that serves the Service.
+    See docs/keep-available.md#what-clients-see.
+    """
     for subject in _served_without(forecast, _delays_readiness):
         yield Occurrence(
             subject,
@@ -28,7 +34,14 @@ def _without_readiness_probes(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("no-prestop-hook", is_wide_only=True)
 def _without_pre_stop_hooks(forecast: Forecast) -> Iterator[Occurrence]:
-    """A Service can send requests to a pod that has already stopped."""
+    """A Service can send requests to a pod that has already stopped.
+
+    Only `-o wide` and JSON show this note.
+
+    Remedy: Add a `preStop` hook that sleeps for a few seconds, unless the server keeps serving that
+    long after SIGTERM.
+    See docs/keep-available.md#what-clients-see.
+    """
     for subject in _served_without(forecast, _delays_shutdown):
         yield Occurrence(
             subject,

@@ -22,7 +22,13 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.note("unheld-primary")
 def _unheld_primaries(forecast: Forecast) -> Iterator[Occurrence]:
-    """No policy holds a CloudNativePG primary during its switchover."""
+    """No policy holds a CloudNativePG primary during its switchover.
+
+    The primary leaves its PDB when the switchover begins, so a drain can evict it too early.
+
+    Remedy: Apply `examples/policies/cloudnative-pg.yaml` in the database's namespace.
+    See docs/policies.md#a-cloudnativepg-primary.
+    """
     context = forecast.state.context
     if context.has_hidden_policies:
         return

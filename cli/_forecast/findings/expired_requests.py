@@ -16,7 +16,14 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.note("expired-request")
 def _expired_requests(forecast: Forecast) -> Iterator[Occurrence]:
-    """Kubernetes' own controller would evict the pod of a failed request."""
+    """Kubernetes' own controller would evict the pod of a failed request.
+
+    The request has missed its deadline, and that controller knows no deadlines.
+
+    Remedy: Before you turn that controller on, withdraw all requests for the pod, the one with the
+    earliest deadline last.
+    See docs/upstream-controller.md#before-you-turn-on-the-upstream-controller.
+    """
     state = forecast.state
     running = {pod.metadata.uid for pod in forecast.pods if pod.is_active}
     for request in state.requests:

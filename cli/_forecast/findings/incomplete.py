@@ -47,7 +47,11 @@ def _without(permissions: Mapping[str, str]) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("missing-permission")
 def _missing_permissions(forecast: Forecast) -> Iterator[Occurrence]:
-    """The report is incomplete."""
+    """The report is incomplete, because you lack a permission that the command needs.
+
+    Remedy: Ask for the permission that the report names. The chart's ClusterRole `usher-checker`
+    has all of them.
+    """
     return _without(forecast.state.missing_permissions)
 
 
@@ -82,7 +86,14 @@ def _needs_new_node(shortage: Shortage) -> bool:
 
 @FINDINGS.note("not-checked")
 def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
-    """One check is skipped, for example for a field of a pod that it does not evaluate."""
+    """The command skipped a check, and says why.
+
+    For example, a pod has pod affinity or a custom scheduler, or you may not read an object that
+    only this check needs.
+
+    Remedy: Get the missing permission, or check the named point yourself before you drain.
+    See docs/forecast.md.
+    """
     state = forecast.state
     yield from _without(state.unchecked)
     yield from _unchecked_room(forecast)

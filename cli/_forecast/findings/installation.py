@@ -59,14 +59,24 @@ def _describe_controller(state: ClusterState) -> str:
 
 @FINDINGS.problem("api-not-served")
 def _missing_api(forecast: Forecast) -> Iterator[Occurrence]:
-    """The cluster lacks the API that responders use, so no responder starts."""
+    """The cluster does not serve `lifecycle.k8s.io`, so no responder starts.
+
+    Policies still hold pods. Further features stop if Usher restarts meanwhile.
+
+    Remedy: Set the chart value `crds.enabled=true`.
+    See docs/migration-and-backup.md#migrate-from-crds-to-the-native-api.
+    """
     if not forecast.state.is_api_served:
         yield Occurrence("The cluster", MISSING_API, "set crds.enabled=true")
 
 
 @FINDINGS.problem(_BROKEN_REGISTRATION)
 def _broken_registration(forecast: Forecast) -> Iterator[Occurrence]:
-    """One of Usher's webhook configurations is missing, or does not lead to Usher."""
+    """One of Usher's webhook configurations is missing, or does not lead to a ready pod.
+
+    Remedy: Apply Usher's manifests again, or repair the Service or the pods that the report names.
+    See docs/alerts.md#usherregistrationbroken.
+    """
     for key, fault in forecast.state.registration_faults.items():
         yield Occurrence(str(key), fault.message, fault.remedy)
 
@@ -85,7 +95,12 @@ def _unless_intended(remedy: str, finding: str) -> str:
 
 @FINDINGS.problem(_GATE_NOT_REGISTERED)
 def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
-    """Evictions skip the gate."""
+    """The gate is not registered, so drain tools skip all policies and responders.
+
+    Remedy: Apply the chart with `gate=hold`. If drains are not meant to wait, pass
+    `--ignore gate-not-registered`.
+    See docs/gate.md#configuration.
+    """
     if not forecast.state.is_registered(GATE_WEBHOOKS):
         message = "is not registered, so kubectl drain ignores all policies and responders"
         remedy = _unless_intended("apply the chart with gate=hold", _GATE_NOT_REGISTERED)
@@ -94,14 +109,27 @@ def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("gate-not-answering", explains_hang=True)
 def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
-    """Evictions skip the gate, or fail."""
+    """The gate did not answer a dry run, so evictions skip it or fail.
+
+    Another webhook or an admission policy may also have rejected the dry run.
+
+    Remedy: Check that Usher's pods are ready, that `caBundle` has Usher's CA, and that no firewall
+    or NetworkPolicy blocks the API server. After a rejection, `kubectl drain --dry-run=server`
+    shows the cause.
+    See docs/troubleshooting.md#the-api-server-cannot-call-the-webhook.
+    """
     if failure := _PROBE_FAILURES.get(forecast.state.gate.probe):
         yield _gate_failure(forecast.state, *failure)
 
 
 @FINDINGS.problem(_GATE_NOT_HOLDING)
 def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
-    """The gate admits every eviction."""
+    """The gate is not in the mode `hold`, so it admits every eviction.
+
+    Remedy: Set the chart values `gate=hold` and `audit=false`. If drains are not meant to wait,
+    pass `--ignore gate-not-holding`.
+    See docs/gate.md#configuration.
+    """
     if (mode := forecast.state.gate.mode) != "hold":
         message = f"is in mode {mode}, so it does not hold kubectl drain"
         remedy = "set the chart values gate=hold and audit=false"
@@ -110,7 +138,11 @@ def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("gate-wrong-secret", explains_hang=True)
 def _wrong_secret(forecast: Forecast) -> Iterator[Occurrence]:
-    """The gate is called without its secret, so it starts no responder."""
+    """The gate is called without its secret, so it holds pods but starts no responder.
+
+    Remedy: Apply Usher's manifests again, and then restart Usher's pods.
+    See docs/security.md#gate-secret.
+    """
     state = forecast.state
     if not state.gate.has_wrong_secret:
         return
@@ -123,7 +155,11 @@ def _wrong_secret(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("gate-without-secret")
 def _missing_secret(forecast: Forecast) -> Iterator[Occurrence]:
-    """Any client that reaches the gate can start responders."""
+    """The gate has no secret, so any client that reaches it can start responders.
+
+    Remedy: Set the chart value `registration.gate.secret`.
+    See docs/security.md#gate-secret.
+    """
     gate = forecast.state.gate
     if gate.mode == "hold" and gate.authentication == "unset":
         message = "has no secret, so any client that reaches it can start responders"
@@ -132,7 +168,13 @@ def _missing_secret(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("standing-down")
 def _standing_down(forecast: Forecast) -> Iterator[Occurrence]:
-    """Kubernetes' own controller handles Evictions, without Usher's extensions."""
+    """Kubernetes' own controller handles Evictions, without Usher's extensions.
+
+    Deadlines and TTLs do not apply, a pause stops no responder, and the evictor ignores slots.
+
+    Remedy: Turn off the feature gate `EvictionRequestAPI` on kube-controller-manager.
+    See docs/upstream-controller.md#what-changes-while-usher-stands-down.
+    """
     if (leadership := forecast.state.leadership) and leadership.stood_down:
         yield Occurrence(
             CONTROLLER,
@@ -144,7 +186,11 @@ def _standing_down(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("no-leader", explains_hang=True)
 def _missing_leader(forecast: Forecast) -> Iterator[Occurrence]:
-    """No replica of the controller is the leader, so no responder starts."""
+    """No replica of the controller is the leader, so no responder starts.
+
+    Remedy: Check that the controller is running, or name its Lease with `--lease`.
+    See docs/troubleshooting.md#the-controller-does-nothing.
+    """
     if (leadership := forecast.state.leadership) and not leadership.leader:
         remedy = "check that it is running, or name its Lease with --lease"
         yield Occurrence(CONTROLLER, "has no leader, so no responder starts", remedy)
@@ -163,6 +209,10 @@ FINDINGS.append(finding_of(paused.REASON, _pause))
 
 @FINDINGS.problem("admission-policy-missing")
 def _missing_policies(forecast: Forecast) -> Iterator[Occurrence]:
-    """Usher has a permission to patch, without the admission policy that limits it."""
+    """Usher has a permission to patch, without the admission policy that limits it.
+
+    Remedy: Finish or roll back the upgrade with Helm, or apply Usher's manifests again.
+    See docs/alerts.md#usheradmissionpolicymissing.
+    """
     for each in forecast.state.missing_policies:
         yield Occurrence(f"ValidatingAdmissionPolicy/{each.name}", each.message, REMEDY)

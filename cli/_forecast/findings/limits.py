@@ -57,7 +57,11 @@ def _excess_of_groups(
 
 @FINDINGS.problem("over-limit")
 def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
-    """A node's waits and grace periods exceed --limit."""
+    """A node's policies and grace periods can take longer than `--limit`.
+
+    Remedy: Lower `atMost` or `terminationGracePeriodSeconds`, or drain the node yourself before the
+    upgrade.
+    """
     for node, queue, limit in _queues(forecast):
         if (total := _waits_and_grace(queue)) <= limit:
             continue
@@ -83,7 +87,10 @@ def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("responder-timeout")
 def _long_turns(forecast: Forecast) -> Iterator[Occurrence]:
-    """A node exceeds --limit only if a responder is slow or silent."""
+    """A node exceeds `--limit` only if a responder is slow or silent.
+
+    Remedy: Evict one pod with `usher evict`, to see how long its responders take.
+    """
     for node, queue, limit in _queues(forecast):
         if _waits_and_grace(queue) <= limit < _holds_and_grace(queue):
             yield Occurrence(
@@ -152,7 +159,15 @@ def _held_queues(forecast: Forecast) -> Iterator[_HeldQueue]:
 
 @FINDINGS.note("platform-limit")
 def _long_holds(forecast: Forecast) -> Iterator[Occurrence]:
-    """A hold can outlast the time for which the node's platform waits by default."""
+    """A hold can outlast the time for which the node's platform waits by default.
+
+    Depending on the platform, the upgrade then fails or kills the pod.
+
+    Remedy: Drain the nodes with `usher drain` before the upgrade, or lower `atMost` and
+    `controller.waitLimit` to the value in the report. If you have raised the platform's limit, pass
+    it as `--limit`.
+    See docs/drain-tools.md#managed-node-upgrades.
+    """
     if forecast.limit is not None:  # it replaces the default
         return
     queues = list(_held_queues(forecast))

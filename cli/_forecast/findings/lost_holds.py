@@ -35,7 +35,11 @@ def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, ObjectWit
 
 @FINDINGS.note("spot-node")
 def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
-    """The node of a protected pod can be reclaimed while the pod is held."""
+    """A protected pod runs on a spot node, which can be reclaimed while the pod is held.
+
+    Remedy: Move work that must finish to other nodes.
+    See docs/drain-tools.md#spot-nodes.
+    """
     for each, node in _protected_pods(forecast):
         if any(node.metadata.labels.get(key) == value for key, value in _SPOT_LABELS.items()):
             yield Occurrence(
@@ -47,7 +51,14 @@ def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("never-evicted", explains_hang=True)
 def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
-    """A platform or node autoscaler makes no eviction call for a pod, or may make none."""
+    """A platform or node autoscaler makes no eviction call for a pod, or may make none.
+
+    Usher cannot hold such a pod. It ends with its node, or Cluster API waits until it has finished.
+
+    Remedy: Change the label, toleration, priority or platform setting that the report names, or
+    drain the node with `usher drain` before it is replaced.
+    See docs/drain-tools.md.
+    """
     for each, platform in doubtful_holds(forecast):
         yield Occurrence(
             each.subject,
@@ -84,7 +95,12 @@ def _expendable(each: PodForecast, autoscaler: Autoscaler) -> Iterator[Occurrenc
 
 @FINDINGS.note(ONLY_NODE)
 def _on_only_node(forecast: Forecast) -> Iterator[Occurrence]:
-    """A drain of the only node would evict Usher before the pods that it holds."""
+    """A drain of the only node would evict Usher before the pods that it holds.
+
+    Held pods would then stay, even after they have finished.
+
+    Remedy: Drain with `--pod-selector 'app.kubernetes.io/part-of!=usher'`.
+    """
     if len(forecast.state.nodes) == 1 and forecast.state.leader_pod:
         for each, _ in _protected_pods(forecast):
             yield Occurrence(

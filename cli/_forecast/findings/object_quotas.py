@@ -20,7 +20,10 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.problem("eviction-quota", explains_hang=True)
 def _rejected_evictions(forecast: Forecast) -> Iterator[Occurrence]:
-    """A ResourceQuota has too little room for the EvictionRequests or Evictions of a drain."""
+    """A ResourceQuota has too little room for the EvictionRequests or Evictions of a drain.
+
+    Remedy: Raise or remove the quota's entry that the report names.
+    """
     shortages = gate_shortages(forecast.state, forecast.evictions)
     for each in forecast.evictions:
         for shortage in shortages.get(each.pod.key, ()):
@@ -30,7 +33,12 @@ def _rejected_evictions(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("object-quota")
 def _rejected_objects(forecast: Forecast) -> Iterator[Occurrence]:
-    """A ResourceQuota may stop `usher drain`, the clock of a hold, or surge."""
+    """A ResourceQuota may stop `usher drain`, the clock of a hold, or surge.
+
+    It leaves too little room for EvictionRequests, Evictions, EvictionHolds or surge's ConfigMap.
+
+    Remedy: Raise or remove the quota's entry that the report names.
+    """
     state, evictions = forecast.state, forecast.evictions
 
     def needs_hold(each: PodForecast) -> bool:

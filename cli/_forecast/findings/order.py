@@ -25,7 +25,10 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.problem("outdated-crd")
 def _outdated_crd(forecast: Forecast) -> Iterator[Occurrence]:
-    """The EvictionHold CRD lacks a field that keepAvailable needs."""
+    """The EvictionHold CRD is out of date, so no pod goes last under `keepAvailable`.
+
+    Remedy: Apply the chart with `crds.enabled=true`, or apply the output of `usher crds`.
+    """
     if forecast.state.hold_storage.is_outdated:
         message = "is out of date, so a pod that must go down does not go last"
         yield Occurrence("The CRD evictionholds.usher.dev", message, APPLY_CRDS)
@@ -33,7 +36,14 @@ def _outdated_crd(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("kept-down")
 def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
-    """A pod that fits only one node stays down while Usher holds another pod there."""
+    """A pod that fits only one node stays down while Usher holds another pod there.
+
+    The report says why the pod does not go last.
+
+    Remedy: Select the pod with a `keepAvailable` policy. If one selects it already, cordon the
+    node, and run `usher evict` for the held pods before you drain it.
+    See docs/keep-available-reference.md#when-an-outage-can-be-longer.
+    """
     bound = node_bound_workloads(forecast.replicas, forecast.strandings)
     keys = {pod.key for workload in bound for pod in forecast.replicas[workload]}
     if forecast.selection:  # all others wait for a new node, and not for the end of the drain
@@ -57,7 +67,11 @@ def _kept_down(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note(GOES_LAST, is_abridged=True)
 def _last_places(forecast: Forecast) -> Iterator[Occurrence]:
-    """A pod that must go down, or that fits only its node, waits for the held pods there."""
+    """A pod that must go down, or that fits only its node, waits for the held pods there.
+
+    Remedy: None is needed. The wait keeps the outage short.
+    See docs/keep-available-reference.md#a-pod-that-must-go-down-goes-last.
+    """
     last = (each for each in forecast.evictions if each.result.wait.after)
     for each in sorted(last, key=lambda each: each.wait, reverse=True):
         message = describe_last_place(each.result.wait)

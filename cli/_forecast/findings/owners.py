@@ -15,7 +15,13 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.note("uncertain-replicas")
 def _uncertain_replicas(forecast: Forecast) -> Iterator[Occurrence]:
-    """Usher cannot tell which pods of one controller are replicas of each other."""
+    """Usher cannot tell which pods of one controller are replicas of each other.
+
+    They count as one workload, so all replicas of one component may be evicted together.
+
+    Remedy: Give each component that must stay up a PDB of its own.
+    See docs/keep-available-reference.md#which-pods-are-replicas.
+    """
     evicted = {each.pod.workload_key for each in forecast.evictions}
     for workload in sorted(evicted & forecast.replicas.keys()):
         pods = forecast.replicas[workload]

@@ -4,25 +4,55 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from cli._forecast.finding import Finding, Findings, Occurrence
+from cli._forecast.finding import REMEDY_LABEL, Finding, Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.warnings import policy_name
 from rules._hold.conditions import policy_waits
 from rules._warnings.policy_status import validation_errors
 
 _WARNINGS: Final = {
-    "empty-field": "A field of a policy is false or empty, so it has no effect.",
-    "missing-unit": "A duration has no unit, so it counts as seconds.",
-    "nothing-to-do": "A policy has neither wait nor responders.",
-    "pod-webhook-off": "The webhook that adds a policy's responders to pods is off.",
-    "probes-off": "A policy waits for an HTTP probe, but probes are off.",
-    "surge-not-last": "Surge removes the pod before another responder gets its turn.",
-    "unknown-responder": "The name of a built-in responder is misspelled.",
-    "wait-above-limit": "A policy's atMost exceeds controller.waitLimit.",
-    "wait-shorter-than-gap": "A policy's atMost can run out before its next window opens.",
-    "invalid-label": "The value of the label usher.dev/surge selects nothing.",
+    "empty-field": (
+        "A field of a policy is false or empty, so the policy may hold more pods than intended.",
+        "Give the field a value, or remove it. To select everything, write the selector as `{}`.",
+    ),
+    "missing-unit": (
+        "A duration has no unit, so it counts as seconds.",
+        "Add a unit, as in `30s`, `30m` or `30h`.",
+    ),
+    "nothing-to-do": (
+        "A policy has neither `wait` nor `responders`.",
+        "Set one of them, or delete the policy.",
+    ),
+    "pod-webhook-off": (
+        "The webhook that adds a policy's responders to pods is off.",
+        "Set the chart value `registration.pods.policies=true`.",
+    ),
+    "probes-off": (
+        "A policy waits for an HTTP probe, but probes are off, so its pods stay until `atMost`.",
+        "Read docs/security.md#probes-of-pods, and set `controller.waitProbes=true`.",
+    ),
+    "surge-not-last": (
+        "Surge removes the pod before another responder gets its turn.",
+        "Give surge the lowest priority.",
+    ),
+    "unknown-responder": (
+        "The name of a built-in responder is misspelled, so evictions wait until it times out.",
+        "Correct the name in the policy or the pod template, and recreate the pods.",
+    ),
+    "wait-above-limit": (
+        "A policy's `atMost` exceeds `controller.waitLimit`, which applies instead.",
+        "Lower `atMost`, or raise that chart value.",
+    ),
+    "wait-shorter-than-gap": (
+        "A policy's `atMost` can run out between two windows, so pods can go outside a window.",
+        "Raise `atMost`, or add a window.",
+    ),
+    "invalid-label": (
+        "The label `usher.dev/surge` is neither `true` nor `false`, so it has no effect.",
+        "Set it to one of those two strings.",
+    ),
 }
-"""The reasons in rules/_warnings/policies.py that are problems, with their meanings."""
+"""The reasons in rules/_warnings/policies.py that are problems, with meaning and remedy."""
 FINDINGS: Final = Findings()
 
 
@@ -34,7 +64,13 @@ def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("invalid-policy")
 def _invalid_policies(forecast: Forecast) -> Iterator[Occurrence]:
-    """An invalid policy was stored while the webhook was unavailable."""
+    """An invalid policy was stored while the webhook was unavailable.
+
+    An invalid `wait` holds every selected pod up to `controller.waitLimit`. With another invalid
+    field, the policy adds no responders, and may select other pods than intended.
+
+    Remedy: Correct the field that the report names.
+    """
     for policy in forecast.state.context.policies or ():
         if not (error := next(validation_errors(policy), None)):
             continue
@@ -47,12 +83,20 @@ def _invalid_policies(forecast: Forecast) -> Iterator[Occurrence]:
 
 
 FINDINGS.extend(
-    Finding(name, doc, find=partial(_warnings, name)) for name, doc in _WARNINGS.items()
+    Finding(name, f"{meaning}\n\n{REMEDY_LABEL} {remedy}", find=partial(_warnings, name))
+    for name, (meaning, remedy) in _WARNINGS.items()
 )
 
 
 @FINDINGS.note("single-replicas-unprotected")
 def _unprotected_single_replicas(forecast: Forecast) -> Iterator[Occurrence]:
-    """A policy has keepAvailable, but surge cannot start replacements for it."""
+    """`keepAvailable` cannot use surge, so Deployments with one replica go down.
+
+    Surge is off, or Kubernetes' own eviction controller runs.
+
+    Remedy: Set the chart value `surge.enabled=true`. Beside Kubernetes' own controller, give those
+    Deployments the surge responder, or a second replica.
+    See docs/surge.md#enable-surge.
+    """
     for name in ("surge-off", "upstream-controller"):
         yield from _warnings(name, forecast)

@@ -24,7 +24,14 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.problem("excluded-namespace")
 def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
-    """Usher's webhooks skip the namespace."""
+    """The gate or the pod webhook skips the namespace of a protected pod.
+
+    Drain tools then do not wait for the pod, or it does not get its policy's responders.
+
+    Remedy: Move the workload, or change the `namespaceSelector` under the chart value
+    `registration.gate` or `registration.pods`. Usher always skips `kube-system`, `kube-node-lease`
+    and its own namespace.
+    """
     state = forecast.state
     for each in forecast.evictions:
         # A cluster policy may select every namespace, and never mean to hold system pods.
@@ -63,7 +70,13 @@ def _unapplied_policies(
 
 @FINDINGS.problem("missing-responders")
 def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
-    """Pods are older than a policy's responders."""
+    """Running pods lack their policy's responders, which Usher adds only to new pods.
+
+    Remedy: Fix any `replacement-denied` first. Then recreate the pods, for example with
+    `kubectl rollout restart`. If they are in a PodGroup or have too many responders, leave them out
+    of the policy instead.
+    See docs/policies.md#register-your-own-responders.
+    """
     for each in (each for each in forecast.evictions if _gets_responders(each, forecast.state)):
         for policy, missing in _unapplied_policies(each, forecast.state):
             pod, names = each.pod, ", ".join(missing)
@@ -81,7 +94,13 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("ignored-annotation")
 def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
-    """No policy honors a pod's do-not-disrupt or safe-to-evict annotation."""
+    """No policy honors a pod's do-not-disrupt or safe-to-evict annotation.
+
+    Drains and node upgrades therefore evict the pod despite the annotation.
+
+    Remedy: Select the pod with a policy that sets `whileAnnotated`, or remove the annotation.
+    See docs/policies.md#annotated-pods.
+    """
     context = forecast.state.context
     if context.has_hidden_policies:
         return
@@ -100,7 +119,12 @@ def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("invalid-annotation")
 def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
-    """The value of a do-not-disrupt or safe-to-evict annotation protects nothing."""
+    """The value of a do-not-disrupt or safe-to-evict annotation protects nothing.
+
+    Remedy: Set `do-not-disrupt` to `true` or to a duration such as `24h`. Set `safe-to-evict` to
+    `false` or `on-completion`.
+    See docs/policies.md#annotated-pods.
+    """
     now = forecast.state.context.now
     for each in forecast.gated:
         for key, (harmless, valid) in _VALUES.items():
@@ -112,7 +136,11 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("surge-off")
 def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
-    """Pods ask for surge, which is disabled."""
+    """A pod has surge's label or responder, but surge is off, so it gets no replacement.
+
+    Remedy: Set the chart values `surge.enabled=true` and `registration.pods.policies=true`.
+    See docs/surge.md#enable-surge.
+    """
     remedy = "set Usher's chart values surge.enabled=true and registration.pods.policies=true"
     for each in forecast.gated:
         if _lacks_surge(each, forecast.state):
@@ -133,7 +161,12 @@ def _lacks_surge(each: PodForecast, state: ClusterState) -> bool:
 
 @FINDINGS.note("not-fail-closed")
 def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
-    """failClosed does not protect the pods while Usher is down."""  # noqa: D403 - a chart value
+    """A protected pod can be evicted while Usher is down, despite `failClosed`.
+
+    Remedy: Set the chart value `registration.gate.failurePolicy=Fail`. While Usher is down, that
+    blocks every eviction in the namespaces that the gate covers.
+    See docs/security.md#fail-closed.
+    """
     for each in forecast.gated:
         if _escapes_fail_closed(each, forecast.state):
             yield Occurrence(
@@ -157,7 +190,13 @@ def _escapes_fail_closed(each: PodForecast, state: ClusterState) -> bool:
 
 @FINDINGS.problem("hold-not-stored", explains_hang=True)
 def _unstored_holds(forecast: Forecast) -> Iterator[Occurrence]:
-    """Usher cannot store EvictionHolds, so the limit of a wait never runs."""
+    """Usher cannot store EvictionHolds, so a policy's `atMost` never runs out.
+
+    Their CRD is missing, or a ResourceQuota admits no more of them.
+
+    Remedy: Apply the chart with `crds.enabled=true`, or raise the quota's
+    `count/evictionholds.usher.dev`.
+    """
     for each in forecast.evictions:
         if fault := each.storage_fault:
             message = f"would be held without a limit, because {fault.cause}"

@@ -24,7 +24,11 @@ _ADD_ROOM: Final = "add a node with that much room before you drain"
 
 @FINDINGS.problem("unschedulable-replacement", explains_hang=True)
 def _awaited(forecast: Forecast) -> Iterator[Occurrence]:
-    """A PDB would wait for a replacement or a standby that fits no node."""
+    """A PDB would wait for a replacement or a standby that fits no node.
+
+    Remedy: Add a node that fits, or a standby on a node that stays. Do not loosen the PDB, because
+    the workload could lose its quorum.
+    """
     # No remedy loosens the PDB, because that could cost a quorum.
     for each in (each for each in forecast.evictions if each.is_stranded):
         shortage = forecast.strandings[each.pod.key].awaited
@@ -66,7 +70,12 @@ def _pending(forecast: Forecast) -> Iterator[tuple[str, Shortage]]:
 
 @FINDINGS.problem("replacement-not-created", explains_hang=True)
 def _not_created(forecast: Forecast) -> Iterator[Occurrence]:
-    """A StatefulSet waits for an unready pod before it recreates an evicted one."""
+    """A StatefulSet waits for an unready pod before it recreates an evicted one.
+
+    With `OrderedReady`, it creates no pod while one with a lower ordinal is unready.
+
+    Remedy: Fix the unready pod. If that pod fits no node, add one or uncordon one.
+    """
     for pod in forecast.pods:
         stranding = forecast.strandings.get(pod.key)
         if stranding is None or (unready := stranding.shortage.predecessor) is None:
@@ -81,7 +90,12 @@ def _not_created(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("no-remaining-node")
 def _pending_for_good(forecast: Forecast) -> Iterator[Occurrence]:
-    """Pods fit no node outside the selection, so they stay Pending."""
+    """Pods fit only the nodes that you are removing, so their replacements stay Pending.
+
+    Remedy: Add a node with the zone or label that the report names. If a pod is tied to its node,
+    move it and its data yourself, or keep the node.
+    See docs/forecast.md#pods-that-fit-no-other-node.
+    """
     if not forecast.selection:
         return
     operators = {
@@ -96,7 +110,10 @@ def _pending_for_good(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("pending-replacement")
 def _pending_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
-    """Pods fit no other node, so they stay Pending until theirs returns."""
+    """Replacements fit no other node, so they stay Pending until you uncordon theirs.
+
+    Remedy: Uncordon each node before you drain the next.
+    """
     if forecast.selection:
         return
     for subject, shortage in _pending(forecast):
@@ -153,7 +170,11 @@ def _describe_lack(shortage: Shortage) -> str:
 
 @FINDINGS.problem("no-room", is_abridged=True, explains_hang=True)
 def _lacking(forecast: Forecast) -> Iterator[Occurrence]:
-    """Replacements may find no room, so the drain waits in vain or the pods stay Pending."""
+    """Replacements may find no room, so the drain waits in vain or the pods stay Pending.
+
+    Remedy: Before you drain, add a node with the room that the report names.
+    See docs/forecast.md#free-room.
+    """
     # Report the longest waits first, because only wide output has all messages.
     found = sorted(_shortages(forecast), key=lambda e: (e[0].is_stranded, _wait(*e)), reverse=True)
     for each, shortage in found:
@@ -163,7 +184,11 @@ def _lacking(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("no-room-until-uncordon", is_abridged=True)
 def _lacking_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
-    """Replacements may find no room until their node returns. The drain does not wait."""
+    """Replacements may find no room until their node returns. The drain does not wait.
+
+    Remedy: Add a node before you drain, or uncordon each node before you drain the next.
+    See docs/forecast.md#free-room.
+    """
     for each, shortage in _shortages(forecast):
         if not _consequence(each, shortage, forecast):
             remedy = f"{_ADD_ROOM}, or uncordon each node before the next drain"
@@ -172,7 +197,10 @@ def _lacking_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("may-be-preempted", is_abridged=True)
 def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
-    """A replacement with a higher priority may take a pod's room."""
+    """A replacement with a higher priority may take a pod's room.
+
+    Remedy: Add a node before you drain, because Usher cannot delay a preemption.
+    """
     if not forecast.room.victims:
         return
     drains = {name: longest_drain(pods) for name, pods in pods_by_node(forecast.evictions, ())}
@@ -186,7 +214,12 @@ def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("new-node")
 def _new_nodes(forecast: Forecast) -> Iterator[Occurrence]:
-    """An autoscaler or a platform's upgrade must add a node for the replacements."""
+    """An autoscaler or a platform's upgrade must add a node for the replacements.
+
+    Remedy: Make sure that `atMost` leaves time for a node to start. If only an upgrade adds the
+    node, add one yourself before any other drain.
+    See docs/forecast.md#pools-that-an-autoscaler-grows.
+    """
     for pool in forecast.room.grown_pools:
         if pool.is_upgrade:
             message = (

@@ -21,7 +21,11 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.note("unfinished-rollout")
 def _unfinished_rollouts(forecast: Forecast) -> Iterator[Occurrence]:
-    """A rollout can delete the only ready pod just as the drain evicts its successor."""
+    """A rollout can delete the only ready pod just as the drain evicts its successor.
+
+    Remedy: Wait for the rollout to finish, or set `minReadySeconds: 15`.
+    See docs/keep-available-reference.md#broken-pods-and-rollouts.
+    """
     state = forecast.state
     patient = {
         Key(each.metadata.namespace, f"Deployment/{each.metadata.name}")

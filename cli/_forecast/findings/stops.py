@@ -11,7 +11,10 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.problem("node-not-ready", explains_hang=True)
 def _unready_nodes(forecast: Forecast) -> Iterator[Occurrence]:
-    """No kubelet may confirm that the node's pods have stopped."""
+    """A node is not ready, so its kubelet may never confirm that its pods have stopped.
+
+    Remedy: Repair the node, or shut it down and delete it.
+    """
     for stop in (each for each in forecast.stops if each.stuck_pod is None):
         yield Occurrence(
             stop.subject,
@@ -22,7 +25,11 @@ def _unready_nodes(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("stuck-pod", explains_hang=True)
 def _stuck_pods(forecast: Forecast) -> Iterator[Occurrence]:
-    """The drain would wait for a pod that does not finish terminating."""
+    """The drain would wait for a pod that does not finish terminating.
+
+    Remedy: Repair the controller that should remove the pod's finalizers. If the pod has none, read
+    the log of its node's kubelet.
+    """
     for stop in forecast.stops:
         if stop.stuck_pod is None:
             continue
@@ -36,7 +43,12 @@ def _stuck_pods(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.problem("self-blocking-webhook", explains_hang=True)
 def _deadlocks(forecast: Forecast) -> Iterator[Occurrence]:
-    """The drain evicts all pods of a webhook that must admit their replacements."""
+    """The drain evicts all pods of a webhook that must admit their replacements.
+
+    The webhook fails closed, so no pod that it covers can be created afterwards.
+
+    Remedy: Exclude the webhook's own pods with its `namespaceSelector` or `objectSelector`.
+    """
     for each in forecast.deadlocks:
         yield Occurrence(
             each.webhook,
@@ -48,7 +60,14 @@ def _deadlocks(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("other-webhook", explains_hang=True)
 def _on_evictions(forecast: Forecast) -> Iterator[Occurrence]:
-    """A webhook besides Usher's can deny evictions."""
+    """Another webhook, such as KubeVirt's, can deny evictions.
+
+    It can delay even a workload that shows as `evicted`. The verdict leaves out webhooks with
+    wildcard rules.
+
+    Remedy: Look up what the webhook waits for, or make sure that none of its rules denies
+    evictions.
+    """
     for each in forecast.webhooks:
         if each.is_general:
             message = "sees evictions among many other requests"

@@ -23,7 +23,11 @@ FINDINGS: Final = Findings()
 
 @FINDINGS.problem("owned-autoscaler")
 def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
-    """Surge hands over, because a controller other than KEDA owns the HPA."""
+    """Surge starts no replacement, because a controller other than KEDA owns the HPA.
+
+    Remedy: Use a HorizontalPodAutoscaler that KEDA or no controller owns, or run at least two
+    replicas without surge.
+    """
     autoscalers = forecast.state.workload_objects.autoscalers_by_workload()
     for each in forecast.gated:
         pod, autoscaler = each.pod, autoscalers.get(each.pod.workload_key)
@@ -41,7 +45,12 @@ def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("surge-obstacle", is_abridged=True, explains_hang=True)
 def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
-    """A quota, a scheduling constraint or an owner can keep surge from starting a second pod."""
+    """A quota, a scheduling constraint or an owner can keep surge from starting a second pod.
+
+    Remedy: Raise the quota, or add a node that fits a second pod. If the Deployment has an owner
+    and can run twice, ask for a second replica in the owner's spec.
+    See docs/surge.md#when-surge-hands-over.
+    """
     obstacles = forecast.surge_obstacles
     pods = [
         each for each in forecast.gated if each.has_surge and each.pod.workload_key in obstacles
@@ -67,7 +76,13 @@ def _old_karpenter_version(forecast: Forecast) -> str:
 
 @FINDINGS.note("old-karpenter")
 def _ignored_marks(forecast: Forecast) -> Iterator[Occurrence]:
-    """A Karpenter older than 1.12 launches extra nodes during a surge."""
+    """A Karpenter older than 1.12 launches extra nodes during a surge.
+
+    The command reads the version label of Karpenter's Deployment.
+
+    Remedy: Upgrade Karpenter to 1.12 or newer.
+    See docs/drain-tools.md#karpenter.
+    """
     if not (version := _old_karpenter_version(forecast)):
         return
     message = (

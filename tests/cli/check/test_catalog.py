@@ -11,8 +11,11 @@ from cli._forecast.catalog import FINDINGS
 from cli._forecast.preflight.catalog import REASONS
 from tests.examples.shell import page
 from tools import ROOT
+from tools.generate.findings import reference_page
 
 REASON_NAMES = {each.name for each in REASONS}
+ONLY_IN_DRAINS = {"ended-pod", "grouped-pod", "mirror-pod"}
+"""Their results have no remedy, so ``usher check`` never reports them."""
 
 
 @pytest.mark.parametrize("module", [each.name for each in pkgutil.iter_modules(findings.__path__)])
@@ -28,10 +31,23 @@ def test_every_preflight_check_is_a_finding():
     assert FINDINGS.keys() >= REASON_NAMES
 
 
-def test_manual_lists_every_finding():
-    for name in sorted(FINDINGS.keys() - REASON_NAMES):
-        is_listed = f"`{name}`" in page("check.md")
-        assert is_listed, f"add a row for {name} to docs/check.md"
+def test_reference_page_is_up_to_date():
+    is_current = page("findings.md") == reference_page()
+    assert is_current, "run 'make docs'"
+
+
+def test_usher_explain_and_the_manual_give_each_findings_meaning_and_remedy(usher):
+    entries = dict(
+        re.findall(r"^### (\S+)\n(.*?)(?=^#|\Z)", reference_page(), re.MULTILINE | re.DOTALL)
+    )
+    for name in sorted(FINDINGS.keys() - ONLY_IN_DRAINS):
+        explained = usher("explain", name).stdout
+        remedy = re.search(r"^  Remedy: (.+?)(?:docs/|$)", explained, re.MULTILINE)
+        assert remedy, f"add a remedy to the docstring of {name}"
+        meaning = explained.splitlines()[1].strip()
+        assert entries[name].startswith(f"\n{meaning}\n")
+        assert f"\n**Remedy:** {remedy[1]}" in entries[name]
+    assert ONLY_IN_DRAINS.isdisjoint(entries)
 
 
 def test_usher_explain_describes_every_finding(usher):

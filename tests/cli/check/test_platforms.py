@@ -14,7 +14,7 @@ from cli.status.leadership import read_leader_status
 from rules._hold.record import EvictionHold, HoldStatus, Phase
 from rules.decode import decode_model
 from tools.generate.check_scene import cluster, pdb, pod, policy
-from tools.generate.platforms import PAGE, with_current_table
+from tools.generate.platforms import current_tables, with_table
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, lease
 
 JOB, DNS, AGENT = "ci/Job/train", "ci/Deployment/dns", "ci/DaemonSet/agent"
@@ -341,6 +341,8 @@ def test_responder_timeouts_add_up_across_karpenters_eviction_groups():
 
 
 def test_manual_has_the_current_table_of_platforms():
-    page = PAGE.read_text(encoding="utf-8")
-    assert page == with_current_table(page), "run 'make docs'"
-    assert with_current_table(page.replace("| 2h |", "| 3h |")) == page
+    for path, table in current_tables().items():
+        page = path.read_text(encoding="utf-8")
+        assert page == with_table(page, table), "run 'make docs'"
+        assert table in page
+        assert with_table(page.replace(table, "| stale |"), table) == page

@@ -75,7 +75,7 @@ def test_predicted_outcomes_follow_the_installations_settings(change, problems, 
     report = build_report(cluster(*PROTECTED, **change))
     assert [problem.name for problem in report.problems + report.notes] == problems
     assert [workload.outcome for workload in report.workloads] == [job, db]
-    assert all(f"`{name}`" in page("check.md") for name in problems)
+    assert all(f"### {name}\n" in page("findings.md") for name in problems)
 
 
 def test_gate_secret_is_valid_if_either_webhook_sends_it():

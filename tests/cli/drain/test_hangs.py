@@ -191,7 +191,8 @@ def test_each_finding_that_explains_a_hang_reaches_the_preflight(name):
 
 def test_each_problem_that_the_manual_lists_as_blocking_explains_a_hang():
     section = page("check.md").partition("### Things that block a drain")[2].partition("\n#")[0]
-    problems = re.findall(r"^\| `([a-z-]+)` \| Problem", section, re.MULTILINE)
+    named = re.findall(r"\(findings.md#([a-z-]+)\)", section)
+    problems = [name for name in named if not FINDINGS[name].is_note]
     drain_finishes = {"no-remaining-node", "over-limit"}
     assert {name for name in problems if not FINDINGS[name].explains_hang} == drain_finishes
 

@@ -1,5 +1,7 @@
 """A pod without a controller stops the drain, unless ``--force`` is given.
 
+Remedy: Save the pod's manifest and data if you need them, and pass ``--force``.
+
 Why: nothing would recreate the pod.
 Source: pkg/drain/filters.go of kubectl 1.37.2.
 Admitted: a pod of a StatefulSet

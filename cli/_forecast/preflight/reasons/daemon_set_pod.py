@@ -3,6 +3,8 @@
 kubectl also checks that the DaemonSet exists. Usher reads only the owner reference: when a
 DaemonSet is deleted, the garbage collector removes either the pod or the reference.
 
+Remedy: Pass ``--ignore-daemonsets``.
+
 Why: a DaemonSet tolerates the cordon and would recreate the pod at once.
 Source: pkg/drain/filters.go of kubectl 1.37.2.
 Admitted: a pod of a Deployment

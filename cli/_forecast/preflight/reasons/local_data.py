@@ -1,5 +1,7 @@
 """A pod with an emptyDir volume stops the drain, unless ``--delete-emptydir-data`` is given.
 
+Remedy: If the pod can lose that data, pass ``--delete-emptydir-data``.
+
 Why: the data in the volume is deleted with the pod.
 Source: pkg/drain/filters.go of kubectl 1.37.2.
 Admitted: {volumes: [{name: data, persistentVolumeClaim: {claimName: db-0}}]}

@@ -4,6 +4,8 @@ That is ``spec.evictionResponders`` in native mode, and the annotation
 ``usher.dev/eviction-responders`` in CRD mode. Usher's controller reads both unless ``--mode`` is
 set. Other controllers ignore the wrong one.
 
+Remedy: Move the list in the pod's template, and recreate the pod.
+
 Why: the pod could be evicted without its responders.
 Source: Usher's own; docs/concepts.md.
 Admitted: spec.evictionResponders in native mode

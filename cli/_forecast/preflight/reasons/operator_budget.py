@@ -4,6 +4,8 @@ That is a PDB that selects only a workload's primary, or one that custom resourc
 its pods. Rook's PDB for OSDs counts even while it allows a disruption. Do not loosen such a PDB: it
 protects the primary or the data until the operator has acted.
 
+Remedy: Check that the operator is running, and that it reacts to a cordon.
+
 Why: such operators switch over or lift the PDB once the node is cordoned, so the drain can finish.
 Source: the controllers of CloudNativePG, Zalando's Postgres operator, Longhorn and Rook.
 Admitted: {disruptionsAllowed: 1}

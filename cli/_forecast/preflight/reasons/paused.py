@@ -7,6 +7,8 @@ Kubernetes' own controller ignores the pause. While Usher stands down, ``usher d
 ``usher evict`` therefore refuse a pod whose responders would start, or whose namespace the gate
 does not cover.
 
+Remedy: When the reason for the pause no longer applies, run ``usher resume``.
+
 Why: ``usher pause`` stops all evictions that Usher controls, until ``usher resume``.
 Source: Usher's own; docs/draining.md.
 Admitted: a pod without responders or a policy

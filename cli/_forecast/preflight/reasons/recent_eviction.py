@@ -2,6 +2,8 @@
 
 The other checks judge the PDB as it will be after that time.
 
+Remedy: Let the drain retry.
+
 Why: the PDB remembers an eviction by the pod's name, which a StatefulSet gives to the next pod.
 Source: ``buildDisruptedPodMap`` in pkg/controller/disruption/disruption.go of Kubernetes 1.37.2.
 Admitted: {disruptedPods: {}}

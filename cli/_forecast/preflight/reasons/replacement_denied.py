@@ -3,6 +3,9 @@
 Such a pod is older than a rule or guard that its pod template breaks, or than a policy whose
 responders make it break a guard. The drain warns and evicts it. ``usher check`` fails.
 
+Remedy: Correct the template or the policy. Until then, do not evict, delete or restart the
+workload's pods, because they would stay down.
+
 Why: its workload would stay down after the eviction.
 Source: Usher's own; docs/check.md.
 Admitted: a pod with three responders, under a response-budget of 2 with warn

@@ -1,5 +1,8 @@
 """A pod that matches more than one PodDisruptionBudget cannot be evicted.
 
+Remedy: Delete all but one of the PDBs, or change their selectors. If a PDB has an owner, make the
+change there.
+
 Why: the API server fails such an eviction with HTTP 500, whatever the PDBs allow.
 Source: pkg/registry/core/pod/storage/eviction.go of Kubernetes 1.37.2.
 Admitted: one PDB for {app: db}

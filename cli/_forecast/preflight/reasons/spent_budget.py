@@ -5,6 +5,9 @@ warning if its responders start anyway: it has surge, it is a primary that is al
 or the PDB has the annotation ``usher.dev/responders-unblock``. A PDB that an operator may lift is
 ``operator-budget`` instead.
 
+Remedy: Fix the workload's unready pods. If all are ready, the report says whether another replica,
+surge or a change to the PDB would help.
+
 Why: the API server rejects the eviction. A PDB that requires all of its pods blocks it
 indefinitely.
 Source: pkg/registry/core/pod/storage/eviction.go of Kubernetes 1.37.2.

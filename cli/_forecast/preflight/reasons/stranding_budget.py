@@ -3,6 +3,8 @@
 The usual case is one replica under ``maxUnavailable: 1``. If its responders make the pod unready,
 Usher withdraws the eviction to bring the pod back into service, and the drain does not finish.
 
+Remedy: Set ``unhealthyPodEvictionPolicy: AlwaysAllow`` in the PDB, or through its owner.
+
 Why: the API server refuses to evict an unready pod while its PDB has no healthy pod, unless
 ``unhealthyPodEvictionPolicy`` is ``AlwaysAllow``.
 Source: pkg/registry/core/pod/storage/eviction.go of Kubernetes 1.37.2.

@@ -3,6 +3,8 @@
 Finished Evictions count too. Expect this warning on a cluster's first drain. The built-in surge and
 wait responders are exempt, unless surge is disabled.
 
+Remedy: Check that the responder is running, and that the pod spells its name correctly.
+
 Why: each responder that sends no heartbeat delays the eviction by 20 minutes.
 Source: Usher's own; ``state`` in v1alpha1/types.go for the 20 minutes.
 Admitted: a responder that has completed an eviction

@@ -2,6 +2,8 @@
 
 Such a pod was created before Usher's webhook was installed, or while it was unavailable.
 
+Remedy: Correct the pod's template or manifest, and then recreate the pod.
+
 Why: the pod's responders are unknown, so an EvictionRequest for it would be invalid.
 Source: Usher's own.
 Admitted: [{name: db.acme.io/failover, priority: 10000}]

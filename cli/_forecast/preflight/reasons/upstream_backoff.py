@@ -3,6 +3,9 @@
 That applies to a pod that does not list the wait responder. The gate then holds Kubernetes' own
 evictor, and the pod goes at the evictor's first call after the wait.
 
+Remedy: Recreate the pod with the first responder ``wait.usher.dev/policy``, or turn off Kubernetes'
+own eviction controller.
+
 Why: that evictor doubles its delay after each denied call, from 5 seconds up to 10 minutes.
 Source: pkg/controller/imperativeevictionresponder of Kubernetes 1.38.0-rc.0.
 Admitted: a held pod whose first responder is wait.usher.dev/policy

@@ -2,6 +2,8 @@
 
 The check names the pods that a policy or a responder can hold.
 
+Remedy: Unset that value, or turn off Kubernetes' own eviction controller.
+
 Why: deadlines are an extension of Usher's controller, which stands down.
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-rc.0; docs/controller.md.
 Admitted: a pod with a responder, without controller.evictionDeadline

@@ -4,6 +4,9 @@ Otherwise its policies still delay ``kubectl drain``, but an EvictionRequest ski
 applies to any pod without the wait responder, if the gate does not hold evictions in its namespace.
 ``usher drain`` and ``usher evict`` create such requests, so they stop if a policy holds the pod.
 
+Remedy: Recreate the pod with the first responder ``wait.usher.dev/policy``, or turn off Kubernetes'
+own eviction controller.
+
 Why: only Usher's controller adds ``wait.usher.dev/policy`` to an Eviction, and no wait applies once
 a responder has started.
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-rc.0; docs/controller.md.
