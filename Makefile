@@ -60,27 +60,27 @@ test-all: test test-models test-offline test-prebuilt test-nodes test-extended #
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
-format: setup
+format: setup ## Check the formatting
 	$(BIN)/ruff format --check $(CODE)
 
-lint: setup
+lint: setup ## Lint the code and the Dockerfile
 	$(BIN)/ruff check $(CODE)
 	$(BIN)/hadolint Dockerfile
 
-types: setup
+types: setup ## Check the types
 	$(BIN)/mypy
 
-layers: setup
+layers: setup ## Check the import contracts
 	$(BIN)/lint-imports
 
 # Coverage slows tests down two to five times, so it is measured only where it is enforced.
 # test_reads.py evaluates every rule thousands of times and runs without it.
-fast-tests: unit-tests rule-tests
+fast-tests: unit-tests rule-tests ## All quick tests that need no cluster
 
-unit-tests: setup
+unit-tests: setup ## Those outside tests/rules
 	$(BIN)/pytest -n auto -m "not e2e and not slow and not real_nodes" --ignore tests/rules
 
-rule-tests: setup
+rule-tests: setup ## Those in tests/rules, which must cover all of rules/
 	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
 	$(BIN)/pytest -n auto -m "not slow" tests/rules --ignore tests/rules/test_reads.py \
 		--cov=rules --cov-report=
@@ -108,21 +108,21 @@ test-prebuilt: setup ## The other end-to-end tests of .ci/run, on Kubernetes 1.3
 
 # The first three use one core, and .ci/run builds the image on the other one meanwhile.
 test-offline: FUZZ_REQUESTS = 10000
-test-offline: image-python site fuzz slow-tests
+test-offline: image-python site fuzz slow-tests ## Slow unit tests, fuzzing, the site, and the image's Python
 
 HOLD_MODELS := tests/gate/test_hold_model.py
 SWEEP := tests/sweep
 
 # The sweep and the hold models repeat a trial exactly only with the same hash seed.
-test-models: test-sweep hold-models
+test-models: test-sweep hold-models ## The failure sweep and the hold models
 
 test-sweep: setup ## Replay short scenes while each kind of API request fails
 	PYTHONHASHSEED=0 $(BIN)/pytest $(SWEEP)
 
-hold-models: setup
+hold-models: setup ## Random drains, compared with models of a hold
 	PYTHONHASHSEED=0 $(BIN)/pytest $(HOLD_MODELS)
 
-slow-tests: setup
+slow-tests: setup ## The slow tests that need no cluster
 	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
 		--ignore $(SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
 
@@ -153,7 +153,7 @@ ON_NODES = $(or $(ON_$(CLUSTER)),$(error CLUSTER must be local or kind))
 test-nodes: setup ## Build the image and test it on real kubelets (CLUSTER=local|kind)
 	$(ON_NODES) $(BIN)/pytest --verbose --durations=10 -m "not exhaustive" tests/nodes
 
-test-extended-nodes: setup
+test-extended-nodes: setup ## The extended tests on real kubelets
 	$(ON_NODES) $(BIN)/pytest --verbose -m "$(EXTENDED)" tests/nodes
 
 e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory)
@@ -179,7 +179,7 @@ test-kubernetes-1-38: binaries ## Kubernetes 1.38 with and without its eviction 
 GO_BUILD = GOGC=400 GOFLAGS="$$(go env GOFLAGS) -gcflags=all=-dwarf=false" \
 	$(BIN)/python -m tools.controlplane build
 
-binaries: setup
+binaries: setup ## Build the test clusters' programs; needs Go
 	$(GO_BUILD)
 
 fix: setup ## Format, and apply automatic lint fixes

@@ -11,6 +11,7 @@ import yaml
 
 from cli.main import usher
 from cli.reference import rule_docs
+from rules._hold.record import Phase
 from rules.catalog import GUARDS, RULES
 from rules.rule import Enforcement
 from tests.examples.shell import ROOT, page
@@ -54,6 +55,17 @@ def test_documented_make_targets_exist(path: Path) -> None:
     targets = set(re.findall(r"^([a-z][a-z0-9-]*):", MAKEFILE, re.MULTILINE))
     lines = "\n".join(re.findall(r"`make [^`]+`|^(?:\$ )?make .*", _text(path), re.MULTILINE))
     assert set(re.findall(r"\bmake ([a-z][a-z0-9-]*)", lines)) <= targets
+
+
+def test_make_help_lists_every_target() -> None:
+    without_help = re.findall(r"^([a-z][a-z0-9-]*):(?!.*(?:## |= ))", MAKEFILE, re.MULTILINE)
+    assert without_help == [], "describe these targets after '## ' in the Makefile"
+
+
+def test_manual_explains_every_phase_of_a_hold() -> None:
+    section = page("gate.md").partition("## EvictionHolds")[2].partition("\n## ")[0]
+    explained = re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)
+    assert set(explained) == {phase.value for phase in Phase if phase is not Phase.NONE}
 
 
 def test_documented_usher_flags_exist() -> None:

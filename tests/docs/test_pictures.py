@@ -1,13 +1,12 @@
 """The pictures in docs/ match the code, and have text descriptions."""
 
 import re
+from html import unescape
 from pathlib import Path
 from typing import Final
 
 import pytest
 
-from rules._hold.phases import Step, next_phase
-from rules._hold.record import Phase
 from tests.examples.shell import ROOT
 from tools.generate.pictures import pictures
 
@@ -28,15 +27,8 @@ def test_picture_is_used_on_a_page_and_loads_no_external_resource(path: Path) ->
     assert any(f".]({path.name})" in page for page in pages)
 
 
-def test_hold_picture_has_an_arrow_for_every_transition_and_no_other() -> None:
-    picture = (DOCS / "hold-phases.svg").read_text(encoding="utf-8")
-    arrows = re.findall(r'data-from="(.*?)" data-to="(.*?)"', picture)
-    drawn = [(source, target) for sources, target in arrows for source in sources.split()]
-    transitions = {
-        (source.name, target.name)
-        for source in Phase
-        for target in (next_phase(source, step) for step in Step)
-        if target is not source
-    }
-    assert sorted(drawn) == sorted(transitions)
-    assert all(f">{phase.value}</text>" in picture for phase in Phase if phase.value)
+def test_each_workload_in_the_picture_of_usher_check_has_its_protection_on_its_own_row() -> None:
+    lines = unescape((DOCS / "check.svg").read_text(encoding="utf-8")).replace("\xa0", " ")
+    last_cells = re.findall(r" held +\d\S*?(?: +([^<]*))?</text>", lines)
+    assert last_cells
+    assert all(last_cells)

@@ -23,3 +23,8 @@ def test_readme_policy_matches_the_keep_available_example():
     example = yaml.safe_load((ROOT / "examples/policies/keep-available.yaml").read_text())
     del example["spec"]["namespaceSelector"]
     assert policy == example
+
+
+def test_readme_shows_how_to_run_and_test_usher_before_it_mentions_drains():
+    opening = README.lower().partition("drain")[0]
+    assert {"make run", "make test"} <= {line.partition("  ")[0] for line in opening.splitlines()}

@@ -13,6 +13,7 @@ from xml.etree import ElementTree as ET
 import click
 import pytest
 import yaml
+from markdown import markdown
 
 from cli.main import usher
 from tests.examples.shell import ROOT
@@ -122,6 +123,23 @@ def test_code_blocks_and_nested_lists_render_as_in_markdown(site: Path) -> None:
         fences = len(re.findall(r"^ *```", source, re.MULTILINE))
         assert made.count("<pre") * 2 == fences, path
     assert re.search(r"<li>[^\n]*<ul>\n<li>", (site / "rules.html").read_text(encoding="utf-8"))
+
+
+def _unrendered_lines(html: str) -> list[str]:
+    """Return the lines of running text that start like a list item or a table row."""
+    article = html.rpartition("<article")[2].partition("</article>")[0]
+    prose = re.sub(r"<pre\b.*?</pre>", "", article, flags=re.DOTALL)
+    return re.findall(r"^(?:<p>)? *(?:\d\d?\.|[-*|]) .+", prose, re.MULTILINE)
+
+
+def test_no_list_item_or_table_row_is_merged_into_a_paragraph(site: Path) -> None:
+    assert _unrendered_lines(markdown("1. one\n\n    more\n2. two")) == ["2. two</p>"]
+    merged = [
+        f"{path.name}: {line}"
+        for path in site.rglob("*.html")
+        for line in _unrendered_lines(path.read_text(encoding="utf-8"))
+    ]
+    assert merged == [], "put a blank line before each, and nest lists by two spaces"
 
 
 def test_the_navigation_names_every_page_once() -> None:

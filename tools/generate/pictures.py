@@ -20,6 +20,8 @@ from tools.generate import check_scene, hold_picture
 from tools.generate.status_scene import overview
 
 _DOCS: Final = ROOT / "docs"
+_COLUMNS: Final = 106
+"""Enough for the longest row of ``usher check``."""
 _HEAD: Final = re.compile(r"<style>.*</defs>", re.DOTALL)
 
 
@@ -63,17 +65,17 @@ _REASONS: Final = {
 def pictures() -> dict[str, str]:
     """File in docs/ → its content."""
     return {
-        "check.svg": _terminal("check", render_check(check_scene.report()), 80),
+        "check.svg": _terminal("check", render_check(check_scene.report(), _COLUMNS)),
         "drain.svg": _drain(),
-        "hold-phases.svg": _picture(
+        "hold-clock.svg": _picture(
             960,
             hold_picture.HEIGHT,
-            "The phases and the clock of a hold",
+            "The clock of a hold",
             hold_picture.description(),
             list(hold_picture.parts()),
         ),
         "responder-states.svg": _states(),
-        "status.svg": _terminal("status", render(overview()), 100),
+        "status.svg": _terminal("status", render(overview())),
     }
 
 
@@ -138,9 +140,9 @@ def _picture(width: int, height: int, title: str, description: str, parts: list[
     return "\n".join(lines) + "\n"
 
 
-def _terminal(command: str, output: RenderableType, width: int) -> str:
+def _terminal(command: str, output: RenderableType) -> str:
     """A terminal with a command's output, in the reader's fonts."""
-    console = Console(record=True, width=width, force_terminal=True, file=StringIO())
+    console = Console(record=True, width=_COLUMNS, force_terminal=True, file=StringIO())
     console.print(output)
     text = console.export_svg(title=f"usher {command}", unique_id=command)
     return re.sub(r"@font-face \{.*?\}\s*", "", text, flags=re.DOTALL)
