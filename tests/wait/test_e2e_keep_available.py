@@ -21,8 +21,8 @@ from tests.controller.program import now_timestamp
 from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER
 from tests.controlplane import Mode
+from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page
 from tests.gate.scene import FIRST, controlled, gated, set_ready
 from tests.gate.tools import KubectlDrain, UsherDrain
 from tests.surge.bed import VALUES, Scheduler, Shop
@@ -313,7 +313,7 @@ def test_namespace_saved_after_a_drain_is_restored_as_the_manual_says(bed, tmp_p
 
 def run_step(cluster, words):
     """Run the upgrade or rollback step in the changelog that has these words."""
-    (command,) = (b for b in blocks(page("../CHANGELOG.md"), "sh") if words in b)
+    (command,) = (b for b in Answer("../CHANGELOG.md", "[0.6.0]").blocks("sh") if words in b)
     plane = cluster.plane
     path = f"{plane.binary('kubectl').parent}:{os.environ['PATH']}"
     environment = {"PATH": path, "KUBECONFIG": str(plane.kubeconfig()), "HOME": str(plane.folder)}
