@@ -7,10 +7,19 @@
 # Each base is pinned by the digest of its multi-architecture index. Update tag and digest together;
 # `docker buildx imagetools inspect IMAGE:TAG` prints the digest. Both bases need the same Python
 # minor version and Debian release, because what the first builds runs in the second.
-ARG BUILD_IMAGE=docker.io/library/python:3.13.15-slim-trixie@sha256:7c61056e61ac89e852de05f3dc6fa51a6dd2181797bceed46aa725dd7cb2cd3b
-ARG RUNTIME_IMAGE=gcr.io/distroless/python3-debian13:nonroot@sha256:83aa8d4f74a4d7f7cf2d472054139bef71a927b76c680c0f2e1021d6b1d6d732
+#
+# These arguments replace the bases. Their defaults are in the FROM lines, because buildah 1.28 skips
+# a stage that only an ARG's default names.
+ARG BUILD_IMAGE
+ARG RUNTIME_IMAGE
 
-FROM ${BUILD_IMAGE} AS build
+# Dependabot updates only the images that a FROM line spells out.
+# hadolint ignore=DL3049
+FROM docker.io/library/python:3.13.15-slim-trixie@sha256:7c61056e61ac89e852de05f3dc6fa51a6dd2181797bceed46aa725dd7cb2cd3b AS pinned-build
+# hadolint ignore=DL3049
+FROM gcr.io/distroless/python3-debian13:nonroot@sha256:83aa8d4f74a4d7f7cf2d472054139bef71a927b76c680c0f2e1021d6b1d6d732 AS pinned-runtime
+
+FROM ${BUILD_IMAGE:-pinned-build} AS build
 
 ENV PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_CACHE_DIR=1 PIP_ROOT_USER_ACTION=ignore
 
@@ -58,7 +67,7 @@ RUN /opt/usher/bin/python -m compileall -q -f --invalidation-mode unchecked-hash
     && find /opt/usher -exec touch --no-dereference --date "@${SOURCE_DATE_EPOCH}" {} +
 
 # This base has no shell, package manager or compiler.
-FROM ${RUNTIME_IMAGE}
+FROM ${RUNTIME_IMAGE:-pinned-runtime}
 
 # Nor has it bytecode for the standard library, which every process would otherwise compile and keep
 # in memory.

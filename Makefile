@@ -5,8 +5,9 @@ VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 INSTALL := pip install --quiet --disable-pip-version-check
+# Dependabot reads these flags from each lock file's header.
 LOCK := uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
-	--no-strip-extras --no-emit-index-url --no-header
+	--no-strip-extras --no-emit-index-url
 CODE := kube_usher.py rules cluster webhook controller certs cli sdk tests examples tools
 
 # Tests start hundreds of Python processes, which need the bytecode cache.
@@ -273,7 +274,7 @@ image: ## Build the image (ENGINE=podman IMAGE=registry/usher:tag); needs a cont
 		--build-arg SOURCE_DATE_EPOCH="$$(git log -1 --format=%ct)" .
 
 # The minor version is that of the Dockerfile. pyenv's shim needs PYENV_VERSION to find it.
-IMAGE_MINOR := $(shell sed -n 's|^ARG BUILD_IMAGE=.*/python:\(3\.[0-9]*\).*|\1|p' Dockerfile)
+IMAGE_MINOR := $(shell sed -n 's|^FROM .*/python:\(3\.[0-9]*\).*|\1|p' Dockerfile)
 IMAGE_PYTHON ?= python$(IMAGE_MINOR)
 IMAGE_VENV := build/python$(IMAGE_MINOR)
 image-python: export PYENV_VERSION ?= $(IMAGE_MINOR)
@@ -302,10 +303,11 @@ release: setup ## Build and check all that is published (VERSION=…); sign by K
 		--key "$(KEY)" --registry "$(REGISTRY)" --index "$(INDEX)"
 
 lock: setup ## Pin the dependencies again, with hashes
-	$(BIN)/$(LOCK) pyproject.toml -o requirements/runtime.txt
-	$(BIN)/$(LOCK) pyproject.toml --extra dev -o requirements/dev.txt
-	$(BIN)/$(LOCK) --group build -o requirements/build.txt
-	$(BIN)/$(LOCK) --group playground -c requirements/dev.txt -o requirements/playground.txt
+	$(BIN)/python -m tools.generate.requirements
+	$(BIN)/$(LOCK) requirements/runtime.in -o requirements/runtime.txt
+	$(BIN)/$(LOCK) requirements/dev.in -o requirements/dev.txt
+	$(BIN)/$(LOCK) requirements/build.in -o requirements/build.txt
+	$(BIN)/$(LOCK) requirements/playground.in -c requirements/dev.txt -o requirements/playground.txt
 
 clean: ## Remove everything that these targets made in this folder
 	rm -rf $(VENV) build site .mypy_cache .pytest_cache .ruff_cache .hypothesis .coverage*

@@ -42,20 +42,17 @@ class Stage:
 
 
 def read() -> list[Stage]:
-    """The stages, in order; bases that are arguments are replaced by their defaults."""
+    """The stages that have instructions, in order, each with the image of its default base."""
     text = (ROOT / "Dockerfile").read_text(encoding="utf-8")
-    arguments: dict[str, str] = {}
     stages: list[Stage] = []
     for instruction in _instructions(text):
         if instruction.name == "FROM":
             base, _, name = instruction.value.partition(" AS ")
-            stages.append(Stage(_filled(base, arguments), name))
+            base, images = _with_defaults(base), {each.name: each.base for each in stages}
+            stages.append(Stage(images.get(base, base), name))
         elif stages:
             stages[-1].instructions.append(instruction)
-        else:
-            name, _, value = instruction.value.partition("=")
-            arguments[name] = value
-    return stages
+    return [stage for stage in stages if stage.instructions]
 
 
 def _instructions(text: str) -> Iterator[Instruction]:
@@ -66,5 +63,5 @@ def _instructions(text: str) -> Iterator[Instruction]:
             yield Instruction(name, value.strip())
 
 
-def _filled(text: str, arguments: dict[str, str]) -> str:
-    return re.sub(r"\${(\w+)}", lambda found: arguments[found[1]], text)
+def _with_defaults(text: str) -> str:
+    return re.sub(r"\${\w+:-(.*?)}", r"\1", text)
