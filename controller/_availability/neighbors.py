@@ -12,6 +12,7 @@ from controller._availability.ties import TiedPods
 from controller._hold.pods import read_pod
 from controller.add_on import AddOnContext
 from rules._hold.order import HeldNeighbor, held_neighbor
+from rules._hold.record import Phase
 
 _ARRIVAL_SECONDS: Final = 2.5
 """A drain's first calls have all arrived after a pause of this length. kubectl retries after 5."""
@@ -44,7 +45,8 @@ class Neighbors:
             self._called.discard(key)
         elif key not in self._called:
             self._called.add(key)
-            self._arrivals[hold.spec.node] = None
+            if hold.status.phase != Phase.RELEASED:  # a new leader also sees those of old calls
+                self._arrivals[hold.spec.node] = None
 
     def clear(self) -> None:
         self._called.clear()

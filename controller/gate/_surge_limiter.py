@@ -10,7 +10,8 @@ from controller.gate._surge_line import NO_LINE, SurgeLine, without_time_in_line
 from controller.gate.queue_inputs import cached_target_pod, to_eviction_candidate
 from controller.gate.queue_planning import GateRequestUpdate, QueueAction, QueueSnapshot
 from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
-from rules._hold.record import is_recent
+from rules._hold.availability import concerns_workload
+from rules._hold.record import EvictionHold, is_recent
 from rules._hold.requests import awaits_responders
 from rules._hold.responders import has_surge_ended
 from rules.api import EvictionRequest
@@ -28,8 +29,8 @@ class SurgeLimiter:
     def __init__(self, core: AddOnContext) -> None:
         self._core = core
 
-    async def find_candidates(self, requests: Iterable[EvictionRequest]) -> set[str]:
-        """Name the queued requests that must join the line, unless their node is cordoned.
+    async def find_repelled(self, requests: Iterable[EvictionRequest]) -> set[str]:
+        """Name the queued surges whose node has a taint that counts as a cordon.
 
         Raises ClusterFailure and DecodeError.
         """
@@ -39,18 +40,26 @@ class SurgeLimiter:
             if pod is None or not self._is_uncounted_surge(request):
                 continue
             node = await waits.nodes.get(pod.value.health.node, self._core.cluster.time.now())
-            if not await waits.is_repelled(pod.key, pod.uid, node):
+            if await waits.is_repelled(pod.key, pod.uid, node):
                 names.add(request.metadata.name)
         return names
 
     def line(
-        self, state: QueueSnapshot, candidates: Collection[str], granted: Iterable[EvictionRequest]
+        self,
+        state: QueueSnapshot,
+        repelled: Collection[str],
+        granted: Iterable[EvictionRequest],
+        blocked: Iterable[EvictionRequest],
     ) -> SurgeLine:
-        """Describe the line. ``granted`` are the active requests of all namespaces."""
+        """Describe the line. ``granted`` and ``blocked`` are the requests of all namespaces.
+
+        Await nothing between reading ``state`` and this call, so that both see the same holds.
+        """
         waiting = frozenset(
             each.request.metadata.name
             for each in state.held
-            if each.request.metadata.name in candidates
+            if is_queued(each.request) and self._is_uncounted_surge(each.request)
+            if each.request.metadata.name not in repelled
             if not (each.pod.is_node_draining or each.pod.name in state.requested)
         )
         if not waiting:
@@ -60,7 +69,9 @@ class SurgeLimiter:
             pod = cached_target_pod(self._core.view, request)
             if pod and self._is_uncounted_surge(request) and self._is_running(request):
                 running[pod.value.health.node] |= {request.metadata.name}
-        return SurgeLine(waiting, running)
+        surges = filter(self._is_uncounted_surge, blocked)
+        pods = filter(None, (cached_target_pod(self._core.view, each) for each in surges))
+        return SurgeLine(waiting, running, frozenset(pod.value.health.node for pod in pods))
 
     async def reset_clocks(
         self, state: QueueSnapshot, line: SurgeLine, updates: Collection[GateRequestUpdate]
@@ -92,7 +103,7 @@ class SurgeLimiter:
         if pod is None or pod.value.health.is_deleted:
             return False
         hold = self._core.waits.holds.get(pod.key.namespace, pod.uid)
-        if hold and hold.status.workload.is_surged:
+        if hold and _may_be_surged(hold):
             return True
         responders = to_eviction_candidate(pod, self._core.cluster.time.now()).responders
         return SURGE_RESPONDER in responders
@@ -105,3 +116,9 @@ class SurgeLimiter:
             return awaits_responders(request, None)
         start = eviction.metadata.creation_timestamp or now
         return not has_surge_ended(eviction) and is_recent(DEFAULT_SURGE_TIMEOUT, start, now)
+
+
+def _may_be_surged(hold: EvictionHold) -> bool:
+    """The gate can act on the leader's answer before the leader's own cache has it."""
+    workload = hold.status.workload
+    return workload.is_surged or (concerns_workload(hold) and not workload.protection)

@@ -25,6 +25,8 @@ class SurgeLine(NamedTuple):
     """The names of one namespace's queued requests to which the limit applies."""
     running: Mapping[str, frozenset[str]]
     """By node, the names of the requests whose surges have begun, in any namespace."""
+    queued_nodes: frozenset[str] = frozenset()
+    """The nodes on which a surge of any namespace has had to wait."""
 
 
 NO_LINE: Final = SurgeLine(frozenset(), {})

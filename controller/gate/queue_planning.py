@@ -230,7 +230,7 @@ class _EvictionSlotAllocator:
         elif (blocker := self._find_blocker(held.pod) or self._backoff(held)) is not None:
             yield from _block_request(held, blocker.message)
             yield from self._preempt_idle_request(held, set(blocker.holders))
-        elif self._is_node_busy(held):
+        elif self._is_node_busy(held) or self._would_overtake_line(held):
             yield from _block_request(held, NODE_IS_BUSY.message)
         elif self._is_client_retrying(held) and not held.has_annotation(BLOCKER_ANNOTATION):
             if self._is_in_line(held):
@@ -247,6 +247,12 @@ class _EvictionSlotAllocator:
     def _is_node_busy(self, held: GatedPod) -> bool:
         others = self._line.running.get(held.node, frozenset()) - {held.request.metadata.name}
         return self._is_in_line(held) and (bool(others) or held.node in self._surging_nodes)
+
+    def _would_overtake_line(self, held: GatedPod) -> bool:
+        """A first call can be part of the round that began the last surge. A retry is not."""
+        has_retried = held.last_attempt_time > held.queued_time
+        is_new = not (has_retried or held.has_annotation(BLOCKER_ANNOTATION))
+        return is_new and self._is_in_line(held) and held.node in self._line.queued_nodes
 
     def _is_offered_to_another(self, held: GatedPod) -> bool:
         if self._is_in_line(held) and held.node in self._offered_nodes:

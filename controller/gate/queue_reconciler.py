@@ -161,10 +161,12 @@ class GateQueueReconciler:
     async def _plan(
         self, namespace: str, requests: Sequence[EvictionRequest], fresh: FreshFacts | None = None
     ) -> _Plan:
-        candidates = await self._surges.find_candidates(requests)
+        repelled = await self._surges.find_repelled(requests)
         state = await self._reader.read(namespace, requests, self._unconfirmed, fresh)
         now = self._core.cluster.time.now()
-        line = self._surges.line(state, candidates, self._granted_requests())
+        line = self._surges.line(
+            state, repelled, self._granted_requests(), self._blocked_requests()
+        )
         updates = plan_queue_updates(state, now, self._idle_timeout, line=line)
         return _Plan(state, line, list(updates))
 
@@ -173,6 +175,10 @@ class GateQueueReconciler:
             for name, request in requests.items():
                 if wants_eviction(request) or Key(namespace, name) in self._unconfirmed:
                     yield request
+
+    def _blocked_requests(self) -> Iterator[EvictionRequest]:
+        for requests in self._requests.values():
+            yield from filter(queued_reason, requests.values())
 
     def _is_current(self, request: EvictionRequest) -> bool:
         metadata = request.metadata

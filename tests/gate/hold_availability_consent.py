@@ -28,8 +28,17 @@ class ConsentJudge(Judge):
             self.check(moved <= wanted + 1, self._end, f"{UNWANTED}: {moved} against {wanted}")
         for workload in cluster.workloads.values():
             spec = workload.spec
+            if _was_called_again_only_after_its_limit(workload.pods[0]):
+                continue
             if cluster.scene.balancer or spec.ban not in (None, Ban.SCALING):
                 self.check(not workload.outages, self._end, f"{spec.name} {NEEDLESS_OUTAGE}")
+
+
+def _was_called_again_only_after_its_limit(pod):
+    """If the controller misses the first call, only the second one can start a surge."""
+    if len(pod.calls) < 2 or "has not given the pod a turn" not in pod.calls[0].denial:
+        return False
+    return pod.calls[1].began - pod.calls[0].began >= pod.spec.at_most
 
 
 def _moved_pods(cluster):

@@ -17,6 +17,7 @@ from controller._availability import plan as availability_plan
 from controller._availability import ties, workload_pass
 from controller._availability.shared_pdbs import SharedPdbs
 from controller.gate._surge_limiter import SurgeLimiter
+from controller.gate._surge_line import NO_LINE
 from controller.surge import plan as surge_plan
 from controller.surge._karpenter import marker
 from controller.surge._removal import RemovalChecker
@@ -78,6 +79,21 @@ def test_surge_wastes_no_node_or_pod_and_leaves_no_trace(seed, theme):
     assert not result.violations, result.report()
 
 
+@pytest.mark.parametrize(
+    "seed",
+    [16, 70, 54],
+    ids=["answer during the queue's reads", "answer not yet cached", "surge ends within a round"],
+)
+def test_one_round_of_calls_starts_one_surge_on_a_node_that_is_not_drained(seed):
+    result = hold_availability_model.run(seed, theme="balancer")
+    assert not result.violations, result.report()
+
+
+def test_new_leader_does_not_hold_a_tied_pod_again_that_only_its_pdb_delays():
+    result = hold_availability_model.run(152)
+    assert not result.violations, result.report()
+
+
 def test_replacement_that_becomes_ready_at_the_time_limit_is_kept():
     result = hold_availability_model.run(18, theme="rollouts")
     assert not result.violations, result.report()
@@ -122,7 +138,7 @@ def test_model_check_fails_if_surge_waits_for_a_denied_deletion(monkeypatch):
 
 
 def test_model_check_fails_if_surge_replaces_every_pod_that_a_caller_tries(monkeypatch):
-    monkeypatch.setattr(SurgeLimiter, "find_candidates", AsyncMock(return_value=set()))
+    monkeypatch.setattr(SurgeLimiter, "line", lambda *_: NO_LINE)
     assert availability_model_reports(hold_availability_consent.UNWANTED, "balancer")
 
 
