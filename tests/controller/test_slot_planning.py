@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import pytest
 
+from controller.gate._surge_line import NO_LINE, SurgeLine
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.gate.queue_planning import GatedPod, QueueSnapshot, plan_queue_updates
 from rules._hold.limits import WaitDecision
@@ -35,16 +36,30 @@ def held(name, called=0, queued=None, **marks):
     return GatedPod(request, pod(name), "node-1", NodeDrainState.NONE)
 
 
-def plan(*pods, requested="", budgets=()):
+def plan(*pods, requested="", budgets=(), line=NO_LINE):
     state = QueueSnapshot(pods, {name: pod(name) for name in requested}, budgets)
     return {
         u.request.metadata.name: u.action.name
-        for u in plan_queue_updates(state, START, IDLE_TIMEOUT)
+        for u in plan_queue_updates(state, START, IDLE_TIMEOUT, line=line)
     }
 
 
 def test_pod_that_has_been_queued_longest_gets_the_slot():
     assert plan(held("a", queued=1), held("b", queued=2)) == {"a": "BLOCK", "b": "GRANT"}
+
+
+@pytest.mark.parametrize(
+    ("waiting", "node_with_line", "action"),
+    [
+        (held("a", queued=0), "node-2", "GRANT"),
+        (held("a", queued=0), "node-1", "BLOCK"),
+        (held("a", queued=0, blocked_by="the line"), "node-1", "OFFER"),
+        (held("a", queued=30), "node-1", "GRANT"),
+    ],
+)
+def test_only_a_retry_starts_a_surge_where_others_have_had_to_wait(waiting, node_with_line, action):
+    line = SurgeLine(frozenset("a"), running={}, queued_nodes=frozenset([node_with_line]))
+    assert plan(waiting, line=line) == {"a": action}
 
 
 def test_primary_waits_while_its_standby_has_a_slot():
