@@ -12,6 +12,15 @@ def cluster(tmp_path_factory):
     return Cluster(tmp_path_factory.mktemp("home"))
 
 
+@pytest.fixture
+def restricted(cluster):
+    """Enforce that level of Pod Security in the namespace that the guides use."""
+    label = "pod-security.kubernetes.io/enforce"
+    cluster.kubectl("label", "namespace", "default", f"{label}=restricted")
+    yield
+    cluster.kubectl("label", "namespace", "default", f"{label}-")
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item):
     """Add the state of the cluster to a failure."""

@@ -18,7 +18,7 @@ GUIDE = page("responders.md")
 JOB = "examples/quick-start/job.yaml"
 
 
-def test_quick_start_from_install_to_uninstall(cluster, tmp_path):
+def test_quick_start_from_install_to_uninstall(cluster, restricted, tmp_path):
     check, protect, drain, keep_available, clean_up = blocks(PAGE, "sh")
     (image,) = Answer("install.md", "The image").blocks("sh")
     (install,) = Answer("install.md", "The chart").blocks("sh")

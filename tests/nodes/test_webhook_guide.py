@@ -9,6 +9,6 @@ pytestmark = pytest.mark.real_nodes
 
 
 @pytest.mark.exhaustive  # tests/docs runs the page on a real API server
-def test_webhook_guide_from_install_to_cleanup(cluster, tmp_path):
+def test_webhook_guide_from_install_to_cleanup(cluster, restricted, tmp_path):
     follow_guide(Terminal(cluster, tmp_path))
     assert cluster.get("validatingwebhookconfigurations")["items"] == []

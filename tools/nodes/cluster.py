@@ -11,6 +11,7 @@ from typing import Final
 from tools.binaries import binary_path
 from tools.binaries.cache import say
 from tools.controlplane import ControlPlane, Mode, ProcessError
+from tools.controlplane.identities import SUPERUSER
 from tools.controlplane.process import ChildProcess, wait_until
 from tools.nodes.layout import CONTROL_PLANE, KUBECONFIG, NODES, STATE, Node, kube_proxy_command
 from tools.nodes.shell import isolated, run
@@ -27,6 +28,8 @@ _CONTROLLERS: Final = (
     "--controllers=persistentvolume-binder-controller",
     "--controllers=taint-eviction-controller",
 )
+_ADMIN_KUBECONFIG: Final = STATE / "admin.kubeconfig"
+"""For the command. As in kind, its user is only bound to ``cluster-admin``."""
 _COREFILE: Final = f"""\
 . {{
     kubernetes cluster.local {{
@@ -48,9 +51,12 @@ def main(images: Path, cgroup_prefix: str, command: list[str]) -> int:
         "ip route add default dev nodes",  # kube-proxy only sees packets that have a route
     )
     tempfile.tempdir = str(STATE)
-    plane = ControlPlane(Mode.CRD_1_30, workloads=True, real_pods=True, extra_arguments=_APISERVER)
+    plane = ControlPlane(
+        Mode.CRD_1_30, workloads=True, real_pods=True, hardened=True, extra_arguments=_APISERVER
+    )
     plane.start()
-    _write_kubeconfig(plane)
+    _write_kubeconfig(plane, SUPERUSER, KUBECONFIG)
+    _write_kubeconfig(plane, "admin", _ADMIN_KUBECONFIG)
     (STATE / "Corefile").write_text(_COREFILE)
     processes = [
         *(_start_node(node, images, cgroup_prefix) for node in NODES),
@@ -65,7 +71,7 @@ def main(images: Path, cgroup_prefix: str, command: list[str]) -> int:
             wait_until(node.import_marker(image).exists, *processes)
     for count in range(1, len(NODES) + 1):
         wait_until(lambda count=count: _schedulable_nodes(plane) >= count, *processes)
-    environment = {"KUBECONFIG": str(KUBECONFIG), "USHER_TEST_KUBECONFIG": str(KUBECONFIG)}
+    environment = dict.fromkeys(("KUBECONFIG", "USHER_TEST_KUBECONFIG"), str(_ADMIN_KUBECONFIG))
     folders = (str(binary_path(name).parent) for name in ("kubectl-1.30", "helm"))
     environment["PATH"] = ":".join((*folders, os.environ["PATH"]))
     status = subprocess.call(command, env=os.environ | environment)
@@ -74,11 +80,11 @@ def main(images: Path, cgroup_prefix: str, command: list[str]) -> int:
     return status
 
 
-def _write_kubeconfig(plane: ControlPlane) -> None:
-    config = json.loads(plane.kubeconfig().read_text())
+def _write_kubeconfig(plane: ControlPlane, identity: str, path: Path) -> None:
+    config = json.loads(plane.kubeconfig(identity).read_text())
     config["clusters"][0]["cluster"]["server"] = f"https://{CONTROL_PLANE}:{plane.port}"
-    KUBECONFIG.touch(mode=0o600)
-    KUBECONFIG.write_text(json.dumps(config))
+    path.touch(mode=0o600)
+    path.write_text(json.dumps(config))
 
 
 def _start_node(node: Node, images: Path, cgroup_prefix: str) -> ChildProcess:
