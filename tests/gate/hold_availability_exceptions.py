@@ -77,6 +77,17 @@ def pdb_delays_neighbor(second):
     )
 
 
+def pdb_spent_on_removed_node(second):
+    """A parallel drain has removed a tied replica's node first, so the tool overrode the PDB."""
+    last = second.last_pod
+    if last is None or last.is_evicted or last.refused > second.time:
+        return False
+    return any(
+        pod.is_tied and pod.is_evicted and pod.node.is_removed and last.node.cordons.at(pod.deleted)
+        for pod in second.workload.pods
+    )
+
+
 def node_left_cordoned(second):
     """An interrupted tool has left the node cordoned, and the replacement waits for it."""
     nodes = {pod.node for pod in second.workload.pods if pod.node}
@@ -124,6 +135,7 @@ def needed_workload_down(second):
 EXCEPTIONS = (
     users_responder,
     pdb_decides,
+    pdb_spent_on_removed_node,
     node_left_cordoned,
     tool_order,
     broke_by_itself,
