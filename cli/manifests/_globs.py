@@ -1,4 +1,4 @@
-"""The patterns of ``--exclude``."""
+"""The patterns of ``--exclude`` and ``--allow-unchecked``."""
 
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
@@ -13,3 +13,10 @@ def matches_any_glob(path: str, patterns: Sequence[str]) -> bool:
         fnmatchcase(plain, pattern) or fnmatchcase(plain, f"*/{pattern}")
         for pattern in (given.rstrip("/").removeprefix("./") for given in patterns)
     )
+
+
+def is_covered_by_glob(path: str, patterns: Sequence[str]) -> bool:
+    """Whether a pattern matches a path, or one of the directories in it."""
+    if not patterns:
+        return False
+    return any(matches_any_glob(str(each), patterns) for each in (path, *Path(path).parents))

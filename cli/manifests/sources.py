@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from cli.exits import InputError
-from cli.manifests._globs import matches_any_glob
+from cli.manifests._globs import is_covered_by_glob, matches_any_glob
 from cluster.files.content import MAX_BYTES, FileError, read_stream, size_limit_message
 from rules.texts import printable
 
@@ -107,7 +107,7 @@ def search(paths: Iterable[str], excluded: Sequence[str] = ()) -> Sources:
     for path in dict.fromkeys(paths):
         if path == STANDARD_INPUT:
             files.append(Source(path))
-        elif any(matches_any_glob(str(part), excluded) for part in (path, *Path(path).parents)):
+        elif is_covered_by_glob(path, excluded):
             left_out.append(_printable_path(path))
         elif is_directory(path):
             found, skipped = _search_directory(path, excluded)

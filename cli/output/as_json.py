@@ -21,6 +21,7 @@ def render(report: Report) -> Iterator[str]:
                 "notes": report.count(Severity.NOTE),
                 "suppressed": report.suppressed,
                 "unchecked": report.unchecked,
+                "accepted": report.accepted,
             },
             "notices": [notice.message for notice in report.notices],
             "leftOut": list(report.left_out),
@@ -51,5 +52,6 @@ def _finding_json(file: FileReport, document: DocumentReport, finding: Finding) 
         "message": finding.message,
         "suppressed": finding.suppressed,
         "unchecked": finding.unchecked,
+        "accepted": finding.accepted,
         "template": document.template,
     }

@@ -29,6 +29,8 @@ def render(report: Report) -> Iterator[str]:
         command = "error" if report.is_failure(finding) else _COMMANDS[finding.severity]
         if finding.suppressed is not None:
             command, text = "notice", f"{text} (suppressed: {finding.suppressed})"
+        elif finding.accepted:
+            text = f"{text} (accepted)"
         yield f"::{command} {listed}::{_escape_data(text)}"
     for notice in report.notices:
         yield f"::{'warning' if notice.is_warning else 'notice'}::{_escape_data(notice.message)}"

@@ -109,6 +109,8 @@ def _finding_result(
     }
     if finding.suppressed is not None:
         result["suppressions"] = [{"kind": "inSource", "justification": finding.suppressed}]
+    elif finding.accepted:
+        result["suppressions"] = [{"kind": "external", "justification": "--allow-unchecked"}]
     return result
 
 

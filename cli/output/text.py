@@ -18,6 +18,8 @@ def render(report: Report) -> Iterator[str]:
         severity = click.style(finding.severity, fg=_COLORS[finding.severity], bold=True)
         if finding.suppressed is not None:
             severity = click.style(f"suppressed ({finding.suppressed})", dim=True)
+        elif finding.accepted:
+            severity = click.style("accepted", dim=True)
         subject = str(document.object)
         if document.template:
             subject = f"{subject}, from {document.template}"

@@ -99,6 +99,14 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
     fail_on_unchecked: Annotated[
         bool, Option("Exit with 1 if a file mentions Usher's API where it could not be judged.")
     ] = False
+    allow_unchecked: Annotated[
+        tuple[str, ...],
+        Option(
+            "Accept the unchecked mentions in these files, and still judge the rest of them. "
+            "A pattern as for --exclude, or '-' for standard input. May be repeated.",
+            metavar="PATTERN",
+        ),
+    ] = ()
     mutations: Mutations = tuple(MUTATIONS)
     rules_url: Annotated[
         str,

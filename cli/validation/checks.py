@@ -149,7 +149,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         """Each mention of Usher's API should be in a place where it can be judged.
 
         This is a note, which fails the run only with --fail-on-unchecked. Render the file and
-        validate the result, and skip the file with --exclude.
+        validate the result, and accept the file with --allow-unchecked.
 
         Why: an invalid value would pass in silence.
         Source: docs/validate-and-audit.md (Usher's own).

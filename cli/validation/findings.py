@@ -41,6 +41,8 @@ class Finding:
     """The reason from an ignore annotation, or None if it is not suppressed."""
     unchecked: bool = False
     """Whether it is a note about something that could not be judged."""
+    accepted: bool = False
+    """Whether it is unchecked, and ``--allow-unchecked`` covers its file."""
 
     @property
     def text(self) -> str:
@@ -138,7 +140,7 @@ class Report:
         if finding.suppressed is not None:
             return False
         if finding.unchecked:
-            return self.fails_on_unchecked
+            return self.fails_on_unchecked and not finding.accepted
         return finding.severity == Severity.ERROR or (
             self.fails_on_warnings and finding.severity == Severity.WARNING
         )
@@ -150,6 +152,11 @@ class Report:
     @property
     def unchecked(self) -> int:
         return sum(each.unchecked and each.suppressed is None for _, _, each in self.findings)
+
+    @property
+    def accepted(self) -> int:
+        """How many of the unchecked mentions were accepted."""
+        return sum(finding.accepted for _, _, finding in self.findings)
 
     @property
     def skipped(self) -> int:
@@ -171,7 +178,8 @@ class Report:
         if notes := self.count(Severity.NOTE):
             counts.insert(2, pluralize(notes, "note"))
         if self.unchecked:
-            counts.append(f"{self.unchecked} unchecked")
+            accepted = f" ({self.accepted} accepted)" if self.accepted else ""
+            counts.append(f"{self.unchecked} unchecked{accepted}")
         if self.suppressed:
             counts.append(f"{self.suppressed} suppressed")
         if self.left_out:
@@ -186,4 +194,4 @@ class Report:
             return BAD_INPUT
         if self.count(Severity.ERROR) or (self.fails_on_warnings and self.count(Severity.WARNING)):
             return VIOLATIONS
-        return VIOLATIONS if self.fails_on_unchecked and self.unchecked else CLEAN
+        return VIOLATIONS if self.fails_on_unchecked and self.unchecked > self.accepted else CLEAN

@@ -23,6 +23,7 @@ from cli.output.destinations import write_report
 from cli.rbac.authorizer import Authorizer, with_implied_groups
 from cli.rbac.reading import RbacManifests
 from cli.settings.validate import ValidateOptions
+from cli.validation._acceptance import accept_unchecked
 from cli.validation._repository.boundary import confined
 from cli.validation._repository.old import without_fragments
 from cli.validation._repository.run import RepositoryRun
@@ -56,6 +57,7 @@ def validate(options: ValidateOptions) -> int:
         RepositoryRun(files, options, settings, is_only=is_only).add_to(report)
     _log_skipped_objects(report, options)
     report.notices += notices(report, settings.identity_flags, expects_objects=not only_files)
+    accept_unchecked(report, options.allow_unchecked)
     write_report(report, options.output, quiet=options.quiet)
     return report.exit_code
 

@@ -7,7 +7,7 @@ from itertools import islice
 from pathlib import Path
 from typing import IO, Final
 
-from cli.manifests._globs import matches_any_glob
+from cli.manifests._globs import is_covered_by_glob, matches_any_glob
 from cli.manifests.sources import STANDARD_INPUT, Source, is_directory
 from cli.validation._mentions import Line, has_mention, lines_with_mentions, unchecked
 from cli.validation._repository.boundary import is_link_to_outside, real_path
@@ -29,8 +29,7 @@ def other_files(
     """Yield each regular file below the named directories that is not ``known`` or excluded."""
     seen = set(map(os.path.normpath, known))
     for argument in arguments:
-        parts = map(str, (argument, *Path(argument).parents))
-        if argument == STANDARD_INPUT or any(matches_any_glob(each, excluded) for each in parts):
+        if argument == STANDARD_INPUT or is_covered_by_glob(argument, excluded):
             continue
         if is_directory(argument):
             yield from _walk(argument, excluded, seen)
@@ -52,7 +51,7 @@ def _walk(directory: str, excluded: Sequence[str], seen: set[str]) -> Iterator[S
                 continue
             seen.add(key)
             if not is_link_to_outside(path, root) and os.path.isfile(path):  # noqa: PTH113
-                yield Source(str(Path(path)))
+                yield Source(path if key == STANDARD_INPUT else str(Path(path)))
     for failure in failures:
         if os.path.normpath(failure.filename) not in seen:
             yield Source(str(Path(failure.filename)), failure)
