@@ -1,7 +1,7 @@
 - id: usher-validate
   name: usher validate
   description: Judge Evictions, EvictionRequests and the responders that pods declare.
-  entry: usher validate
+  entry: usher validate --changed
   language: python
   types: [yaml]
   # One start for all files, instead of one for each processor.

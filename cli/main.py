@@ -4,6 +4,7 @@ Exit codes: 0 success, 1 violations, 2 bad usage or input, 3 internal or cluster
 interrupted by Ctrl-C. Servers treat Ctrl-C as a normal shutdown and exit with 0.
 """
 
+import gc
 import importlib
 import io
 import os
@@ -69,6 +70,20 @@ _OWN_NAME: Final = rf"\busher(?= ({'|'.join(_SUMMARIES)})\b)"
 """Matches ``usher`` at the start of an example command."""
 
 
+def _import_command(name: str) -> click.Command:
+    """Import a subcommand. Modules live until exit, so collecting their objects only costs time."""
+    module = f"cli.commands.{name}"
+    if module not in sys.modules:
+        gc.disable()
+        try:
+            importlib.import_module(module)
+            gc.freeze()
+        finally:
+            gc.enable()
+    command: click.Command = importlib.import_module(module).command
+    return command
+
+
 class Commands(click.Group):
     """Loads each subcommand on demand from ``cli.commands.<name>.command``."""
 
@@ -83,7 +98,7 @@ class Commands(click.Group):
             raise click.UsageError(
                 f"no command '{cmd_name}'{did_you_mean(cmd_name, _SUMMARIES)}", ctx
             )
-        command: click.Command = importlib.import_module(f"cli.commands.{cmd_name}").command
+        command = _import_command(cmd_name)
         if ctx.find_root().info_name == _PLUGIN:
             _rewrite_help_for_kubectl(command)
         return command

@@ -25,7 +25,9 @@ import kopf
 from kubernetes_asyncio import client, config
 
 NAME: Final = "db.acme.io/failover"
-GROUP, VERSION, PLURAL = "lifecycle.k8s.io", "v1alpha1", "evictions"
+GROUP: Final = "lifecycle.k8s.io"
+VERSION: Final = "v1alpha1"
+PLURAL: Final = "evictions"
 HEARTBEAT_SPACING: Final = timedelta(seconds=20)
 TURN_LIMIT: Final = timedelta(minutes=30)
 REQUEST_SECONDS: Final = 10

@@ -132,7 +132,7 @@ applies to updates of an Eviction's status. `usher explain RULE` also prints, fo
 guards, a manifest that avoids the denial."""
 _USUAL_SCOPE: Final = ("Eviction: UPDATE of status",)
 _MARKDOWN_INTRODUCTIONS: Final = {
-    "check": f"{INTRODUCTIONS['check']} In objects that do not concern Usher, `json-values` "
+    "check": f"{INTRODUCTIONS['check']} For YAML that kubectl reads, `json-values` "
     "[can be a warning](file-formats.md#yaml-and-json).",
     "reason": "What the [preflight](draining.md#preflight) can find for a pod.",
 }

@@ -12,11 +12,11 @@ from typing import IO, Final
 
 from cli.exits import InputError
 from cli.manifests._globs import is_covered_by_glob, matches_any_glob
+from cli.manifests._searched import MANIFEST_SUFFIXES, is_skipped_folder
 from cluster.files.content import MAX_BYTES, FileError, read_stream, size_limit_message
 from rules.texts import printable
 
 STANDARD_INPUT: Final = "-"
-_SUFFIXES: Final = (".yaml", ".yml", ".json")
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +112,7 @@ def search(paths: Iterable[str], excluded: Sequence[str] = ()) -> Sources:
         elif is_directory(path):
             found, skipped = _search_directory(path, excluded)
             if not found:
-                suffixes = ", ".join(f"*{suffix}" for suffix in _SUFFIXES)
+                suffixes = ", ".join(f"*{suffix}" for suffix in MANIFEST_SUFFIXES)
                 note = f", except in excluded paths: {', '.join(skipped)}" if skipped else ""
                 raise NoManifests(
                     f"{_printable_path(path)}: no {suffixes} in this directory or below{note}"
@@ -147,16 +147,13 @@ def _search_directory(directory: str, excluded: Sequence[str]) -> tuple[list[Sou
         skipped = [
             folder
             for folder in folders
-            if folder.startswith(".")
-            or folder == "node_modules"
-            or (folder == "templates" and "Chart.yaml" in names)  # Helm templates are not YAML
-            or Path(parent, folder).is_symlink()  # may form a cycle
+            if is_skipped_folder(Path(parent, folder))
             or matches_any_glob(str(Path(parent, folder)), excluded)
         ]
         folders[:] = [folder for folder in folders if folder not in skipped]
         left_out += (_printable_path(str(Path(parent, folder))) for folder in skipped)
         prefix = str(Path(parent, "_")).removesuffix("_")  # A Path for each file would be slow.
-        for path in (prefix + name for name in names if name.endswith(_SUFFIXES)):
+        for path in (prefix + name for name in names if name.endswith(MANIFEST_SUFFIXES)):
             if matches_any_glob(path, excluded):
                 left_out.append(_printable_path(path))
             elif _is_pipe_or_device(path):  # Reading it may never end.

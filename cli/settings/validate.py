@@ -35,6 +35,13 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
             metavar="GLOB",
         ),
     ] = ()
+    changed: Annotated[
+        bool,
+        Option(
+            "The files are the changed ones, as in a Git hook. Treat them as 'usher validate .' "
+            "would, so that a template among them is no error."
+        ),
+    ] = False
     old: Annotated[
         str | None,
         Option(

@@ -7,10 +7,13 @@ from functools import partial
 from typing import Final
 
 from cli.manifests.objects import Manifest
-from cli.validation._embedded import Embedded, Responders, Steps, Unknown, find_embedded
+from cli.validation import checks
+from cli.validation._embedded import Embedded, Misspelled, Responders, Steps, Unknown, find_embedded
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
+from cli.validation._misspellings import typo_message
 from cli.validation._placeholders import ANY_PLACEHOLDER, EXPRESSIONS, Placeholder, validate_around
 from cli.validation.findings import DocumentReport, Finding
+from cli.validation.reporting import field_warning
 from cli.validation.responder_declarations import FIELD, NATIVE
 from cluster.files.documents import Document
 from cluster.files.positions import json_positions
@@ -45,6 +48,10 @@ def carried_reports(
     for found in find_embedded(manifest, judged):
         if isinstance(found, Unknown):
             yield DocumentReport(1, skipped=True, findings=tuple(_unknown(manifest, found)))
+        elif isinstance(found, Misspelled):
+            message = typo_message(RESPONDERS_ANNOTATION)
+            warning = field_warning(manifest, checks.KNOWN_FIELDS, message, found.path)
+            yield DocumentReport(1, skipped=True, findings=(warning,))
         elif isinstance(found, Embedded):
             report = validate_around(placeholder, found.manifest, validate_object)
             yield _moved(report, manifest, "", found.path)

@@ -8,9 +8,11 @@ from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, nested_value, read_manifests
 from cli.validation._mentions import SCHEMA_FIELD, concerns_usher, has_mention, is_fully_parsed
-from cli.validation._placeholders import has_directives
+from cli.validation._misspellings import has_misspelling
+from cli.validation._patch_targets import UNAPPLIED_PATCH, TargetLines, own_patch_key
+from cli.validation._placeholders import has_commented_statements, has_directives
 from cli.validation.findings import ObjectName
-from cli.validation.responder_declarations import FIELD
+from cli.validation.responder_declarations import FIELD, find_responder_like_keys
 from cluster.files.documents import Document
 from cluster.files.positions import Step, format_field_path
 from rules.api import RESPONDERS_ANNOTATION, Pod
@@ -19,6 +21,8 @@ from rules.field import Path
 _NOT_APPLIED: Final = frozenset(
     {SCHEMA_FIELD, "managedFields", "kubectl.kubernetes.io/last-applied-configuration"}
 )
+_ONLY_READ: Final = frozenset({"matchConditions", "paramKind"})
+"""The fields with which admission webhooks and policies choose objects."""
 _ANNOTATION_POINTER: Final = f"/annotations/{RESPONDERS_ANNOTATION.replace('/', '~1')}"
 _is_item_pointer = re.compile(rf"/{FIELD}/(-|\d+)\Z").search
 _HELM_PARAMETER: Final = "." + RESPONDERS_ANNOTATION.replace(".", r"\.")
@@ -53,7 +57,13 @@ class Unknown(NamedTuple):
     reason: str = "Usher cannot tell what becomes of this value"
 
 
-_Found = Responders | Embedded | Unknown
+class Misspelled(NamedTuple):
+    """A string in which the responders' annotation is misspelled."""
+
+    path: Path
+
+
+_Found = Responders | Embedded | Unknown | Misspelled
 
 
 class _ChartValues(Manifest):
@@ -94,6 +104,9 @@ class _Search:
             yield from self._in_mapping(value, steps)
 
     def _in_mapping(self, value: dict[str, Any], steps: Steps) -> Iterator[_Found]:
+        patch_key = own_patch_key(value)
+        if patch_key and not has_mention(str(value[patch_key])):
+            yield Unknown(_path((*steps, patch_key)), UNAPPLIED_PATCH)
         if _is_in_objects(steps) and _is_own_object(inner := self._nested(value, steps)):
             yield Embedded(_path(steps), inner)
         elif "op" in value and (responders := _set_by_operation(value)) is not None:
@@ -102,7 +115,8 @@ class _Search:
             yield _responders(_path(steps).child("value"), value["value"])
         elif not (steps and _sets_nothing(value)):
             for key, item in value.items():
-                if key not in _NOT_APPLIED and (*steps, key) not in self._judged:
+                is_applied = key not in _NOT_APPLIED and key not in _ONLY_READ
+                if is_applied and (*steps, key) not in self._judged:
                     yield from self._in_field(key, item, steps)
 
     def _in_field(self, key: str, value: Any, parent: Steps) -> Iterator[_Found]:
@@ -127,24 +141,35 @@ class _Search:
 def _in_string(text: str, steps: Steps) -> Iterator[_Found]:
     """Read a string as YAML, since patches, chart values and manifests are often given so."""
     path = _path(steps)
-    parts = [] if has_directives(text) else list(read_manifests("string", text.encode()))
+    is_template = has_directives(text) or has_commented_statements(text)
+    parts = [] if is_template else list(read_manifests("string", text.encode()))
     documents = [
         replace(each, problems=())  # Helm accepts duplicate keys.
         for each in parts
         if isinstance(each, Manifest) and isinstance(each.value, dict | list)
     ]
     is_unknown = not is_fully_parsed(text, documents)
+    is_misspelled = False
+    if not documents or len(documents) < len(parts):
+        is_misspelled = has_misspelling(text)
+        is_unknown |= any(map(TargetLines().is_mention, text.splitlines()))
     for document in documents:
         if steps and _is_values_key(str(steps[-1])):
             yield Embedded(path, as_chart_values(document))
         elif _is_in_objects(steps) and isinstance(document.value, dict):
             yield Embedded(path, document)
         else:
+            keys = find_responder_like_keys(document.value)
+            is_misspelled |= any(has_misspelling(each.key) for each in keys)
             for found in _Search(document).below(document.value, ()):
                 if isinstance(found, Responders):
                     yield Responders(path, found.value, is_in_string=True)
+                elif isinstance(found, Misspelled):
+                    is_misspelled = True
                 else:
                     is_unknown = True
+    if is_misspelled:
+        yield Misspelled(path)
     if is_unknown:
         yield Unknown(path)
 

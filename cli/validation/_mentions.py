@@ -1,10 +1,12 @@
 """Find the strings that only Usher's API has. Each of them is judged, or listed as unchecked."""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Final, NamedTuple, TypeGuard
 
 from cli.manifests.objects import Manifest, read_manifests
+from cli.validation._misspellings import has_misspelling
+from cli.validation._patch_targets import TargetLines, may_name_own_kind
 from cli.validation.findings import Finding, Severity
 from cluster.files.documents import UnreadableDocument
 from rules.texts import printable
@@ -15,14 +17,13 @@ SCHEMA_FIELD: Final = "openAPIV3Schema"
 
 _GAP: Final = r"(?:[^\w\n]{1,8}|~1)"
 """A dot or a slash, however a language escapes it."""
-_MENTION: Final = re.compile(
-    rf"usher{_GAP}dev{_GAP}(?:v\d|eviction-responders)"
-    rf"|lifecycle{_GAP}k8s{_GAP}io{_GAP}v\d"
-    r"|viction(?:R|_r)esponders"
+_MENTIONS: Final = (
+    re.compile(rf"usher{_GAP}dev{_GAP}(?:v\d|eviction-responders)"),
+    re.compile(rf"lifecycle{_GAP}k8s{_GAP}io{_GAP}v\d"),
+    re.compile(r"viction(?:R|_r)esponders"),
 )
-_RELATED: Final = re.compile(
-    r"usher\.dev|lifecycle\.k8s\.io|evictionResponders|eviction-responders|ResponderPolicy"
-)
+"""Patterns that start with a word are many times faster than one with alternatives."""
+_RELATED: Final = ("usher.dev", "lifecycle.k8s.io", "eviction-responders")
 _QUOTE_OR_COMMENT: Final = re.compile(r""""[^"]*"|'[^']*'|["']|(?<!\S)#(?![@{])""")
 _SCHEMA_START: Final = re.compile(rf"""\s*["']?{SCHEMA_FIELD}["']?\s*[:=]""")
 _SEPARATOR: Final = re.compile(r"^(?=---(?:\s|\Z))", re.MULTILINE)
@@ -36,17 +37,19 @@ class Line(NamedTuple):
 
 
 def has_mention(text: str) -> bool:
-    return _may_have_mention(text) and _MENTION.search(text) is not None
+    return _may_have_mention(text) and any(each.search(text) for each in _MENTIONS)
 
 
 def _may_have_mention(text: str) -> bool:
-    """This is many times faster than the pattern."""
+    """This is faster than the patterns."""
     return "usher" in text or "lifecycle" in text or "esponders" in text
 
 
 def concerns_usher(text: str) -> bool:
     """Whether a text has a mention, or names one of Usher's labels, annotations or kinds."""
-    return _RELATED.search(text) is not None or has_mention(text)
+    if _may_have_mention(text) and (any(each in text for each in _RELATED) or has_mention(text)):
+        return True
+    return "ResponderPolicy" in text or may_name_own_kind(text) or has_misspelling(text)
 
 
 def unchecked(reason: str, line: int = 1, column: int = 1, field: str = "") -> Finding:
@@ -64,6 +67,7 @@ def lines_with_mentions(lines: Iterable[Line], *, is_yaml: bool) -> Iterator[int
     """Yield the number of each line with a mention, except in YAML comments and CRDs' schemas."""
     schema_indent: int | None = None
     previous = 0
+    targets = TargetLines()
     for number, text in lines:
         indent = len(text) - len(text.lstrip())
         # Comments and the directives of a template can have any indentation.
@@ -71,15 +75,22 @@ def lines_with_mentions(lines: Iterable[Line], *, is_yaml: bool) -> Iterator[int
         if schema_indent is not None and (indent > schema_indent or not is_field):
             continue
         schema_indent = indent if _SCHEMA_START.match(text) else None
-        is_candidate = schema_indent is None and number != previous and has_mention(text)
-        if is_candidate and (not is_yaml or has_mention(_without_comment(text))):
+        if schema_indent is not None or number == previous:
+            continue
+        content = _without_comment(text) if is_yaml and "#" in text else text
+        if targets.is_mention(content) or has_mention(content) or has_misspelling(content):
             previous = number
             yield number
 
 
+def is_readable(part: Manifest | UnreadableDocument) -> TypeGuard[Manifest]:
+    """Whether kubectl and Helm can read a document."""
+    return isinstance(part, Manifest) and all(each.kubectl_accepts for each in part.problems)
+
+
 def is_fully_parsed(text: str, parts: Sequence[Manifest | UnreadableDocument]) -> bool:
-    """Whether the flawless documents among ``parts`` have every mention of a YAML text."""
-    values = [each.value for each in parts if isinstance(each, Manifest) and not each.problems]
+    """Whether the readable documents among ``parts`` have every mention of a YAML text."""
+    values = [each.value for each in parts if is_readable(each)]
     parsed = count_mentions(str(values))
     if count_mentions(text) <= parsed:
         return True
@@ -87,19 +98,30 @@ def is_fully_parsed(text: str, parts: Sequence[Manifest | UnreadableDocument]) -
     return sum(count_mentions(_without_comment(each)) for each in lines) <= parsed
 
 
-def unparsed_lines(text: str) -> Iterator[int]:
-    """Yield the lines with mentions in the documents that lose some of them when parsed."""
+def split_documents(text: str) -> Iterator[tuple[range, str]]:
+    """Yield the line numbers and the text of each YAML document."""
     first = 1
-    for document in _SEPARATOR.split(text):
-        if has_mention(document):
+    for document in filter(None, _SEPARATOR.split(text)):
+        end = first + document.removesuffix("\n").count("\n") + 1
+        yield range(first, end), document
+        first = end
+
+
+def unparsed_lines(text: str, dropped: Collection[int] = ()) -> Iterator[int]:
+    """Yield the lines with mentions in the documents that lose some of them when parsed.
+
+    A document with one of the ``dropped`` lines loses them all.
+    """
+    for lines, document in split_documents(text):
+        if concerns_usher(document):
             parts = list(read_manifests("document", document.encode(), nulls=True))
-            if not is_fully_parsed(document, parts):
-                yield from lines_with_mentions(numbered(document, first), is_yaml=True)
-        first += document.count("\n")
+            is_read = all(map(is_readable, parts)) and not any(each in lines for each in dropped)
+            if not (is_read and is_fully_parsed(document, parts)):
+                yield from lines_with_mentions(numbered(document, lines.start), is_yaml=True)
 
 
 def count_mentions(text: str) -> int:
-    return len(_MENTION.findall(text)) if _may_have_mention(text) else 0
+    return sum(len(each.findall(text)) for each in _MENTIONS) if _may_have_mention(text) else 0
 
 
 def _without_comment(line: str) -> str:

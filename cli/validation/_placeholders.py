@@ -4,11 +4,15 @@ import copy
 import json
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
+from functools import reduce
+from operator import getitem
 from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
 from cli.validation import checks
+from cli.validation._mentions import concerns_usher
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cluster.files.positions import Step
 from rules.field import ErrorType
@@ -39,7 +43,7 @@ class Placeholder(NamedTuple):
 _TEXT: Final = r"(?s:(?!\{\{|\{%|\{#|<%).)*?"
 _EXPRESSION: Final = "|".join(
     (
-        rf"\$?\{{\{{{_TEXT}\}}\}}",
+        rf"\$?\{{\{{(?!\{{){_TEXT}\}}\}}",
         rf"\{{[%#]{_TEXT}[%#]\}}",
         rf"<%{_TEXT}%>",
         r"<<[^<>\n]+>>",
@@ -63,6 +67,13 @@ _REASON: Final = "this value has a placeholder"
 EXPRESSIONS: Final = Placeholder(re.compile(_EXPRESSION), _REASON, can_be_syntax=True)
 ANY_PLACEHOLDER: Final = EXPRESSIONS._replace(pattern=re.compile(f"{_EXPRESSION}|{_MARKER}"))
 _DIRECTIVE: Final = re.compile(r"(?:^|[:-] ) *#(?:@ |@\w+/|\{\w)", re.MULTILINE)
+_CONTROL_WORD: Final = r"(?:if|else|elif|end|endif|endfor|for|range|with)\b"
+_COMMENTED_STATEMENT: Final = re.compile(
+    r"(?<!\S)#++[ \t]*+(?:\{[{%#]|<%|%\{"
+    rf"|[%@] ?{_CONTROL_WORD}"
+    rf"|.{{0,200}}?(?:\{{[{{%]|<[%<]|%\{{|\[[\[%]|\(\()[-~+]? *{_CONTROL_WORD})"
+)
+"""A comment that starts with an expression, or has a condition or a loop. Prose has neither."""
 _STATEMENT: Final = re.compile(r"^[ \t]*(?:% |@\w)[^\r\n]*", re.MULTILINE)
 """YAML reserves these characters, so such a line can only be meant for a template engine."""
 _TAG: Final = re.compile(r"(?<=[:\-,\[] )![A-Za-z][\w:/.]*(?=\s)")
@@ -70,18 +81,42 @@ _TAG: Final = re.compile(r"(?<=[:\-,\[] )![A-Za-z][\w:/.]*(?=\s)")
 
 def has_directives(text: str) -> bool:
     """Whether a YAML text has placeholders in the form of comments, which parsing would drop."""
-    if "#@" not in text and "#{" not in text:
+    return ("#@" in text or "#{" in text) and _is_outside_strings(_DIRECTIVE, text)
+
+
+def has_commented_statements(text: str) -> bool:
+    """Whether a YAML text has comments with which a template adds, drops or repeats lines."""
+    return "#" in text and _is_outside_strings(_COMMENTED_STATEMENT, text)
+
+
+def _is_outside_strings(pattern: re.Pattern[str], text: str) -> bool:
+    count = len(pattern.findall(text))
+    if not count:
         return False
     parts = (each for each in read_manifests("text", text.encode()) if isinstance(each, Manifest))
     in_strings = "\n".join(string for each in parts for _, string in _strings(each.value, ()))
-    return len(_DIRECTIVE.findall(text)) > len(_DIRECTIVE.findall(in_strings))
+    return count > len(pattern.findall(in_strings))
 
 
-def without_placeholders(text: str) -> str:
+def with_tags_as_placeholders(manifest: Manifest) -> Manifest:
+    """Put a placeholder for each value with a custom tag, unless a mention would be lost."""
+    tagged = [each.steps for each in manifest.problems if each.custom_tag and each.steps]
+    if not tagged:
+        return manifest
+    value = copy.deepcopy(manifest.value)
+    for *parents, last in tagged:
+        with suppress(LookupError, TypeError):  # Something else has replaced the value.
+            parent = reduce(getitem, parents, value)
+            if not concerns_usher(str(parent[last])):
+                parent[last] = "{{ tag }}"
+    return replace(manifest, value=value)
+
+
+def without_placeholders(text: str, word: str) -> str:
     """Put a word in the place of each placeholder, and drop YAML tags. The lines stay in place."""
     marked = ANY_PLACEHOLDER.pattern.sub(lambda found: "\0" + "\n" * found[0].count("\n"), text)
     without_statements = re.sub(r"(?m)^[ \t\0]+(?=\r?$)", "", _STATEMENT.sub("", marked))
-    return _TAG.sub("", without_statements).replace("\0", "0")
+    return _TAG.sub("", without_statements).replace("\0", word)
 
 
 def validate_around(
@@ -166,15 +201,25 @@ def _is_in_placeholder(placeholder: Placeholder, manifest: Manifest, finding: Fi
     search = placeholder.pattern.search
     if finding.rule == checks.KNOWN_FIELDS:
         return placeholder.can_be_syntax and search(finding.field) is not None
-    if search(string_at(manifest.value, finding.field)[1]):
+    is_missing = manifest.field_position(finding.field) is manifest.field_position(
+        finding.field.rpartition(".")[0]
+    )
+    may_be_supplied = is_missing and _has_placeholder_key(placeholder, manifest, finding.field)
+    if may_be_supplied or search(string_at(manifest.value, finding.field)[1]):
         return True
-    if finding.type == ErrorType.REQUIRED:  # A placeholder among the keys may stand for the field.
-        members = manifest.field_position(finding.field).members
-        return placeholder.can_be_syntax and isinstance(members, dict) and any(map(search, members))
+    if finding.type == ErrorType.REQUIRED:
+        return _has_placeholder_key(placeholder, manifest, finding.field)
     # The rules' own words can have brackets too, so the document must have what they quote.
     written = json.dumps(manifest.value, ensure_ascii=False).replace("\\", "")
     quoted = placeholder.pattern.findall(finding.message.replace("\\", ""))
     return any(each in written for each in quoted)
+
+
+def _has_placeholder_key(placeholder: Placeholder, manifest: Manifest, field: str) -> bool:
+    """Whether a placeholder among the keys of its parent may stand for a missing field."""
+    members = manifest.field_position(field).members
+    keys = members if placeholder.can_be_syntax and isinstance(members, dict) else ()
+    return any(map(placeholder.pattern.search, keys))
 
 
 def _follows_from_removal(finding: Finding, removed_field: str) -> bool:

@@ -5,41 +5,41 @@ from dataclasses import replace
 from typing import Any
 
 from cli.manifests.objects import Manifest
+from cli.validation._mentions import concerns_usher
+from cli.validation._patch_targets import OWN_KINDS
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import yaml_to_json_findings
 from cli.validation.responder_declarations import FIELD, pod_template_paths
+from cluster.files.yaml_values import DocumentError
 from rules.api import Pod
-from rules.decode import KIND_SCHEMAS
 from rules.request_metadata import ANNOTATION_PREFIX
-
-OWN_KINDS = tuple(kind for (_, _, kind), schema in KIND_SCHEMAS.items() if schema.model is not Pod)
 
 
 def yaml_flaw_findings(manifest: Manifest) -> Iterator[Finding]:
-    """Report an object's YAML flaws. Those that kubectl accepts fail only Usher's own objects."""
+    """Report an object's YAML flaws. One that kubectl accepts fails only if Usher loses a value."""
     if not manifest.problems:
         return
-    is_concerned = manifest.value is None or _concerns_usher(manifest)
-    is_workload = manifest.kind_schema is not None
-    if not (is_concerned or is_workload or pod_template_paths(manifest)):
-        return
+    is_read = manifest.value is None or _has_usher_key(manifest.value)
+    is_mentioned = concerns_usher(str(manifest.value))
+    is_known = manifest.kind_schema is not None
+    is_workload = is_known or bool(pod_template_paths(manifest))
     for problem, finding in zip(manifest.problems, yaml_to_json_findings(manifest), strict=True):
-        if is_concerned or (is_workload and not problem.kubectl_accepts):
+        is_refused = (is_read or is_known) and not problem.kubectl_accepts
+        if is_refused or _overwrites_usher_value(manifest, problem):
             yield finding
-        else:
+        elif is_workload or (problem.duplicate_key and is_mentioned):
             yield replace(finding, severity=Severity.WARNING, broken=False)
 
 
-def _concerns_usher(manifest: Manifest) -> bool:
-    """Whether Usher reads the object, or would if a duplicate key had not overwritten a value."""
+def _overwrites_usher_value(manifest: Manifest, problem: DocumentError) -> bool:
+    """Whether a duplicate key discards something that Usher would have read."""
+    if not problem.duplicate_key:
+        return False
     if manifest.kind_schema is not None and manifest.kind_schema.model is not Pod:
         return True
-    for problem in manifest.problems:
-        if problem.duplicate_key == "kind" and problem.overwritten in OWN_KINDS:
-            return True
-        if _has_usher_key({problem.duplicate_key: problem.overwritten}):
-            return True
-    return _has_usher_key(manifest.value)
+    if problem.duplicate_key in ("apiVersion", "kind") and not problem.steps:
+        return problem.overwritten in OWN_KINDS or _has_usher_key(manifest.value)
+    return FIELD in problem.steps or _has_usher_key({problem.duplicate_key: problem.overwritten})
 
 
 def _has_usher_key(value: Any) -> bool:

@@ -18,6 +18,8 @@ from cli.validation._carried import LIST_ROOT, carried_placeholder, carried_repo
 from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
 from cli.validation._embedded import Steps, is_pattern
 from cli.validation._mentions import CHECKED_MENTIONS, count_mentions, unchecked
+from cli.validation._misspellings import has_misspelling
+from cli.validation._patch_targets import may_name_own_kind
 from cli.validation._placeholders import validate_around
 from cli.validation._template_paths import steps_of
 from cli.validation._yaml_flaws import yaml_flaw_findings
@@ -58,6 +60,7 @@ SEVERITIES: Final = {
     Enforcement.AUDIT: Severity.NOTE,
 }
 _NOTHING_STORED: Final = StoredObjects(())
+_LOCAL_CONFIG: Final = "config.kubernetes.io/local-config"
 _UID: Final = "spec.target.pod.uid"
 _RESPONDER_FIELDS: Final = (("spec", FIELD), ("metadata", "annotations", RESPONDERS_ANNOTATION))
 
@@ -182,9 +185,12 @@ def _validate_known_kind(
 
 def _has_other_mentions(manifest: Manifest, schema: KindSchema) -> bool:
     """Whether an object mentions more than its type or its responders. Most do not."""
-    count = count_mentions(str(manifest.value))
+    text = str(manifest.value)
+    count = count_mentions(text)
     if schema.model is not Pod:
         return count > 1
+    if has_misspelling(text) or may_name_own_kind(text):
+        return True
     return count > 0 and count > len(list(declared_responders(manifest.value, schema.root)))
 
 
@@ -261,8 +267,11 @@ def _carried_reports(
     judged: set[Steps] = {
         (*steps_of(root), *field) for root in roots for field in _RESPONDER_FIELDS
     }
-    if manifest.kind_schema is not None or manifest.name.kind == "EvictionHold":
+    is_never_applied = manifest.annotations.get(_LOCAL_CONFIG) == "true"
+    if manifest.kind_schema is not None or manifest.name.kind == "EvictionHold" or is_never_applied:
         judged.add(("apiVersion",))
+    if manifest.name.kind == "ValidatingAdmissionPolicy":  # It cannot change an object.
+        judged.add(("spec",))
     others = settings.for_other_objects()
     reports = carried_reports(
         manifest,

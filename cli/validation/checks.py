@@ -38,10 +38,10 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     JSON_VALUES: (
         """A YAML document must convert to exactly one JSON object.
 
-        Why: the API uses JSON. Duplicate keys, non-string keys, tags, NaN, cyclic or
+        Why: the API uses JSON. Duplicate keys, non-string keys, custom tags, NaN, cyclic or
         exploding aliases and more than 100 levels are dropped, changed or refused on the way.
         Source: sigs.k8s.io/yaml, and the strict decoding of API servers.
-        Admitted: anchors, aliases and merge keys
+        Admitted: anchors, aliases, merge keys and YAML's own tags
         Refused: {intent: Eviction, intent: Withdrawn}; a list of objects without {kind: List}
         """,
         Enforcement.DENY,

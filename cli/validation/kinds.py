@@ -36,7 +36,8 @@ def check_kind(manifest: Manifest) -> Iterator[Finding]:
         versions = [f"{g}/{v}".removeprefix("/") for g, v, k in KIND_SCHEMAS if k == kind]
         if versions and _has_object_fields(manifest.value):
             message = f"apiVersion must be set, for example to '{versions[0]}'"
-            yield field_input_error(manifest, checks.KNOWN_KIND, message)
+            path = Path("apiVersion" if manifest.value.get("apiVersion") else "")
+            yield field_input_error(manifest, checks.KNOWN_KIND, message, path)
     elif group in _API_VERSIONS and kind != "EvictionHold":  # only Usher writes those
         yield _unknown_version_or_kind(manifest, group)
     elif meant := _suggest_api_group(group, kind):

@@ -6,12 +6,12 @@ is searched, including those without rules.
 
 import re
 from collections.abc import Iterator, Mapping
-from difflib import SequenceMatcher
 from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, nested_value
 from cli.suggestions import did_you_mean
 from cli.validation import checks
+from cli.validation._misspellings import has_misspelling, has_similar_spelling, typo_message
 from cli.validation._placeholders import ANY_PLACEHOLDER
 from cli.validation._template_paths import PodTemplatePath, steps_of
 from cli.validation.findings import Finding, Severity
@@ -51,8 +51,6 @@ _SWITCHES: Final = (
     Path("metadata.labels").key(f"{ANNOTATION_PREFIX}fail-closed"),
 )
 """What people set to "true". The surge label is left out, because the webhook also checks it."""
-_TYPO_SIMILARITY: Final = 0.85
-"""The similarity that makes a key a typo. The real field ``targetResponders`` scores 0.7."""
 _is_placeholder = ANY_PLACEHOLDER.pattern.search
 _is_candidate_key = re.compile("usher|evict|respon", re.IGNORECASE).search
 
@@ -72,7 +70,7 @@ class ManifestKey(NamedTuple):
 
     @property
     def is_annotation(self) -> bool:
-        return self.parent.endswith("annotations")
+        return self.parent.lower().endswith("annotations")
 
 
 def pod_template_paths(manifest: Manifest) -> tuple[Path, ...]:
@@ -141,7 +139,7 @@ def annotations_outside_pods(
     for mention in found:
         if (
             mention.key == RESPONDERS_ANNOTATION
-            and mention.parent.lower().endswith("annotations")
+            and mention.is_annotation
             and mention.path not in in_templates
             and isinstance(mention.value, str)
             and (with_placeholders or not _is_placeholder(mention.value))
@@ -203,10 +201,9 @@ def _check_spelling_and_location(
     for mention in found:
         if mention.path in valid_paths:
             continue
-        if _is_typo(mention, roots):
-            severity = Severity.ERROR if strict and not mention.is_annotation else Severity.WARNING
-            meant = RESPONDERS_ANNOTATION if mention.is_annotation else FIELD
-            message = f"has no effect: unknown key; did you mean '{meant}'?"
+        if meant := _meant_key(mention, roots):
+            severity = Severity.ERROR if strict and meant == FIELD else Severity.WARNING
+            message = typo_message(meant)
             yield field_finding(
                 manifest, checks.KNOWN_FIELDS, message, mention.path, severity=severity
             )
@@ -230,19 +227,22 @@ def _is_mistyped_switch(mention: ManifestKey) -> bool:
     )
 
 
-def _is_typo(mention: ManifestKey, roots: tuple[Path, ...]) -> bool:
-    """Whether the key is a misspelling of the responder field or annotation."""
+def _meant_key(mention: ManifestKey, roots: tuple[Path, ...]) -> str | None:
+    """Return the responder field or annotation, if the key is a misspelling of it."""
     key = mention.key
     if key in (FIELD, *_ANNOTATIONS):
-        return False
-    if mention.is_annotation:
-        return _has_similar_spelling(key, RESPONDERS_ANNOTATION)
+        return None
+    may_be_annotation = mention.is_annotation or "/" in key
+    if has_misspelling(key) or (
+        may_be_annotation and has_similar_spelling(key, RESPONDERS_ANNOTATION)
+    ):
+        return RESPONDERS_ANNOTATION
+    if mention.parent.endswith("annotations"):
+        return None
     in_pod = any(mention.parent == root.child("spec") for root in roots)
-    return _has_similar_spelling(key, FIELD) or (in_pod and "respond" in key.lower())
-
-
-def _has_similar_spelling(key: str, name: str) -> bool:
-    return SequenceMatcher(None, key.lower(), name.lower()).ratio() >= _TYPO_SIMILARITY
+    return (
+        FIELD if has_similar_spelling(key, FIELD) or (in_pod and "respond" in key.lower()) else None
+    )
 
 
 def _is_unknown_annotation(manifest: Manifest, mention: ManifestKey) -> bool:

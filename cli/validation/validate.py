@@ -1,21 +1,13 @@
 """Validate the manifests named on the command line, and write the report."""
 
+import atexit
 import gc
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from pathlib import PurePath
 
 import click
 
-from cli.manifests.sources import (
-    STANDARD_INPUT,
-    NoManifests,
-    Source,
-    Sources,
-    find_sources,
-    is_directory,
-    search,
-)
+from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
 from cli.manifests.stored import StoredObjects
 from cli.options import is_on_command_line
 from cli.output._log_lines import inert_with_position
@@ -25,9 +17,9 @@ from cli.rbac.reading import RbacManifests
 from cli.settings.validate import ValidateOptions
 from cli.validation._acceptance import accept_unchecked
 from cli.validation._repository.boundary import confined
+from cli.validation._repository.inputs import find_inputs
 from cli.validation._repository.old import without_fragments
 from cli.validation._repository.run import RepositoryRun
-from cli.validation._repository.scan import other_files, scan
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice, Report
 from cli.validation.notices import notices
@@ -39,22 +31,21 @@ from rules.request import Operation, User
 
 def validate(options: ValidateOptions) -> int:
     """Run ``usher validate`` and return its exit code."""
-    paths = options.paths
-    sources = _search(options)
-    files = list(confined(sources.files, paths))
+    inputs = find_inputs(options)
     report = Report(
         now=options.now or clock.now(),
-        left_out=sources.left_out,
+        left_out=inputs.left_out,
         fails_on_warnings=options.fail_on_warnings,
         fails_on_unchecked=options.fail_on_unchecked,
         rules_url=options.rules_url,
     )
-    only_files = all(path != STANDARD_INPUT and not is_directory(path) for path in paths)
-    stored = _read_old_objects(options.old, report, only_files=only_files)
-    settings = _validation_settings(options, report, stored, sources.files)
-    is_only = only_files and len(sources.files) == 1
+    only_files = inputs.has_only_files
+    only_named_files = only_files and not options.changed
+    stored = _read_old_objects(options.old, report, only_files=only_named_files)
+    settings = _validation_settings(options, report, stored, inputs.manifests)
+    is_only = only_named_files and len(inputs.manifests) == 1
     with _rare_garbage_collection():
-        RepositoryRun(files, options, settings, is_only=is_only).add_to(report)
+        RepositoryRun(inputs, options, settings, is_only=is_only).add_to(report)
     _log_skipped_objects(report, options)
     report.notices += notices(report, settings.identity_flags, expects_objects=not only_files)
     accept_unchecked(report, options.allow_unchecked)
@@ -62,25 +53,10 @@ def validate(options: ValidateOptions) -> int:
     return report.exit_code
 
 
-def _search(options: ValidateOptions) -> Sources:
-    """Find the manifests. A directory needs none if its other files mention Usher's API."""
-    files: list[Source] = []
-    left_out: list[str] = []
-    for path in dict.fromkeys(options.paths):
-        try:
-            found = search([path], options.exclude)
-        except NoManifests:
-            if not any(map(scan, other_files([path], options.exclude, ()))):
-                raise
-        else:
-            files += found.files
-            left_out += (each for each in found.left_out if PurePath(each).name != ".git")
-    return Sources(tuple(files), tuple(left_out))
-
-
 @contextmanager
 def _rare_garbage_collection() -> Iterator[None]:
     """A run keeps all that it parses, so frequent collections would only cost time."""
+    atexit.register(gc.freeze)  # Python would collect it all once more before it exits.
     thresholds = gc.get_threshold()
     gc.set_threshold(200_000)
     try:

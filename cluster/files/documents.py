@@ -42,7 +42,7 @@ _whole_float = re.compile(r"(?:\.0+|[eE]\+?\d+)\s*[,}\]]")
 _unusual_space = re.compile(r"[\xa0\u2000-\u200b\u202f\u3000]")
 _HELM_SOURCE_COMMENT = re.compile(r"^# Source: (\S.*)\n(?:[ \t]*(?:#.*)?\n)*", re.MULTILINE)
 """The comment in which Helm names the template of each rendered document."""
-_not_yaml = re.compile(r"[^\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_not_yaml = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufffe\uffff]")
 """Characters that YAML forbids (YAML 1.2 § 5.1)."""
 
 

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import yaml
 
+from cluster.files._tags import MERGE_TAG, is_custom_tag, parse_tagged_scalar, short_tag
 from cluster.files.positions import SourcePosition, Step, format_field_path
 from cluster.files.scalars import parse_yaml_scalar
 from rules.decode import MAX_DEPTH
@@ -24,7 +25,6 @@ ALIAS_LIMIT: Final = (
 )
 DEPTH_LIMIT: Final = f"must not nest deeper than {MAX_DEPTH} levels"
 
-_STRING_TAG: Final = "tag:yaml.org,2002:str"
 MERGE: Final = "<<"
 """Merges the keys of a mapping, or of several, into this one (YAML 1.1 type repository)."""
 
@@ -42,6 +42,8 @@ class DocumentError:
     """The earlier value of the duplicate key."""
     kubectl_accepts: bool = False
     """Whether kubectl converts the document to JSON anyway."""
+    custom_tag: str = ""
+    """The tag of the value at ``steps``, which only another tool understands."""
 
     @property
     def path(self) -> str:
@@ -162,8 +164,7 @@ class _DocumentBuilder:
 
     def _start_collection(self, value: Any, members: Any, event: yaml.CollectionStartEvent) -> None:
         place = self._position_of(event)
-        if event.tag is not None:
-            self._reject_tag(event.tag, place)
+        self._report_custom_tag(event.tag, place)
         if len(self._frames) >= MAX_DEPTH:
             raise _InvalidDocument(DEPTH_LIMIT)
         if self._expects_key:
@@ -181,20 +182,21 @@ class _DocumentBuilder:
     def _add_scalar(self, event: yaml.ScalarEvent) -> None:
         place = self._position_of(event)
         plain = event.implicit[0]
-        if event.tag not in (None, _STRING_TAG):
-            self._reject_tag(event.tag, place)
-        if self._expects_key and plain and event.value == MERGE:
+        self._report_custom_tag(event.tag, place)
+        if self._expects_key and event.value == MERGE and (plain or event.tag == MERGE_TAG):
             self._frames[-1].merging = True
             return
         value: Any = event.value
         size = 1 + len(value) // _CHARACTERS_PER_VALUE
-        if plain and not (self._as_text and self._frames):
+        if (plain or event.tag) and not (self._as_text and self._frames):
             try:
-                value = parse_yaml_scalar(event.value)
+                value = (
+                    parse_tagged_scalar(event.tag, value) if event.tag else parse_yaml_scalar(value)
+                )
             except ValueError as error:
                 self._report_problem(str(error), place)
         if self._expects_key:
-            self._add_key(value, event.value, place)
+            self._add_key(value, value if isinstance(value, str) else event.value, place)
             if event.anchor is not None:
                 self._anchors[event.anchor] = _AnchoredValue(value, place, size, 0)
             return
@@ -219,13 +221,13 @@ class _DocumentBuilder:
         anchored = self._anchors.get(event.anchor or "")
         if anchored is None:
             raise _InvalidDocument(f"the alias '*{event.anchor}' must name an anchor before it")
-        if self._expects_key and not isinstance(anchored.value, str):
+        if self._expects_key and not isinstance(anchored.value, str | int | float):
             raise _InvalidDocument("a key must be a string, not an alias of another value")
         self.expanded += anchored.size
         if self.expanded > MAX_VALUES or len(self._frames) + anchored.height > MAX_DEPTH:
             raise _InvalidDocument(ALIAS_LIMIT)
         if self._expects_key:
-            self._add_key(anchored.value, anchored.value, place)
+            self._add_key(anchored.value, str(anchored.value), place)
             return
         place.members = anchored.place.members
         place.text, place.text_line = anchored.place.text, anchored.place.text_line
@@ -257,10 +259,10 @@ class _DocumentBuilder:
     def _apply_merge_key(self, frame: _OpenMapOrList, value: Any, place: SourcePosition) -> None:
         # As kubectl does: keys that follow win over merged ones, merged ones over those before;
         # in a list of mappings the first one wins.
-        sources = [(value, place)] if isinstance(value, dict) else []
+        sources = [(value, place)]
         if isinstance(value, list) and isinstance(place.members, list):
             sources = list(zip(value, place.members, strict=True))[::-1]
-        if not sources or not all(isinstance(source, dict) for source, _ in sources):
+        if not all(isinstance(source, dict) for source, _ in sources):
             self._report_problem("'<<' must merge an object or a list of objects", place)
             return
         for source, source_place in sources:
@@ -278,10 +280,11 @@ class _DocumentBuilder:
         else:
             frame.value[key] = value
 
-    def _reject_tag(self, tag: str, place: SourcePosition) -> None:
-        short = tag.replace("tag:yaml.org,2002:", "!!")
-        message = f"must be plain JSON values, without the tag {short}"
-        self._report_problem(message, place, kubectl_accepts=True)
+    def _report_custom_tag(self, tag: str | None, place: SourcePosition) -> None:
+        if tag is not None and is_custom_tag(tag):
+            message = f"must be plain JSON values, without the tag {short_tag(tag)}"
+            of_value = "" if self._expects_key else tag
+            self._report_problem(message, place, kubectl_accepts=True, custom_tag=of_value)
 
     def _report_problem(
         self,
@@ -290,6 +293,7 @@ class _DocumentBuilder:
         duplicate_key: str = "",
         *,
         kubectl_accepts: bool = False,
+        custom_tag: str = "",
     ) -> None:
         keys = (
             frame.key if isinstance(frame.value, dict) else len(frame.value)
@@ -306,6 +310,7 @@ class _DocumentBuilder:
                 duplicate_key,
                 overwritten,
                 kubectl_accepts,
+                custom_tag,
             )
         )
 

@@ -8,7 +8,9 @@ EXAMPLES = ROOT / "examples"
 
 
 def test_examples_outside_the_invalid_folder_are_valid(usher):
-    run = usher("validate", "--fail-on-warnings", "--exclude", "invalid", EXAMPLES)
+    run = usher(
+        "validate", "--fail-on-warnings", "--fail-on-unchecked", "--exclude", "invalid", EXAMPLES
+    )
     assert run.exit_code == 0, run.stdout + run.stderr
 
 

@@ -161,7 +161,7 @@ def test_keyboard_interrupt_exits_130(usher: Usher, monkeypatch: pytest.MonkeyPa
     def interrupt(*_: Any, **__: Any) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(validate, "search", interrupt)
+    monkeypatch.setattr(validate, "find_inputs", interrupt)
     assert usher("validate", "a.yaml").exit_code == 130
 
 

@@ -91,6 +91,7 @@ def test_json_report_has_the_expected_keys_and_findings(usher: Usher) -> None:
         "message": report["findings"][0]["message"],
         "suppressed": None,
         "unchecked": False,
+        "accepted": False,
         "template": "",
     }
     assert report["findings"][-1] | {"message": ""} == {
@@ -107,6 +108,7 @@ def test_json_report_has_the_expected_keys_and_findings(usher: Usher) -> None:
         "message": "",
         "suppressed": None,
         "unchecked": False,
+        "accepted": False,
         "template": "",
     }
 

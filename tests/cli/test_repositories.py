@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.cli.gitops.runs import validate, write
+
 POLICY = """\
 apiVersion: usher.dev/v1alpha1
 kind: ResponderPolicy
@@ -50,12 +52,6 @@ spec: {path: ./apps, postBuild: {substitute: {WAIT: 1h}}}
 """
 
 
-def write(files):
-    for name, text in files.items():
-        Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_text(text, encoding="utf-8")
-
-
 def write_base(text, folder="base"):
     write({f"{folder}/kustomization.yaml": "resources: [db.yaml]\n", f"{folder}/db.yaml": text})
 
@@ -69,23 +65,21 @@ def inline_patch(kind, patch):
     return f"patches:\n- target: {{kind: {kind}}}\n  patch: {json.dumps(patch)}\n"
 
 
-def validate(usher, *arguments):
-    """Return the exit code, the findings as short texts, and the whole report."""
-    run = usher("validate", "-o", "json", *arguments)
-    report = json.loads(run.stdout)
-    found = [f"{f['file']}:{f['line']} {f['severity']} {f['rule']}" for f in report["findings"]]
-    return run.exit_code, found, report
-
-
 @pytest.mark.parametrize(
     "labels", ["app: db, app: db", "app: a, app: b", "1: a", "a: !!str b, c: !x d"]
 )
-def test_yaml_flaw_fails_only_a_workload_with_responders(usher, labels):
+def test_yaml_flaw_that_kubectl_accepts_is_a_warning_and_hides_no_error(usher, labels):
     flawed = DEPLOYMENT.replace("app: db", labels)
     write({"db.yaml": flawed})
     assert validate(usher, "db.yaml")[:2] == (0, ["db.yaml:7 warning json-values"])
     write({"db.yaml": flawed.replace("team: shop", f"usher.dev/eviction-responders: {VALID}")})
-    assert validate(usher, "db.yaml")[:2] == (2, ["db.yaml:7 error json-values"])
+    assert validate(usher, "--fail-on-unchecked", "db.yaml")[:2] == (
+        0,
+        ["db.yaml:7 warning json-values"],
+    )
+    write({"db.yaml": INVALID_DEPLOYMENT.replace("app: db", labels)})
+    found = ["db.yaml:7 warning json-values", "db.yaml:8 error prefixed-keys"]
+    assert validate(usher, "db.yaml")[:2] == (1, found)
 
 
 @pytest.mark.parametrize(
@@ -95,6 +89,7 @@ def test_yaml_flaw_fails_only_a_workload_with_responders(usher, labels):
         INVALID_DEPLOYMENT + "apiVersion: v1\nkind: Service\nspec: {}\n",
         POLICY + "apiVersion: v1\nkind: Service\nspec: {}\n",
         POLICY + "    minAge: 1m\n",
+        "evictionResponders: [{name: acme.io/a, priority: 10000, name: acme.io/b}]",
     ],
 )
 def test_duplicate_key_that_overwrites_what_usher_reads_fails(usher, text):

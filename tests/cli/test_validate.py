@@ -111,6 +111,7 @@ def test_summary_counts_validated_and_skipped_documents(usher: Usher) -> None:
         "notes": 0,
         "suppressed": 0,
         "unchecked": 0,
+        "accepted": 0,
     }
 
 
@@ -170,7 +171,8 @@ def test_a_typed_list_names_the_kind_of_its_items(usher: Usher) -> None:
 def test_problems_in_a_list_belong_to_their_item(usher: Usher) -> None:
     text = "kind: List\nkind: List\nitems:\n"
     text += "- {kind: ConfigMap, a: 1, a: 2}\n"
-    text += "- {apiVersion: v1, kind: Pod, spec: {a: 1, a: 2, evictionResponders: []}}\n"
+    text += "- {apiVersion: v1, kind: Pod, "
+    text += "spec: {evictionResponders: [], evictionResponders: []}}\n"
     run = usher("validate", "-o", "json", _write(text))
     assert run.exit_code == 2
     assert _found(run) == [("error", 5, "spec", "json-values")]

@@ -95,15 +95,19 @@ SCENES = {
     },
     "native list": {"values.yaml": "pod: {evictionResponders: [{name: db, priority: 10000}]}"},
     "Jsonnet": {"policy.jsonnet": POLICY},
+    "merge tag": {"db.yaml": POLICY.replace("minAge: 5m", "!!merge <<: {minAge: 5m}")},
 }
 """The files in ``manifests/``, beside a valid drain.yaml."""
 
 V0_7 = "9c0103e5"
+V0_8 = "29065d37"
 DIFFERENCES = [
     Difference("placeholder", V0_7, 1, 0, "Templates and placeholders"),
     Difference("template", V0_7, 2, 0, "Templates and placeholders"),
     Difference("variable from the cluster", V0_7, 1, 0, "Templates and placeholders"),
     Difference("native list", V0_7, 0, 1, "Responder lists"),
+    Difference("merge tag", V0_7, 2, 0, "YAML that kubectl reads"),
+    Difference("merge tag", V0_8, 2, 0, "YAML that kubectl reads"),
 ]
 
 

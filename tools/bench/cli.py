@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import chdir
 from pathlib import Path
 from resource import RUSAGE_CHILDREN, getrusage
 from statistics import median
@@ -101,6 +102,29 @@ def plan_ratios(folder: Path) -> None:
     print(f"  {large / status:.1f} times status -f (goal: at most 5)")
 
 
+def _hook_ratio(folder: Path) -> None:
+    """Print the pre-commit hook's CPU time for one file, alone and among 2,000 without Usher."""
+    (folder / ".git").mkdir(parents=True)
+    (folder / "changed.yaml").write_text(DOCUMENT.format(0), "utf-8")
+
+    def cpu() -> float:
+        with chdir(folder):
+            return median(
+                _seconds([USHER, "validate", "--changed", "changed.yaml"])[1] for _ in range(RUNS)
+            )
+
+    alone = cpu()
+    for number in range(500):
+        app = folder / f"app-{number}"
+        app.mkdir()
+        (app / "kustomization.yaml").write_text("resources: [a.yaml, b.yaml, c.yaml]\n", "utf-8")
+        for name in "abc":
+            (app / f"{name}.yaml").write_text(DOCUMENT.format(name), "utf-8")
+    among_many = cpu()
+    print(f"hook, one file of 2,000: {among_many:.2f} s of CPU time")
+    print(f"  {among_many / alone:.1f} times that file alone (goal: at most 2)")
+
+
 def main() -> None:
     """Print a table."""
     with tempfile.TemporaryDirectory() as folder:
@@ -112,6 +136,7 @@ def main() -> None:
             goal = f"{task.goal:6.2f} s" if task.goal else " " * 8
             print(f"{task.name:30} {taken:7.3f} s {goal} {worked:7.3f} s")
         plan_ratios(Path(folder))
+        _hook_ratio(Path(folder, "repository"))
 
 
 if __name__ == "__main__":

@@ -9,7 +9,6 @@ from pathlib import Path
 from cli.manifests.objects import Manifest
 from cli.rbac.options import DEFAULT_NAMESPACE
 from cli.validation._policies.groups import find_groups
-from cli.validation._policies.matching import policy_model
 from cli.validation._policies.notes import Note, PolicyReview
 from cli.validation._repository.build import Built
 from cli.validation._repository.documents import File
@@ -29,8 +28,6 @@ def add_policy_notes(
     mutations: Sequence[str],
 ) -> None:
     """Apply the policies in the selected ``files`` and their builds. Only those files get notes."""
-    if not _has_policy(files.values(), builds.values()):
-        return
     manifests = {path: _manifests(file) for path, file in files.items()}
     # Without --namespace, the tool that deploys an object can choose any namespace.
     is_chosen = settings.is_namespace_given or settings.namespace != DEFAULT_NAMESPACE
@@ -48,12 +45,6 @@ def add_policy_notes(
     report.files = [
         _with_notes(each, notes[each.name]) if each.name in notes else each for each in report.files
     ]
-
-
-def _has_policy(files: Iterable[File], builds: Iterable[Sequence[Built] | None]) -> bool:
-    if any("ResponderPolicy" in each.text for each in files):
-        return True
-    return any(policy_model(each.manifest) for built in builds for each in built or ())
 
 
 def _manifests(file: File) -> list[Manifest]:

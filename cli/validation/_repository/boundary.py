@@ -56,6 +56,6 @@ def confined(sources: Sequence[Source], arguments: Sequence[str]) -> Iterator[So
         if source.path in named or not os.path.islink(source.path):  # noqa: PTH114
             yield source
             continue
-        searched = next(filter(Path(source.path).is_relative_to, arguments))
+        searched = next(filter(Path(source.path).is_relative_to, arguments), os.curdir)
         is_outside = is_link_to_outside(source.path, real_path(searched))
         yield Source(source.path, LinkLeavesRepositoryError()) if is_outside else source

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
+from cli.manifests._searched import MANIFEST_SUFFIXES
 from cli.manifests.objects import Manifest, read_manifests
 from cli.validation._repository import applications, hints
 from cli.validation._repository.applications import (
@@ -16,10 +17,10 @@ from cli.validation._repository.applications import (
 )
 from cli.validation._repository.boundary import real_path
 from cli.validation._repository.build import Builder, BuildError
-from cli.validation._repository.files import read_text
+from cli.validation._repository.files import read_failure, read_text
 from cli.validation._repository.kustomizations import Patch, Reader
 from cli.validation._repository.targets import Target, find_targets
-from cli.validation._repository.tree import KUSTOMIZATION_NAMES, MANIFEST_SUFFIXES, Tree
+from cli.validation._repository.tree import KUSTOMIZATION_NAMES, Tree
 from cli.validation._repository.variables import Variables
 
 _MAX_NESTING: Final = 6
@@ -39,12 +40,18 @@ class Discovery:
         self._manifests: dict[Path, list[Manifest]] = {}
         """The files that may have applications."""
         self._hints: list[Application] = []
+        self.unreadable = set(tree.unreadable)
         for folder, name in tree.files():
             if name.endswith((*MANIFEST_SUFFIXES, ".tpl", *hints.SCRIPT_ENDINGS)):
                 path = f"{folder}{os.sep}{name}"
-                self._read(folder, name, texts.get(path) or read_text(path) or "")
+                text = texts.get(path) or read_text(path)
+                if text is not None:
+                    self._read(folder, name, text)
+                elif read_failure(folder / name):
+                    self.unreadable.add(folder / name)
 
-    def targets(self, builder: Builder) -> list[Target]:
+    def targets(self, builder: Builder | None) -> list[Target]:
+        """Without a builder, the applications whose path an overlay may change are left out."""
         found = _distinct(each for file in self._manifests for each in self._as_written(file))
         targets = self._targets_of(found)
         for _ in range(_MAX_NESTING):
@@ -83,7 +90,7 @@ class Discovery:
             return find_applications(self._tree, file, manifest)
         return find_applications(self._tree, file, variables.substitute(manifest), variables)
 
-    def _as_deployed(self, targets: Iterable[Target], builder: Builder) -> list[Declaration]:
+    def _as_deployed(self, targets: Iterable[Target], builder: Builder | None) -> list[Declaration]:
         """Return the applications as the targets deploy them, and the others as written."""
         found: list[Declaration] = []
         unused = set(self._manifests)
@@ -96,11 +103,14 @@ class Discovery:
         return _distinct(found)
 
     def _deployed_by(
-        self, target: Target, files: list[Path], builder: Builder
+        self, target: Target, files: list[Path], builder: Builder | None
     ) -> Iterator[Declaration]:
         patches = list(filter(_changes_applications, target.kustomization.all_patches))
+        is_path_patched = any(_sets_path(patch.text) for patch in patches)
+        if builder is None and is_path_patched:
+            return
         try:
-            built = builder.build(target.kustomization) if patches else None
+            built = builder.build(target.kustomization) if builder and patches else None
         except BuildError:
             built = None
         if built is not None:
@@ -110,7 +120,7 @@ class Discovery:
             return
         for file in files:
             yield from self._as_written(file, target.variables)
-        if any(_sets_path(patch.text) for patch in patches):
+        if is_path_patched:
             yield from hints.anything(self._tree, target.file)
 
 

@@ -1,7 +1,7 @@
 """Validate the documents of a file or a build, with the values that they have when applied."""
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from enum import Enum, auto
 from functools import partial
@@ -14,11 +14,17 @@ from cli.validation._mentions import (
     concerns_usher,
     has_mention,
     is_fully_parsed,
+    is_readable,
     unchecked,
     unparsed_lines,
 )
 from cli.validation._parts import read_parts
-from cli.validation._placeholders import ANY_PLACEHOLDER, Placeholder, validate_around
+from cli.validation._placeholders import (
+    ANY_PLACEHOLDER,
+    Placeholder,
+    validate_around,
+    with_tags_as_placeholders,
+)
 from cli.validation._repository.files import decode_text
 from cli.validation._repository.variables import AS_WRITTEN, Variables
 from cli.validation.admission import ValidationSettings, validate_manifest
@@ -59,6 +65,8 @@ class File:
         self._settings = settings
         self._is_deployment = is_deployment
         loaded = source.loaded()
+        self.failure = loaded.failure
+        """Why the file could not be read. Its text then says nothing."""
         self.text = decode_text(loaded.content or b"")
         self._parts, self._alone = read_parts(loaded, settings, is_only=is_only)
         self._checked: dict[tuple[Role, Variables | None], list[Checked]] = {}
@@ -67,11 +75,17 @@ class File:
     def is_unparsable(self) -> bool:
         return any(not isinstance(each, Manifest) or each.value is None for each in self._parts)
 
-    def unparsed_mentions(self) -> Iterable[int]:
-        """Return the lines of the mentions that are missing from the parsed documents."""
-        if not has_mention(self.text) or is_fully_parsed(self.text, self._parts):
+    @property
+    def is_text(self) -> bool:
+        """False for a binary or encrypted file, and for an unknown encoding."""
+        return "\0" not in self.text and "\ufffd" not in self.text
+
+    def unparsed_mentions(self, dropped: Collection[int] = ()) -> Iterable[int]:
+        """Return the lines of the mentions that parsing loses, or whose documents are dropped."""
+        is_read = not dropped and all(map(is_readable, self._parts))
+        if is_read and (not has_mention(self.text) or is_fully_parsed(self.text, self._parts)):
             return ()
-        return unparsed_lines(self.text)
+        return unparsed_lines(self.text, dropped)
 
     def checked(
         self, role: Role = Role.RESOURCE, variables: Variables | None = None
@@ -119,7 +133,9 @@ def validate_as_applied(
     """
     unknown: Placeholder | None = ANY_PLACEHOLDER
     undefined: list[str] = []
-    if variables is not None:
+    if variables is None:
+        manifest = with_tags_as_placeholders(manifest)
+    else:
         unknown, undefined = variables.unknown_in(manifest), variables.undefined_in(manifest)
         is_final = unknown is None and variables.is_last_step
         settings = replace(settings, has_final_variables=is_final)

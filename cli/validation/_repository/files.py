@@ -1,10 +1,12 @@
 """Read the files of a repository."""
 
 import os
+import stat
 from collections.abc import Iterator
 from pathlib import Path
 
 from cli.manifests.objects import Manifest, read_manifests
+from cli.manifests.sources import Source
 from cli.validation._repository.boundary import is_link_to_outside
 from cluster.files.content import BOM, encoding_of, read_stream
 
@@ -24,6 +26,24 @@ def read_bytes(path: str | Path) -> bytes | None:
             return read_stream(file)
     except OSError:
         return None
+
+
+def read_failure(path: Path) -> str | None:
+    """Return why a file or a directory cannot be read. None if it can, or if nothing is there."""
+    try:
+        mode = path.stat().st_mode
+        if stat.S_ISDIR(mode):
+            for entry in path.iterdir():
+                entry.lstat()
+        elif not stat.S_ISREG(mode):
+            return "it is not a regular file"
+        elif is_own_file(path):
+            Source(str(path)).read()
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except OSError as error:
+        return error.strerror
+    return None
 
 
 def read_text(path: str | Path) -> str | None:

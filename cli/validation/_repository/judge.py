@@ -5,22 +5,23 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 
-from cli.manifests.objects import Manifest, nested_value
-from cli.manifests.sources import search
+from cli.manifests._globs import is_covered_by_glob
+from cli.manifests._searched import MANIFEST_SUFFIXES, is_found_by_search
+from cli.manifests.objects import Manifest
+from cli.manifests.sources import Source
 from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import CHECKED_MENTIONS, concerns_usher, unchecked
-from cli.validation._placeholders import string_at
+from cli.validation._patch_targets import OWN_KINDS, inline_patches
 from cli.validation._repository.build import Builder, BuildError, BuildLimitError, Built
 from cli.validation._repository.documents import File, Role, validate_as_applied
-from cli.validation._repository.files import read_text
+from cli.validation._repository.files import read_failure, read_text
 from cli.validation._repository.old import old_build
 from cli.validation._repository.selection import Selection
 from cli.validation._repository.targets import Target
-from cli.validation._repository.tree import MANIFEST_SUFFIXES
 from cli.validation._repository.unbuilt import Unbuilt, patches_usher
 from cli.validation._repository.verdicts import (
     BuiltReport,
@@ -28,10 +29,12 @@ from cli.validation._repository.verdicts import (
     Written,
     corrected,
     counts_in_role,
+    is_unapplied_patch,
     most_severe,
 )
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import DocumentReport, Finding, Severity
+from cluster.files.positions import format_field_path
 from rules.texts import printable
 
 
@@ -64,18 +67,32 @@ class Judge:
         """The files whose findings were collected, selected or not."""
         self.applied_as_written: set[Path] = set()
         """The files that are known to be deployed by a tool that renders no templates."""
-        self._built_patches: set[str] = set()
-        """The text of the patches that deploying objects add, if a build has applied them."""
+        self._built_patches: defaultdict[Path, set[str]] = defaultdict(set)
+        """The text of the patches that each deploying file adds, if a build has applied them."""
+        self._noted_patches: defaultdict[Path, set[str]] = defaultdict(set)
+        """The text of such patches, if a note says that they were not applied."""
         self._compared_bases: set[Path] = set()
         self.unbuilt = Unbuilt()
         self.builds: dict[Target, list[Built] | None] = {}
         """What each target applies, or None if it was not built."""
 
     def judge_all(self) -> None:
-        texts = {str(path): self._file_at(path).text for path in self._selection.files}
-        for target in self._selection.targets(self._builder, texts):
+        builder = self._builder if self.may_concern_usher else None
+        for target in self._selection.targets(builder, self._selected_texts):
             self.builds[target] = None
             self._judge(target, self._selection.scope(target))
+        for path in sorted(self._selection.unreadable - self._selection.files):
+            if not self._is_excluded(path):
+                self.unbuilt.add_unreadable(Source(os.path.relpath(path)).name)
+
+    @cached_property
+    def may_concern_usher(self) -> bool:
+        """If not, nothing is built. An update may have removed the last mention."""
+        return bool(self._options.old) or self._selection.may_concern_usher(self._selected_texts)
+
+    @cached_property
+    def _selected_texts(self) -> dict[str, str]:
+        return {str(path): self._file_at(path).text for path in self._selection.files}
 
     @property
     def files_with_results(self) -> set[Path]:
@@ -90,17 +107,28 @@ class Judge:
             if not is_as_written:
                 findings = [most_severe(each) for key, each in verdicts.items() if key[0] == index]
                 findings.sort(key=lambda finding: (finding.line, finding.column))
-            kept = tuple(each for each in findings if not self._is_in_built_patch(each, manifest))
+            kept = tuple(
+                each for each in findings if not self._is_in_built_patch(path, each, manifest)
+            )
             yield report if kept == report.findings else replace(report, findings=kept)
         yield from self._built.get(path, ())
 
-    def _is_in_built_patch(self, finding: Finding, manifest: Manifest | None) -> bool:
-        if finding.rule != CHECKED_MENTIONS or manifest is None or not self._built_patches:
+    def _is_in_built_patch(self, path: Path, finding: Finding, manifest: Manifest | None) -> bool:
+        if finding.rule != CHECKED_MENTIONS or manifest is None:
             return False
-        return string_at(manifest.value, finding.field)[1] in self._built_patches
+        settled = self._built_patches[path]
+        if Role.PATCH in self.roles.get(path, ()):  # It adds the patch to another file's object.
+            settled = settled.union(*self._built_patches.values())
+        if is_unapplied_patch(finding):
+            settled = settled | self._noted_patches[path]
+        return bool(settled) and any(
+            text in settled and format_field_path(steps) == finding.field
+            for steps, text in inline_patches(manifest.value)
+        )
 
     def _judge(self, target: Target, scope: set[Path]) -> None:
         roles = self._roles(target)
+        self._note_unreadable(target, scope - self._selection.files)
         written = [
             each for path in scope & roles.keys() for each in self._written(path, target, roles)
         ]
@@ -114,7 +142,7 @@ class Judge:
         mentions = any(map(self._concerns_usher, roles)) or concerns_usher(
             str(target.kustomization.additions)
         )
-        if target.is_as_written or not (has_findings or mentions):
+        if target.is_as_written or not (mentions or (has_findings and self.may_concern_usher)):
             self._keep(target, [each for each in written if self._matters_alone(each.path)])
         elif target.kustomization.is_component:
             self.unbuilt.add_unused_component(self._file_at(target.file).source.name)
@@ -127,6 +155,22 @@ class Judge:
                 self._judge_without_build(target, scope, written, error)
             else:
                 self._judge_with_build(target, scope, roles, built)
+
+    def _note_unreadable(self, target: Target, paths: set[Path]) -> None:
+        for path in sorted(paths):
+            if (failure := self._read_failure(target, path)) and not self._is_excluded(path):
+                name = Source(os.path.relpath(path)).name
+                self._add_to_build(target, unchecked(f"{name} could not be read: {failure}"))
+
+    def _read_failure(self, target: Target, path: Path) -> str | None:
+        found, text = target.kustomization, self._text(path)
+        if text is not None:
+            if "\0" not in text or path in found.data:
+                return None
+            has_own_note = self._selection.contains(path) and is_found_by_search(str(path))
+            return None if has_own_note else "it is not text"
+        is_linked = path in found.links.values()
+        return read_failure(path) or ("a link leads to no file" if is_linked else None)
 
     def _roles(self, target: Target) -> dict[Path, Role]:
         """Return the role of each readable file, and note that the file has been judged."""
@@ -209,6 +253,9 @@ class Judge:
         if self._patches_usher(target):
             note = unchecked(f"its patches were not applied: {reason}")
             self._add_to_build(target, note)
+            if not self._is_excluded(target.file):
+                added = inline_patches(target.kustomization.additions)
+                self._noted_patches[target.file].update(text for _, text in added)
 
     def _judge_with_build(
         self, target: Target, scope: set[Path], roles: dict[Path, Role], built: list[BuiltReport]
@@ -240,9 +287,8 @@ class Judge:
                     introduced.append(replace(finding, line=1, column=1))
             if introduced or self._is_only_in_build(report, origin, target):
                 self._built[target.file][replace(report, findings=tuple(introduced))] = None
-        if target.is_certain:
-            added = target.kustomization.additions.get("patches", ())
-            self._built_patches.update(str(nested_value(each, "patch")) for each in added)
+        if target.is_certain and target.kustomization.additions:
+            self._built_patches[target.file].update(_applied_patches(target, built))
         self._note_corrected_patches(target, scope, comparison)
 
     def _note_corrected_patches(self, target: Target, scope: set[Path], outer: Comparison) -> None:
@@ -318,10 +364,18 @@ class Judge:
     def _is_excluded(self, path: Path) -> bool:
         if path in self._selection.files:
             return False
-        return not search([os.path.relpath(path)], self._options.exclude).files
+        return is_covered_by_glob(os.path.relpath(path), self._options.exclude)
 
     def _matters_alone(self, path: Path) -> bool:
         return path in self._selection.files or self._concerns_usher(path)
 
     def _concerns_usher(self, path: Path) -> bool:
         return concerns_usher(self._text(path) or "")
+
+
+def _applied_patches(target: Target, built: Sequence[BuiltReport]) -> Iterator[str]:
+    """Yield the text of a build's patches. One that finds no object may be for another source."""
+    kinds = {each.report.object.kind for each in built}.intersection(OWN_KINDS)
+    for patch in target.kustomization.own_patches:
+        if not patch.targets_usher or any(map(patch.may_change, kinds)):
+            yield patch.text

@@ -14,12 +14,15 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
+from cli.validation._patch_targets import matches_name, selects_own_kind
 from cli.validation._repository.boundary import is_inside, real_path, repository_of
 from cli.validation._repository.files import parsable_manifests, read_text
+from cli.validation._repository.plugin_yaml import with_quoted_words
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES, kustomization_file
 
-_REMOTE: Final = re.compile(r"[a-z+]+:|[^/@]+@|github\.com[/:]", re.IGNORECASE)
-"""Matches the start of a URL or of an SSH address."""
+_URL: Final = re.compile(r"https?:|[a-z+]+:[:/]", re.IGNORECASE)
+_REPOSITORY: Final = re.compile(r"gh:|[^/@]+@[^:/]*[:/]|github\.com[/:]", re.IGNORECASE)
+"""The other addresses that Kustomize clones, in the fields that take a directory."""
 _PLUGIN_FIELDS: Final = ("generators", "transformers", "validators")
 _DATA_FIELDS: Final = ("envs", "env", "valuesFile", "additionalValuesFiles")
 _LISTING_FIELDS: Final = frozenset({"apiversion", "kind", "metadata", "resources", "bases"})
@@ -52,12 +55,10 @@ class Patch(NamedTuple):
     kind: str
     """A regular expression for the kinds that it changes."""
     text: str
+    targets_usher: bool = False
 
     def may_change(self, kind: str) -> bool:
-        try:
-            return re.fullmatch(self.kind, kind) is not None
-        except re.error:  # Go's syntax differs.
-            return True
+        return matches_name(self.kind, kind)
 
 
 @dataclass(slots=True, eq=False)
@@ -144,7 +145,8 @@ class Reader:
                 found.block(f"it has the unknown field {name}", is_fault=True)
         _add_patches_and_inputs(found, document)
         self._add_plugins(found, document)
-        paths = list(_local_paths(found, _entries(document, "resources", "bases", "components")))
+        listed = _entries(document, "resources", "bases", "components")
+        paths = list(_local_paths(found, listed, may_be_directory=True))
         found.resources.update(path for path in paths if kustomization_file(path) is None)
         found.own_files |= found.files
         for path in paths:
@@ -163,7 +165,8 @@ class Reader:
         files: set[Path] = set()
         for name, entries in document.items():
             if name.casefold() in _PLUGIN_FIELDS and isinstance(entries, list):
-                for path in _local_paths(found, entries, may_be_inline=True):
+                listed = [each for each in entries if not _is_inline(each)]
+                for path in _local_paths(found, listed, may_be_directory=True):
                     files |= self._plugin_files(found, path)
                 document[name] = [_read_inline_plugins(found, each) for each in entries]
         found.inputs |= files
@@ -184,7 +187,7 @@ class Reader:
 
 
 def _read_plugins(found: Kustomization, text: str | None) -> list[dict[str, Any]]:
-    plugins = list(_parse(found, text, "a plugin's configuration"))
+    plugins = list(_parse(found, text and with_quoted_words(text), "a plugin's configuration"))
     for plugin in plugins:
         kind = str(plugin.get("kind"))
         is_builtin = plugin.get("apiVersion") == "builtin" and not kind.endswith("List")
@@ -280,11 +283,15 @@ def _add_patch(found: Kustomization, entry: Any) -> None:
     """Add a patch that is given inline or by its path."""
     files = list(_local_paths(found, _entries(entry, "path")))
     found.patches.update(files)
-    for text in [*map(str, _entries(entry, "patch")), *(read_text(each) or "" for each in files)]:
+    targets_usher = selects_own_kind(_entries(entry, "target"))
+    for text in [
+        *map(str, _entries(entry, "patch", "jsonOp")),
+        *(read_text(each) or "" for each in files),
+    ]:
         kinds = list(map(_kind_pattern, _entries(entry, "target")))
         if not kinds:
             kinds = [re.escape(part.name.kind) for part in parsable_manifests("patch", text)]
-        found.own_patches += [Patch(kind, text) for kind in kinds]
+        found.own_patches += [Patch(kind, text, targets_usher) for kind in kinds]
 
 
 def _add_replacement(found: Kustomization, entry: Any) -> None:
@@ -295,8 +302,10 @@ def _add_replacement(found: Kustomization, entry: Any) -> None:
         for part in parsable_manifests(file.name, read_text(file) or ""):
             replacements += part.value if isinstance(part.value, list) else [part.value]
     for target in _fields(replacements, "targets"):
-        patterns = map(_kind_pattern, _entries(target, "select"))
-        found.own_patches += [Patch(kind, str(target)) for kind in patterns]
+        found.own_patches += [
+            Patch(_kind_pattern(each), str(target), selects_own_kind(each))
+            for each in _entries(target, "select")
+        ]
 
 
 def _kind_pattern(selector: Any) -> str:
@@ -339,13 +348,13 @@ def _is_inline(entry: Any) -> bool:
 
 
 def _local_paths(
-    found: Kustomization, entries: Iterable[Any], *, may_be_inline: bool = False
+    found: Kustomization, entries: Iterable[Any], *, may_be_directory: bool = False
 ) -> Iterator[Path]:
     """Yield the paths in the repository among ``entries``. Any other prevents the build."""
     for entry in entries:
-        if not isinstance(entry, str) or not entry or (may_be_inline and _is_inline(entry)):
+        if not isinstance(entry, str) or not entry:
             continue
-        if _is_remote(entry):
+        if _is_remote(entry, may_be_directory=may_be_directory):
             found.block(f"it needs {entry} from the network")
         elif "${" in entry or "{{" in entry:
             found.block(f"the path {entry} has a variable")
@@ -360,12 +369,13 @@ def _local_paths(
 def _check_inline(found: Kustomization, entry: str) -> None:
     """Kustomize takes an inline entry for a path if it cannot parse it, so that must be safe."""
     path = Path(os.path.normpath(found.directory / entry))
-    if _is_remote(entry) or not path.is_relative_to(found.directory):
+    if _is_remote(entry, may_be_directory=True) or not path.is_relative_to(found.directory):
         found.block("an inline entry could be taken for a URL or an outside path")
 
 
-def _is_remote(entry: str) -> bool:
-    return bool(_REMOTE.match(entry)) and not re.search(r":\s", entry.partition("/")[0])
+def _is_remote(entry: str, *, may_be_directory: bool) -> bool:
+    is_address = _URL.match(entry) or (may_be_directory and _REPOSITORY.match(entry))
+    return bool(is_address) and not re.search(r":\s", entry.partition("/")[0])
 
 
 def _resolve(found: Kustomization, entry: str) -> Path | None:

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from pathlib import Path
 
+from cli.manifests.objects import Manifest, read_manifests
 from cli.manifests.sources import Source
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.validation._placeholders import has_directives
+from cli.validation._placeholders import has_commented_statements, has_directives
 from cli.validation._repository.boundary import real_path
 from cli.validation._repository.build import Builder, BuildError
 from cli.validation._repository.files import read_text
@@ -66,7 +67,18 @@ def without_fragments(sources: Sequence[Source]) -> list[Source]:
 
 
 def _is_no_manifest(path: Path, source: Source) -> bool:
-    text = "" if source.failure else read_text(path) or ""
+    text = None if source.failure else read_text(path)
+    if text is None:
+        return False
+    if has_commented_statements(text) and not _is_sound(path.name, text):
+        return True
     if has_directives(text) or is_flawed_by_placeholders(path.name, text):
         return True
     return is_unparsable_and_unused(path, text)
+
+
+def _is_sound(name: str, text: str) -> bool:
+    return all(
+        isinstance(each, Manifest) and not report_malformed(each).findings
+        for each in read_manifests(name, text.encode())
+    )

@@ -2,9 +2,10 @@
 
 import os
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, cached_property
+from itertools import chain
 from pathlib import Path
 from typing import Final
 
@@ -14,10 +15,15 @@ from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
 from cli.validation._placeholders import has_directives
-from cli.validation._policies.reporting import add_policy_notes
 from cli.validation._repository.boundary import LinkLeavesRepositoryError, real_path
+from cli.validation._repository.commented import (
+    commented_templates,
+    without_lines,
+    without_structural_errors,
+)
 from cli.validation._repository.documents import File, Role
 from cli.validation._repository.files import is_chart_template
+from cli.validation._repository.inputs import Inputs
 from cli.validation._repository.judge import Judge
 from cli.validation._repository.scan import notes_at, other_files, scan
 from cli.validation._repository.selection import Selection, source_paths
@@ -33,6 +39,7 @@ from rules.request import Operation
 _TEMPLATES: Final = "templates"
 _INPUTS: Final = "inputs of Kustomize generators and transformers"
 _UNPARSABLE: Final = "unparsable files that are templates, not manifests, or unlisted"
+_NO_TEXT: Final = "this file is not text in a supported encoding"
 _RENDER_FIRST: Final = "another tool must render this file first"
 
 
@@ -41,7 +48,7 @@ class RepositoryRun:
 
     def __init__(
         self,
-        sources: Sequence[Source],
+        inputs: Inputs,
         options: ValidateOptions,
         settings: ValidationSettings,
         *,
@@ -50,18 +57,19 @@ class RepositoryRun:
         self._options = options
         self._settings = settings
         self._is_only = is_only
-        self._arguments = frozenset(options.paths)
-        self._sources = list(zip(source_paths(sources), sources, strict=True))
+        self._inputs = inputs
+        self._arguments = frozenset(inputs.named)
+        self._sources = list(zip(source_paths(inputs.manifests), inputs.manifests, strict=True))
         self._selected = dict(self._sources)
         self._file_at = cache(self._parse_file)
-        selection = Selection(self._selected, options.paths)
-        self._judge = Judge(selection, self._file_at, options, settings)
+        self._selection = Selection(self._selected, inputs.named or [os.curdir])
+        self._judge = Judge(self._selection, self._file_at, options, settings)
 
     def add_to(self, report: Report) -> None:
         """Validate everything, and add the results and what was left out to ``report``."""
         for path, _ in with_progress_bar(self._sources, "Validating"):
             self._file_at(path).checked()
-        if self._is_deployment:
+        if self._is_deployment and self._needs_targets(report):
             self._judge.judge_all()
         unselected = sorted(self._judge.files_with_results - self._selected.keys())
         left_out: defaultdict[str, list[str]] = defaultdict(list)
@@ -74,7 +82,10 @@ class RepositoryRun:
                 left_out[reason].append(source.name)
             else:
                 report.files.append(FileReport(source.name, documents))
-        if self._is_deployment:
+        if self._is_deployment and self._has_policy(applied.values()):
+            # Loading it takes longer than validating dozens of files.
+            from cli.validation._policies.reporting import add_policy_notes  # noqa: PLC0415
+
             builds, mutations = self._judge.builds, self._options.mutations
             add_policy_notes(report, applied, builds, self._settings, mutations)
         report.files += self._scan_other_files()
@@ -82,25 +93,49 @@ class RepositoryRun:
         report.left_out += tuple(sorted(name for names in left_out.values() for name in names))
         report.notices += self._judge.unbuilt.notices()
 
+    def _has_policy(self, files: Iterable[File]) -> bool:
+        built = (each.manifest for build in self._judge.builds.values() for each in build or ())
+        texts = chain((file.text for file in files), (each.name.kind for each in built))
+        return any("ResponderPolicy" in text for text in texts)
+
+    def _needs_targets(self, report: Report) -> bool:
+        """Finding them takes longer than seeing that they cannot matter to a few files."""
+        if not (self._inputs.has_only_files and self._selection.is_confined):
+            return True
+        if not self._selected:
+            return False
+        for path in self._selected:
+            documents = tuple(self._judge.documents(path))
+            if not self._is_named(path):
+                documents, _ = self._account_for(path)
+            if any(report.is_failure(found) for each in documents for found in each.findings):
+                return True
+        return self._judge.may_concern_usher
+
     def _account_for(self, path: Path) -> tuple[tuple[DocumentReport, ...], str]:
         """Return what to report for a parsed file, and the reason if it is left out."""
         file = self._file_at(path)
         if self._is_unparsable_rbac(path):
             return tuple(each.report for each in file.checked()), ""
-        if isinstance(failure := file.source.failure, LinkLeavesRepositoryError):
-            return _as_document([unchecked(str(failure.strerror))]), ""
+        if isinstance(file.failure, LinkLeavesRepositoryError):
+            return _as_document([unchecked(str(file.failure.strerror))]), ""
+        if file.failure is not None:
+            return tuple(each.report for each in file.checked()), ""
+        return self._account_for_text(path, file)
+
+    def _account_for_text(self, path: Path, file: File) -> tuple[tuple[DocumentReport, ...], str]:
         documents = tuple(self._judge.documents(path))
         has_findings = any(document.findings for document in documents)
         if self._is_template(path, has_findings=has_findings):
             lines = lines_with_mentions(numbered(file.text), is_yaml=True)
             return _as_document(notes_at(lines, _RENDER_FIRST)), _TEMPLATES
-        is_broken = has_findings and any(map(_has_syntax_error, documents))
-        if is_broken and self._has_templated_documents(path):
-            documents = tuple(each for each in documents if not _has_syntax_error(each))
-            notes = notes_at(file.unparsed_mentions(), _RENDER_FIRST)
+        documents, unrendered = self._without_templates(path, documents)
+        is_broken = any(map(_syntax_error_lines, documents))
+        if unrendered and not is_broken:
+            notes = notes_at(file.unparsed_mentions(unrendered), _RENDER_FIRST)
             return documents + _as_document(notes), _TEMPLATES
         if reason := self._reason_to_leave_out(path, has_findings=has_findings):
-            documents = ()
+            documents = () if file.is_text else _as_document([unchecked(_NO_TEXT)])
         elif is_broken:
             return documents, ""
         elif has_findings:
@@ -108,11 +143,30 @@ class RepositoryRun:
         notes = notes_at(file.unparsed_mentions(), "parsing the file loses this value")
         return documents + _as_document(notes), reason
 
+    def _without_templates(
+        self, path: Path, documents: tuple[DocumentReport, ...]
+    ) -> tuple[tuple[DocumentReport, ...], list[int]]:
+        """Drop what only rendering can decide. Also return a line of each document concerned."""
+        file = self._file_at(path)
+        broken = [line for each in documents for line in _syntax_error_lines(each)]
+        commented = commented_templates(file.text)
+        if not (broken or commented) or not self._may_be_rendered(path):
+            return documents, []
+        if broken and self._is_named(path):
+            return documents, []
+        unrendered = [lines.start for lines in commented]
+        documents = tuple(without_structural_errors(file, documents, commented))
+        if broken and is_flawed_by_placeholders(path.name, without_lines(file.text, commented)):
+            documents = tuple(each for each in documents if not _syntax_error_lines(each))
+            unrendered += broken
+        return documents, unrendered
+
     def _scan_other_files(self) -> Iterator[FileReport]:
         """Report the mentions in the files below the selected directories that were not parsed."""
         outputs = {real_path(each.file) for each in self._options.output if each.file}
-        known = (source.path for _, source in self._sources)
-        for source in other_files(self._options.paths, self._options.exclude, known):
+        inputs = self._inputs
+        known = (source.path for source in (*inputs.manifests, *inputs.others))
+        for source in chain(inputs.others, other_files(inputs.named, self._options.exclude, known)):
             notes = scan(source)
             if not notes or (path := real_path(source.path)) in outputs:
                 continue
@@ -151,6 +205,8 @@ class RepositoryRun:
     def _may_be_rendered(self, path: Path) -> bool:
         if not self._is_deployment or self._source(path).path == STANDARD_INPUT:
             return False
+        if "\0" in self._file_at(path).text:  # Binary data can look like any placeholder.
+            return False
         is_applied = path in self._judge.applied_as_written
         return not (is_applied and has_object(self._file_at(path).text))
 
@@ -164,13 +220,6 @@ class RepositoryRun:
         is_listed = path in self._judge.roles
         return has_findings and not is_listed and self._is_named(path) and is_chart_template(path)
 
-    def _has_templated_documents(self, path: Path) -> bool:
-        """Whether placeholders prevent parsing. Whoever names such a file gets the error."""
-        if self._is_named(path):
-            return False
-        text = self._file_at(path).text
-        return self._may_be_rendered(path) and is_flawed_by_placeholders(path.name, text)
-
     def _reason_to_leave_out(self, path: Path, *, has_findings: bool) -> str:
         if roles := self._judge.roles.get(path):
             return _INPUTS if roles <= {Role.INPUT, Role.DATA} and not has_findings else ""
@@ -179,9 +228,9 @@ class RepositoryRun:
         return _UNPARSABLE if is_unparsable_and_unused(path, self._file_at(path).text) else ""
 
 
-def _has_syntax_error(document: DocumentReport) -> bool:
+def _syntax_error_lines(document: DocumentReport) -> list[int]:
     rules = (checks.READABLE_FILE, checks.JSON_VALUES)
-    return any(each.broken and each.rule in rules for each in document.findings)
+    return [each.line for each in document.findings if each.broken and each.rule in rules]
 
 
 def _as_document(notes: Sequence[Finding]) -> tuple[DocumentReport, ...]:

@@ -1,16 +1,20 @@
 """Search the files that are not parsed for mentions, in constant memory."""
 
 import io
+import json
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 from typing import IO, Final
 
 from cli.manifests._globs import is_covered_by_glob, matches_any_glob
+from cli.manifests._searched import MANIFEST_SUFFIXES
 from cli.manifests.sources import STANDARD_INPUT, Source, is_directory
-from cli.validation._mentions import Line, has_mention, lines_with_mentions, unchecked
+from cli.validation._mentions import Line, concerns_usher, lines_with_mentions, unchecked
 from cli.validation._repository.boundary import is_link_to_outside, real_path
+from cli.validation._repository.files import read_text
+from cli.validation._repository.tree import KUSTOMIZATION_NAMES, is_tool_folder
 from cli.validation.findings import Finding
 from cluster.files.content import encoding_of
 
@@ -47,31 +51,71 @@ def _walk(directory: str, excluded: Sequence[str], seen: set[str]) -> Iterator[S
         for name in sorted(names):
             path = f"{parent}/{name}"
             key = os.path.normpath(path)
-            if key in seen or name.lower().endswith(_MARKDOWN) or matches_any_glob(path, excluded):
-                continue
-            seen.add(key)
-            if not is_link_to_outside(path, root) and os.path.isfile(path):  # noqa: PTH113
+            if key not in seen and not matches_any_glob(path, excluded) and is_scanned(path, root):
+                seen.add(key)
                 yield Source(path if key == STANDARD_INPUT else str(Path(path)))
     for failure in failures:
         if os.path.normpath(failure.filename) not in seen:
             yield Source(str(Path(failure.filename)), failure)
 
 
+def is_scanned(path: str, root: Path | None = None) -> bool:
+    """Whether to search a file. That includes an inaccessible one, so that its error is shown."""
+    if path.lower().endswith(_MARKDOWN) or is_link_to_outside(path, root):
+        return False
+    return os.path.isfile(path) or not os.path.exists(path)  # noqa: PTH110, PTH113 - faster
+
+
 def scan(source: Source) -> list[Finding]:
     """Return a note for each line with a mention."""
     try:
-        with source.open() as file:
-            encoding = encoding_of(file.read(2))
-            file.seek(0)
-            with io.TextIOWrapper(file, encoding, errors="replace") as text:
-                if not _is_text_with_mention(text):
-                    return []
-                text.seek(0)
-                is_yaml = not {".yaml", ".yml"}.isdisjoint(Path(source.path).suffixes)
-                lines = lines_with_mentions(_lines(text), is_yaml=is_yaml)
-                return notes_at(lines, "Usher does not read this file as a manifest")
+        with source.open() as file, _as_text(file) as text:
+            if not _is_text_with_mention(text):
+                return []
+            text.seek(0)
+            is_yaml = not {".yaml", ".yml"}.isdisjoint(Path(source.path).suffixes)
+            lines = lines_with_mentions(_lines(text), is_yaml=is_yaml)
+            return notes_at(lines, "Usher does not read this file as a manifest")
     except OSError as error:
         return [unchecked(f"could not be read: {error.strerror}")]
+
+
+def may_concern_usher(folder: str, known: Container[str]) -> bool:
+    """Whether a file below a directory concerns Usher or cannot be read, except ``known`` ones."""
+    folders = [folder]
+    try:
+        while folders:
+            for entry in list(os.scandir(folders.pop())):
+                if entry.is_dir(follow_symlinks=False) and not is_tool_folder(entry.path):
+                    folders.append(entry.path)
+                elif _uses_packages(entry) or (entry.path not in known and _concerns_usher(entry)):
+                    return True
+    except OSError:
+        return True
+    return False
+
+
+def _uses_packages(entry: os.DirEntry[str]) -> bool:
+    """Whether a file is a kustomization with a base in a directory that is not searched."""
+    return entry.name in KUSTOMIZATION_NAMES and "node_modules" in (read_text(entry.path) or "")
+
+
+def _concerns_usher(entry: os.DirEntry[str]) -> bool:
+    is_manifest = entry.name.endswith(MANIFEST_SUFFIXES)
+    if not entry.is_file(follow_symlinks=False):  # A link's target is searched in its own place.
+        return is_manifest and not entry.is_file()
+    if entry.name.lower().endswith(_MARKDOWN):
+        return False
+    with open(entry, "rb", buffering=0) as file, _as_text(file) as text:  # noqa: PTH123 - faster
+        return _is_text_with_mention(text, if_binary=is_manifest)
+
+
+def _as_text(file: IO[bytes]) -> IO[str]:
+    start = file.read(4)
+    # The nulls around ASCII characters show UTF-16 and UTF-32 even without a byte order mark.
+    encoding = json.detect_encoding(start) if start.count(0) > 1 else encoding_of(start)
+    file.seek(0)
+    return io.TextIOWrapper(file, encoding, errors="replace")
 
 
 def notes_at(lines: Iterable[int], reason: str) -> list[Finding]:
@@ -82,11 +126,11 @@ def notes_at(lines: Iterable[int], reason: str) -> list[Finding]:
     return notes
 
 
-def _is_text_with_mention(file: IO[str]) -> bool:
+def _is_text_with_mention(file: IO[str], *, if_binary: bool = False) -> bool:
     piece = file.read(_BINARY_PROBE)
     if "\0" in piece:
-        return False
-    while not has_mention(piece):
+        return if_binary
+    while not concerns_usher(piece):
         following = file.read(_PIECE)
         if not following:
             return False

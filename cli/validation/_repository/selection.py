@@ -7,10 +7,12 @@ from functools import cache
 from pathlib import Path
 
 from cli.manifests.sources import STANDARD_INPUT, Source
+from cli.validation._mentions import concerns_usher
 from cli.validation._repository.boundary import real_path, repository_of
 from cli.validation._repository.build import Builder
 from cli.validation._repository.discovery import Discovery
 from cli.validation._repository.kustomizations import Kustomization, Reader
+from cli.validation._repository.scan import may_concern_usher
 from cli.validation._repository.targets import Target, as_they_are
 from cli.validation._repository.tree import (
     KUSTOMIZATION_NAMES,
@@ -39,14 +41,29 @@ class Selection:
         self.folders = [each for each in places if each.is_dir()]
         self._parents = {each.parent for each in places if each.is_file()}
         self._reader = Reader()
+        self.unreadable: set[Path] = set()
+        """What could not be searched for targets, outside the selected directories."""
         self._deployers = set(self.files)
         """The files whose applications are selected, also through the objects that deploy them."""
 
-    def targets(self, builder: Builder, texts: Mapping[str, str]) -> list[Target]:
+    @property
+    def is_confined(self) -> bool:
+        """Whether all that a kustomization can use is below the searched directories."""
+        return all(map(repository_of, self._roots()))
+
+    def may_concern_usher(self, texts: Mapping[str, str]) -> bool:
+        """Whether anything in the repositories does. ``texts`` has the files that were read."""
+        if any(map(concerns_usher, texts.values())):
+            return True
+        return any(may_concern_usher(str(root), texts) for root in self._roots())
+
+    def targets(self, builder: Builder | None, texts: Mapping[str, str]) -> list[Target]:
         """Return the targets that use a selected file, or that a selected file deploys."""
         found: list[Target] = []
         for root in self._roots():
-            found += Discovery(Tree(root), self._reader, texts).targets(builder)
+            discovery = Discovery(Tree(root), self._reader, texts)
+            found += discovery.targets(builder)
+            self.unreadable |= {each for each in discovery.unreadable if not self.contains(each)}
         found = _without_fragments(_without_submodule_bases(found))
         found += self._without_overlays(found)
         while deployers := self._deployers_in_scope(found) - self._deployers:

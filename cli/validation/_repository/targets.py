@@ -1,5 +1,6 @@
 """List the ways in which a repository's files reach a cluster."""
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
@@ -70,7 +71,7 @@ def as_they_are(found: Mapping[Path, Kustomization], targets: Iterable[Target]) 
 def _targets_of(application: Application, tree: Tree, reader: Reader) -> Iterator[Target]:
     place, reading = application.place, application.reading
     file = kustomization_file(place)
-    if place.is_file():
+    if os.path.isfile(place):  # noqa: PTH113 - it does not raise
         yield _as_written(application, [place])
     elif file and reading in (Reading.FLUX, Reading.ARGO_CD):
         if reader.read(file).is_component and not application.is_certain:

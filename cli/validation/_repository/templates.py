@@ -28,13 +28,16 @@ def is_flawed_by_placeholders(name: str, text: str) -> bool:
     flaw = _first_flaw(name, text)
     if flaw is None:
         return False
-    remaining = _first_flaw(name, without_placeholders(text))
-    return remaining is None or (remaining.line >= flaw.line and remaining != flaw)
+    for word in ("0", ""):  # A placeholder stands for a value, or for whole fields.
+        remaining = _first_flaw(name, without_placeholders(text, word))
+        if remaining is None or (word and remaining.line >= flaw.line and remaining != flaw):
+            return True
+    return False
 
 
 def is_unparsable_and_unused(path: Path, text: str) -> bool:
     """Whether to leave out a file that is in a directory and that no kustomization lists."""
-    if concerns_usher(text):
+    if concerns_usher(text.replace("\0", "")):  # UTF-16 and UTF-32 pad each character.
         return False
     is_manifest = has_object(text) and not _TEMPLATE.search(text)
     if is_manifest and kustomization_file(path.parent) is None:
@@ -50,7 +53,7 @@ def _first_flaw(name: str, text: str) -> _Flaw | None:
     for part in read_manifests(name, text.encode()):
         if not isinstance(part, Manifest):
             return _Flaw(part.line, is_syntax=True)
-        if part.problems:
-            first = part.problems[0]
-            return _Flaw(first.line, is_syntax=not first.duplicate_key)
+        for problem in part.problems:
+            if problem.duplicate_key or problem.custom_tag or not problem.kubectl_accepts:
+                return _Flaw(problem.line, is_syntax=not problem.duplicate_key)
     return None

@@ -8,11 +8,11 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
+from cli.manifests._searched import MANIFEST_SUFFIXES
 from cli.validation._repository.boundary import is_inside, is_link_to_outside, real_path
 from cli.validation._repository.files import is_own_file
 
 KUSTOMIZATION_NAMES: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
-MANIFEST_SUFFIXES: Final = (".yaml", ".yml", ".json")
 _SKIPPED_FOLDERS: Final = (".git", "node_modules")
 
 
@@ -28,11 +28,14 @@ class Tree:
         self.root = root
         self._names: dict[Path, list[str]] = {}
         self._folders: dict[Path, list[str]] = {}
-        for parent, folders, names in os.walk(root):
-            folders[:] = sorted(each for each in folders if _is_searched(Path(parent, each)))
+        failures: list[OSError] = []
+        for parent, folders, names in os.walk(root, onerror=failures.append):
+            folders[:] = sorted(each for each in folders if _is_searched(f"{parent}/{each}"))
             own = (name for name in names if not is_link_to_outside(f"{parent}/{name}", root))
             self._names[Path(parent)] = sorted(own)
             self._folders[Path(parent)] = folders
+        self.unreadable = {Path(each.filename) for each in failures}
+        """The directories that cannot be listed. Each stands for the manifests that it may have."""
 
     def files(self) -> Iterator[tuple[Path, str]]:
         """Yield the directory and the name of each file."""
@@ -46,7 +49,11 @@ class Tree:
     def resolve(self, path: str) -> Path | None:
         """Return the existing place that a path from the root names. It cannot lead outside."""
         found = real_path(self.root / posixpath.normpath(f"/{path}").lstrip("/"))
-        return found if is_inside(found, self.root) and os.path.exists(found) else None  # noqa: PTH110
+        if not is_inside(found, self.root):
+            return None
+        if os.path.exists(found):  # noqa: PTH110
+            return found
+        return next(filter(found.is_relative_to, self.unreadable), None)
 
     def directories_at(self, pattern: str) -> list[Path]:
         """Return the directories that match from the root, where ``*`` does not match a slash."""
@@ -94,6 +101,7 @@ class Tree:
 
     def manifests_in(self, directory: Path, *, is_recursive: bool) -> Iterator[Path]:
         names = self._names.get(directory, ())
+        yield from self.unreadable & {directory}
         yield from (directory / name for name in names if name.endswith(MANIFEST_SUFFIXES))
         for name in self._folders.get(directory, ()) if is_recursive else ():
             yield from self.manifests_in(directory / name, is_recursive=True)
@@ -107,6 +115,7 @@ class Tree:
         if any(name in names for name in KUSTOMIZATION_NAMES):
             yield directory
             return
+        yield from self.unreadable & {directory}
         yield from (directory / name for name in names if name.endswith((".yaml", ".yml")))
         for name in self._folders.get(directory, ()):
             yield from self.scan_like_flux(directory / name)
@@ -116,6 +125,11 @@ def _is_literal(pattern: str) -> bool:
     return not any(each in pattern for each in "*?[")
 
 
-def _is_searched(folder: Path) -> bool:
-    markers = (folder / ".git", folder / "pyvenv.cfg")
-    return folder.name not in _SKIPPED_FOLDERS and not any(map(os.path.exists, markers))
+def is_tool_folder(folder: str) -> bool:
+    """Whether a directory belongs to Git or to a package manager."""
+    name = os.path.basename(folder)  # noqa: PTH119 - faster
+    return name in _SKIPPED_FOLDERS or os.path.exists(f"{folder}/pyvenv.cfg")  # noqa: PTH110
+
+
+def _is_searched(folder: str) -> bool:
+    return not (is_tool_folder(folder) or os.path.exists(f"{folder}/.git"))  # noqa: PTH110

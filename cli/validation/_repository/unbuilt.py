@@ -4,9 +4,9 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from cli.validation._mentions import concerns_usher
+from cli.validation._mentions import has_mention
+from cli.validation._patch_targets import OWN_KINDS
 from cli.validation._repository.kustomizations import Kustomization, Patch
-from cli.validation._yaml_flaws import OWN_KINDS
 from cli.validation.findings import Notice
 from rules.texts import printable
 
@@ -15,12 +15,16 @@ class Unbuilt:
     def __init__(self) -> None:
         self._names: defaultdict[tuple[str, bool], dict[str, None]] = defaultdict(dict)
         self._components: list[str] = []
+        self._unreadable: list[str] = []
 
     def add(self, name: str, reason: str, *, is_warning: bool) -> None:
         self._names[reason, is_warning][name] = None
 
     def add_unused_component(self, name: str) -> None:
         self._components.append(name)
+
+    def add_unreadable(self, name: str) -> None:
+        self._unreadable.append(name)
 
     def notices(self) -> Iterator[Notice]:
         for (reason, is_warning), names in self._names.items():
@@ -29,6 +33,9 @@ class Unbuilt:
         if self._components:
             unused = ", ".join(self._components)
             yield Notice(f"not built, because nothing here uses these components: {unused}")
+        if self._unreadable:
+            paths = ", ".join(self._unreadable)
+            yield Notice(f"not searched for overlays, because they could not be read: {paths}")
 
 
 def patches_usher(found: Kustomization, texts: Iterable[str]) -> bool:
@@ -38,6 +45,6 @@ def patches_usher(found: Kustomization, texts: Iterable[str]) -> bool:
 
 
 def _changes_usher(patch: Patch, whole: str) -> bool:
-    if concerns_usher(patch.text) or patch.kind in OWN_KINDS:
+    if has_mention(patch.text) or patch.targets_usher or patch.kind in OWN_KINDS:
         return True
     return any(patch.may_change(kind) and re.search(rf"\b{kind}\b", whole) for kind in OWN_KINDS)

@@ -11,14 +11,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from cli.manifests.objects import Manifest
 from cli.validation import checks
-from cli.validation._mentions import CHECKED_MENTIONS
+from cli.validation._mentions import CHECKED_MENTIONS, unchecked
+from cli.validation._patch_targets import UNAPPLIED_PATCH
 from cli.validation._repository.documents import Checked, Role
 from cli.validation.findings import DocumentReport, Finding, Severity
 from rules._warnings.policies import EFFECTIVE_POLICY
 from rules.api import Pod
 from rules.field import ErrorType
 
+_PATCH_NOTE: Final = unchecked(UNAPPLIED_PATCH)
 _SYNTAX_CHECKS: Final = (checks.READABLE_FILE, checks.JSON_VALUES)
 
 
@@ -37,13 +40,23 @@ class BuiltReport(NamedTuple):
     origin: Path | None
 
 
+def is_unapplied_patch(finding: Finding) -> bool:
+    return finding.message == _PATCH_NOTE.message
+
+
 def counts_in_role(finding: Finding, source: Checked, role: Role) -> bool:
     """Whether a finding is about what a file says, not about a whole object that it never was."""
+    if is_unapplied_patch(finding):  # For a kustomization's own, its build is judged or noted.
+        return role not in (Role.KUSTOMIZATION, Role.INPUT)
     if role in (Role.INPUT, Role.DATA):
         return finding.rule != checks.JSON_VALUES or finding.severity == Severity.ERROR
     patch = source.manifest
     if role != Role.PATCH or patch is None or finding.rule in (*_SYNTAX_CHECKS, CHECKED_MENTIONS):
         return True
+    return _counts_in_patch(finding, patch)
+
+
+def _counts_in_patch(finding: Finding, patch: Manifest) -> bool:
     if "$" in finding.field or finding.field in ("metadata.name", "metadata.namespace"):
         return False  # a directive such as $patch, or a name that the patch's target overrides
     if finding.rule in (checks.KNOWN_KIND, checks.STORED_OBJECT, EFFECTIVE_POLICY):

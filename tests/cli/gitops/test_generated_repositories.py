@@ -9,6 +9,7 @@ import pytest
 
 from cli.validation._repository import build
 from tests.cli.gitops.generator import generate
+from tests.cli.gitops.runs import FLAG, HOOK, printed_flags
 
 pytestmark = pytest.mark.slow
 
@@ -79,3 +80,16 @@ def test_deployed_error_fails_and_valid_repository_passes(usher, standalone_kust
             assert code in expected, (path, report)
             if not planted.needs_build:  # Something that the generator did not make could apply it.
                 assert code != 0 or report["summary"]["unchecked"], (path, report)
+
+
+@pytest.mark.parametrize("seed", range(COUNT // 6))
+def test_hook_agrees_with_the_whole_run_under_the_printed_flags(usher, standalone_kustomize, seed):
+    repository = generate(seed)
+    repository.write(Path.cwd())
+    whole = usher("validate", FLAG, ".")
+    flags = printed_flags(whole)
+    hook = usher("validate", *HOOK, FLAG, *flags, selections(repository, seed)[-1])
+    if flags or whole.exit_code == 0:
+        assert hook.exit_code == 0, hook.stdout
+    elif repository.is_error_deployed:
+        assert hook.exit_code != 0, whole.stdout

@@ -12,6 +12,7 @@ import yaml
 from cli.validation._repository import scan
 from cli.validation._repository.tree import Tree
 from tests.cli.gitops import objects
+from tests.cli.gitops.runs import FLAG, HOOK, printed_flags
 from tests.cli.gitops.wrappers import ANNOTATION, draw_file
 from tests.cli.test_repositories import (
     DEPLOYMENT,
@@ -27,7 +28,6 @@ from tests.cli.test_repositories import (
 )
 
 COUNT = int(os.environ.get("USHER_WRAPPERS", "150"))
-FLAG = "--fail-on-unchecked"
 RESERVED = [{"name": "acme.io/drain", "priority": 500}]
 CRD = """\
 apiVersion: apiextensions.k8s.io/v1
@@ -74,6 +74,20 @@ def test_valid_value_in_any_wrapper_passes_without_the_flag(usher, seed):
     name = plant(seed, is_valid=True)
     run = usher("validate", ".")
     assert run.exit_code == 0, (run.stdout, Path(name).read_bytes())
+
+
+@pytest.mark.parametrize("seed", range(COUNT))
+def test_printed_flags_pass_a_valid_value_in_any_wrapper_and_hide_no_error(usher, seed):
+    name = plant(seed, is_valid=True)
+    flags = printed_flags(usher("validate", FLAG, "."))
+    assert validate(usher, FLAG, *flags, ".")[0] == 0, Path(name).read_bytes()
+    assert validate(usher, *HOOK, FLAG, *flags, name)[0] == 0, Path(name).read_bytes()
+
+    Path(name).write_bytes(draw_file(random.Random(seed), is_valid=False)[1])
+    flags += printed_flags(usher("validate", FLAG, *flags, "."))
+    without_flags = validate(usher, ".")[:2]
+    assert validate(usher, FLAG, *flags, ".")[:2] == without_flags
+    assert validate(usher, *HOOK, name)[:2] == without_flags
 
 
 def test_each_mention_is_listed_on_its_line(usher):

@@ -20,6 +20,8 @@ STATEMENTS = [
     ("%{ if enabled ~}", "%{ endif ~}"),
     ("% if enabled:", "% endif"),
     ("@if(enabled)", "@endif"),
+    ("# {{ if .enabled }}", "# {{ end }}"),
+    ("#{% for each in items %}", "#{% endfor %}"),
     ("[[ range .items ]]", "[[ end ]]"),
     ('#@ load("@ytt:data", "data")\n#@overlay/match by=overlay.all\n---', ""),
 ]
@@ -36,7 +38,15 @@ LANGUAGES = {
     "": "apply:\n\techo QUOTED | kubectl apply -f -\n",
     **dict.fromkeys([".yaml.gotmpl", ".yml.j2", ".tftpl", ".tpl", ".txt", ".YAML"], "TEXT"),
 }
-FOLDERS = ["", "a/b/", ".hidden/", "chart/templates/", "node_modules/a/", "with space/é/"]
+FOLDERS = [
+    "",
+    "a/b/",
+    ".hidden/",
+    "chart/templates/",
+    "node_modules/a/",
+    "with space/é/",
+    "[it's] $a*/",
+]
 
 
 def draw_file(draw, *, is_valid):

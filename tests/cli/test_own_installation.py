@@ -1,0 +1,59 @@
+"""Usher's own manifests pass the manual's command for CI, with nothing accepted."""
+
+import json
+import shutil
+from functools import reduce
+
+import pytest
+
+from tests.chart.matrix import MATRIX
+from tests.chart.rendering import render
+from tests.cli.gitops.runs import FLAG, write
+from tests.cli.gitops.wrappers import ANNOTATION
+from tools import ROOT
+
+pytestmark = pytest.mark.slow
+
+CI_COMMAND = ["validate", FLAG, "-o", "github", "-o", "sarif=usher.sarif"]
+FEATURES = [
+    *["reports", "pods", "fail-closed", "surge", "cert-manager", "separate", "node-health"],
+    *["roles", "metrics", "network-policy"],
+]
+
+
+def merged(first, second):
+    if not (isinstance(first, dict) and isinstance(second, dict)):
+        return second
+    return first | {key: merged(first.get(key), value) for key, value in second.items()}
+
+
+ALL_FEATURES = reduce(
+    merged,
+    (MATRIX[name] for name in FEATURES),
+    {"controller": {"waitProbes": True, "annotateHeldNodes": True}},
+)
+
+
+@pytest.mark.parametrize("values", [{}, ALL_FEATURES], ids=["defaults", "all-features"])
+def test_rendered_chart_passes_piped_and_as_files(usher, values):
+    chart = render(values)
+    assert chart.objects
+    assert render(values, "--output-dir", "manifests").code == 0
+    for path in ("-", "manifests/"):
+        run = usher(*CI_COMMAND, path, stdin=chart.text)
+        assert run.exit_code == 0, run.stdout
+
+
+def test_kustomize_bases_pass(usher, standalone_kustomize):
+    shutil.copytree(ROOT / "charts/kustomize", "bases")
+    write({"manifests/kustomization.yaml": "resources: [../bases/audit]"})
+    for path in ("manifests/", "bases/"):
+        run = usher(*CI_COMMAND, path)
+        assert run.exit_code == 0, run.stdout
+
+
+def test_admission_policy_is_unchecked_only_if_it_can_set_responders(usher):
+    spec = {"variables": [{"name": "key", "expression": f"'{ANNOTATION}'"}]}
+    for kind, code in (("ValidatingAdmissionPolicy", 0), ("MutatingAdmissionPolicy", 1)):
+        policy = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "spec": spec}
+        assert usher(*CI_COMMAND, "-", stdin=json.dumps(policy)).exit_code == code
