@@ -101,7 +101,7 @@ def is_fully_parsed(text: str, parts: Sequence[Manifest | UnreadableDocument]) -
 def split_documents(text: str) -> Iterator[tuple[range, str]]:
     """Yield the line numbers and the text of each YAML document."""
     first = 1
-    for document in filter(None, _SEPARATOR.split(text)):
+    for document in filter(None, _SEPARATOR.split(re.sub(r"\r\n?", "\n", text))):
         end = first + document.removesuffix("\n").count("\n") + 1
         yield range(first, end), document
         first = end

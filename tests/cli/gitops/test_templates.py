@@ -55,6 +55,7 @@ def test_branches_in_comments_are_unchecked(usher, condition, line):
         POLICY.replace("10m", "# {{ .limit | nindent 6 }}"),
         POLICY.replace("10m", "10m # {{ else }}\n    - a"),
         POLICY.replace("10m", "!Ref Wait"),
+        with_branches(LINES[10]).replace("\n", "\r"),
         POLICY.replace("10m", "!Join [a, b]"),
         POLICY.replace("{}", "!include selector.yaml"),
         POLICY.replace("{}", "{matchLabels: {'{{ .key }}': a}}"),
