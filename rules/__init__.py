@@ -8,19 +8,22 @@ from rules import _compat  # noqa: F401
 
 FAMILIES: dict[str, dict[str, str]] = {
     "immutability": {
-        "immutable-fields": "constraints.py",
-        "set-once-fields": "constraints.py",
+        "immutable-fields": "constraints/immutability.py",
+        "set-once-fields": "constraints/immutability.py",
         "fixed-target-responders": "eviction/fixed_target_responders.py",
         "fixed-pod-responders": "pod/fixed_pod_responders.py",
     },
     "list-lengths": {
-        "max-items": "constraints.py",
+        "max-items": "constraints/list_lengths.py",
         "matching-responders": "eviction/matching_responders.py",
     },
-    "priority-range": {"minimum-values": "constraints.py", "maximum-values": "constraints.py"},
+    "priority-range": {
+        "minimum-values": "constraints/priority_range.py",
+        "maximum-values": "constraints/priority_range.py",
+    },
     "reserved-band": {
-        "unreserved-domains": "constraints.py",
-        "unreserved-priorities": "constraints.py",
+        "unreserved-domains": "constraints/reserved_band.py",
+        "unreserved-priorities": "constraints/reserved_band.py",
         "responder-priorities": "eviction/responder_priorities.py",
     },
     "single-active": {"responder-states": "eviction/responder_states.py"},

@@ -9,11 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from rules import FAMILIES, constraints
 from tests.compat import RELEASED, RELEASES
 from tests.compat.names import public_modules, record
 
 ROOT = Path(__file__).parents[2]
 RULE_PACKAGES = ("rules.eviction", "rules.guards", "rules.meta", "rules.pod", "rules.policy")
+FAMILY_MODULES = [f"rules.constraints.{family.replace('-', '_')}" for family in FAMILIES]
 
 
 def top_level_names(words):
@@ -27,6 +29,8 @@ def is_offered(name, docs):
         return True  # the subcommand's name is the module's
     if module.rpartition(".")[0] in RULE_PACKAGES and member in ("", "RULE"):
         return True  # `usher explain` offers the rule under the module's name
+    if module in FAMILY_MODULES and member in ("", *constraints.__all__):
+        return True  # the README links the family's file, and its package offers the members
     patterns = [rf"from {module} import [^\n]*\b{member}\b", rf"\b{module}\.{member}\b"]
     if module == "usher_responder":
         patterns.append(rf"`{member}\b")
@@ -55,6 +59,8 @@ def test_new_names_are_private_or_documented():
         ("rules.api:Turn", False),
         ("cli.commands.check:command", True),
         ("cli.commands.check:CheckOptions", False),
+        ("rules.constraints.immutability:SetOnce", True),
+        ("rules.constraints.immutability:helper", False),
         ("rules.eviction.my_rule:RULE", True),
         ("rules.eviction.my_rule:check", False),
     ],
