@@ -36,9 +36,9 @@ from cluster._registration.webhooks import (
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NAMESPACES
-from rules._selector_text import format_selector
 from rules.decode import decode
 from rules.policies import LabelSelector
+from rules.policy._selector_text import format_selector
 
 _log = structlog.get_logger()
 _T = TypeVar("_T")

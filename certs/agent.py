@@ -32,7 +32,7 @@ from certs.metrics import CA, LEAF, AgentMetrics
 from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, apply_step, decide
 from certs.store import CertificateStore, DirectoryStore, SecretStore, VersionedFiles
 from cluster.failures import ClusterFailure, Conflict, Forbidden
-from rules.states import CLOCK_SKEW
+from rules._lifecycle.states import CLOCK_SKEW
 
 _log = structlog.get_logger()
 

@@ -1,6 +1,6 @@
-"""Released names of this package that have moved. ``rules/_aliases.py`` describes the format."""
+"""Released names of this package that have moved. ``rules/_compat/aliases.py`` describes the format."""
 
-from rules._aliases import install
+from rules._compat.aliases import install
 
 ALIASES: dict[str, str] = {
     "cli.preflight": "cli._forecast.preflight",
@@ -128,9 +128,9 @@ ALIASES |= {
     "cli.validate": "cli.commands.validate",
     "cli.yaml_values": "cli.manifests.yaml_values",
     "cli.yaml_values:read_values": "cli.manifests.plain_yaml:read_values",
-    "cli.zones.text:counted": "rules.texts:pluralize",
-    "cli.preflight.pods:DrainedStatus": "rules.pod_parts:StatusWithConditions",
-    "cli.nodes.pdbs:ReadyStatus": "rules.pod_parts:StatusWithConditions",
+    "cli.zones.text:counted": "rules._text.texts:pluralize",
+    "cli.preflight.pods:DrainedStatus": "rules._model_parts.pod_parts:StatusWithConditions",
+    "cli.nodes.pdbs:ReadyStatus": "rules._model_parts.pod_parts:StatusWithConditions",
     "cli.validation.standing": "cli.validation.stored_status",
     "cli.validation.unanswered": "cli.validation.skipped_guards",
     "cli.rbac.soundness": "cli.rbac.validation",

@@ -34,8 +34,8 @@ from cluster.kubeconfig import (
     find_kubeconfig,
     own_namespace,
 )
+from rules._text.texts import printable
 from rules.api import API_VERSION
-from rules.texts import printable
 
 if TYPE_CHECKING:
     from cluster.client import Cluster

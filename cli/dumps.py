@@ -8,10 +8,10 @@ from cli.manifests.objects import valid_manifests
 from cluster.files.content import BOM, encoding_of
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot
+from rules._text.texts import printable
 from rules.api import GROUP
 from rules.decode import DecodeError, decode_model
 from rules.policies import POLICY_GROUP
-from rules.texts import printable
 
 COMMAND: Final = "kubectl get pods,evictions,evictionrequests,evictionholds -o yaml"
 """The command that produces a dump."""

@@ -5,8 +5,8 @@ from typing import Any
 
 import click
 
-from rules._durations import DURATION_EXAMPLES, to_timedelta
-from rules.times import format_duration
+from rules._text.durations import DURATION_EXAMPLES, to_timedelta
+from rules._text.times import format_duration
 
 
 class Duration(click.ParamType[timedelta]):

@@ -13,7 +13,7 @@ from typing import Any, Final, TextIO
 import msgspec
 import structlog
 
-from rules.texts import ELLIPSIS
+from rules._text.texts import ELLIPSIS
 
 _MAX_UNTRUNCATED: Final = 4096
 """JSON lines up to this many bytes are written without truncation."""

@@ -14,10 +14,10 @@ from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
 from cluster.files.content import encoding_of, read_stream
 from cluster.files.yaml_values import DEPTH_LIMIT
+from rules._text.times import parse_time
 from rules.decode import DecodeError, load
 from rules.facts import NO_FACTS, Facts
 from rules.field import Path
-from rules.times import parse_time
 from webhook.recording.entry import decode_recorded_lookups
 
 MAX_LINE: Final = 8 * 2**20

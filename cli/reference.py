@@ -20,13 +20,13 @@ from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import PreflightCheck
 from cli._tiers import HEADINGS, INTRODUCTIONS
 from cli.validation.checks import CHECKS
+from rules._model_parts.field_validation import fields_of
+from rules._rule_parts.mutation import Mutation
 from rules.api import ApiType, Eviction, EvictionRequest, Pod
 from rules.catalog import EVICTION, EVICTION_REQUEST, POD, POLICY, RULES
 from rules.constraints import Constraint
 from rules.field import Path
-from rules.field_validation import fields_of
 from rules.mutate import MUTATIONS
-from rules.mutation import Mutation
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.rule import Rule
 

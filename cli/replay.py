@@ -28,10 +28,10 @@ from cli.settings.values import Now
 from cli.validation.options import GuardOptions
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock
+from rules._text.texts import pluralize, printable
 from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Policy, Validation
 from rules.facts import Facts
-from rules.texts import pluralize, printable
 from webhook.response import respond
 from webhook.review import decode
 

@@ -1,6 +1,6 @@
-"""Released names of this package that have moved. ``rules/_aliases.py`` describes the format."""
+"""Released names of this package that have moved. ``rules/_compat/aliases.py`` describes the format."""
 
-from rules._aliases import install
+from rules._compat.aliases import install
 
 ALIASES: dict[str, str] = {
     "cluster.client:NO_ANSWER": "cluster.transport:NO_ANSWER",

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 from cluster.client import Document
-from rules.times import ZERO
+from rules._text.times import ZERO
 
 
 def parse_lease_time(text: str | None) -> datetime | None:

@@ -21,8 +21,8 @@ from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from cluster.store import Change, Index, Store
-from rules._hold.limits import NOT_HELD, WaitDecision
-from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
+from rules._drain.hold.limits import NOT_HELD, WaitDecision
+from rules._drain.warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.api import ApiType
 from rules.decode import Encoded, decode, decode_model
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy, selector_matches

@@ -27,7 +27,7 @@ from cluster.kubeconfig import (
     context_settings,
     read_files,
 )
-from rules.texts import is_control_character
+from rules._text.texts import is_control_character
 
 _log = structlog.get_logger()
 

@@ -15,7 +15,7 @@ from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings, LeaderElector
-from rules.times import format_time
+from rules._text.times import format_time
 
 RATE_LIMITS_ANNOTATION: Final = "usher.dev/node-health-budgets"
 """The annotation with node health's per-zone token buckets."""

@@ -25,7 +25,7 @@ from cluster._permissions import AuthorizerFailure, is_refusal_new
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.failures import ClusterFailure
 from cluster.lookups import LookupClient
-from rules import formats
+from rules._text import formats
 from rules.decode import DecodeError
 from rules.facts import (
     NO_FACTS,

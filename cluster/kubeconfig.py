@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
 from cluster.files.content import FileError, read_file
-from rules.texts import printable
+from rules._text.texts import printable
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 """Where the kubelet mounts and rotates a pod's token, CA and namespace."""

@@ -22,9 +22,10 @@ from cluster.resources import (
     Resource,
 )
 from cluster.server_time import ServerTime
-from rules._disruption.availability import PodCondition, is_ready
-from rules._hold.conditions import ContainerSpec, StatusWithInitContainers
-from rules._hold.pod_view import live_pod, observe_pod
+from rules._drain.disruption.availability import PodCondition, is_ready
+from rules._drain.hold.conditions import ContainerSpec, StatusWithInitContainers
+from rules._drain.hold.pod_view import live_pod, observe_pod
+from rules._model_parts.pod_parts import ScheduledPodSpec
 from rules.api import (
     ApiType,
     ObjectMeta,
@@ -38,7 +39,6 @@ from rules.facts import (
     PodToEvict,
     PodToEvictLookup,
 )
-from rules.pod_parts import ScheduledPodSpec
 from rules.request import User
 
 _REVIEWS: Final = Resource("authorization.k8s.io", "v1", "subjectaccessreviews")

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import structlog
 
 from cluster import clock
-from rules.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
+from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 
 SETTLING: Final = HEARTBEAT_DEADLINE
 """How long timeouts are suspended after the API server's clock jumps. Heartbeats from before the

@@ -29,7 +29,7 @@ from cluster.failures import (
 from cluster.kubeconfig import ConfigurationError, Kubeconfig
 from cluster.responses import RequestAttributes, describe_error, raise_for_status
 from cluster.server_time import SETTLING, ServerTime
-from rules.states import CLOCK_SKEW
+from rules._lifecycle.states import CLOCK_SKEW
 
 Observe = Callable[[str, str, str, float], None]
 """Called for each request with its RBAC verb and resource (``evictions/status``), the HTTP status

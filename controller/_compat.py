@@ -1,6 +1,6 @@
-"""Released names of this package that have moved. ``rules/_aliases.py`` describes the format."""
+"""Released names of this package that have moved. ``rules/_compat/aliases.py`` describes the format."""
 
-from rules._aliases import install
+from rules._compat.aliases import install
 
 ALIASES: dict[str, str] = {
     "controller.eviction.writer:Learn": "controller.eviction.verification:CacheUpdater",
@@ -39,7 +39,7 @@ ALIASES |= {
     "controller.ownership": "controller.eviction.ownership",
     "controller.plan": "controller.eviction.plan",
     "controller.planning.budget": "controller.node_health.planning.token_bucket",
-    "controller.planning.conditions:EVICTION_INVALID": "rules.states:EVICTION_INVALID",
+    "controller.planning.conditions:EVICTION_INVALID": "rules._lifecycle.states:EVICTION_INVALID",
     "controller.planning.evictor": "controller.evictor.planning",
     "controller.planning.node_health": "controller.node_health.planning.plan",
     "controller.planning.node_health:request_write": "controller.eviction.planning.writes:request_write",
@@ -49,8 +49,8 @@ ALIASES |= {
     "controller.planning.occurrences:refused": "controller.eviction.planning.events:eviction_denied_event",
     "controller.planning.occurrences:Occurrence": "cluster.event:Event",
     "controller.planning.occurrences:occurrences": "controller.eviction.planning.events:status_change_events",
-    "controller.planning.relevance": "rules.current_eviction",
-    "controller.planning.requesters:wants_eviction": "rules.request_metadata:wants_eviction",
+    "controller.planning.relevance": "rules._lifecycle.current_eviction",
+    "controller.planning.requesters:wants_eviction": "rules._lifecycle.request_metadata:wants_eviction",
     "controller.policies:PolicyKeeper": "controller.policies:PolicyReconciler",
     "controller.queue": "cluster.work_queue",
     "controller.rival": "controller.upstream_controller",
@@ -72,8 +72,8 @@ ALIASES |= {
     "controller.node_health.reconciler:NodeReconciler.special": "handlers",
     "controller.node_health.reconciler:NodeReconciler.note": "serialize_rate_limits",
     "controller.node_health.rate_limiter:ZoneRateLimiter.note": "serialize",
-    "controller.eviction.planning.snapshot:PodMeta": "rules.pod_parts:BasePodMeta",
-    "controller.node_health.planning.pods:PodStatus": "rules.pod_parts:StatusWithPhase",
+    "controller.eviction.planning.snapshot:PodMeta": "rules._model_parts.pod_parts:BasePodMeta",
+    "controller.node_health.planning.pods:PodStatus": "rules._model_parts.pod_parts:StatusWithPhase",
     "controller.eviction.planning.assumptions:NobodyAsks": "controller.eviction.planning.assumptions:NoActiveRequest",
     "controller.eviction.planning.assumptions:RequestIsVoid": "controller.eviction.planning.assumptions:RequestIsInactive",
     "controller.eviction.planning.conditions:Finding": "controller.eviction.planning.conditions:ConditionValue",
@@ -158,8 +158,8 @@ ALIASES |= {
     "controller.node_health.planning.token_bucket:stored": "controller.node_health.planning.token_bucket:to_lease_state",
     "controller.node_health.planning.token_bucket:restored": "controller.node_health.planning.token_bucket:from_lease_state",
     "controller.node_health.planning.events:tainted": "controller.node_health.planning.events:taint_event",
-    "controller.surge.deployments:query": "rules._selector_text:format_selector",
-    "controller.surge.deployments:selector_query": "rules._selector_text:format_selector",
+    "controller.surge.deployments:query": "rules.policy._selector_text:format_selector",
+    "controller.surge.deployments:selector_query": "rules.policy._selector_text:format_selector",
     "controller.node_health.rate_limiter:ZoneRateLimiter.before": "buckets_before_refill",
     "controller.surge.model:ReplicaOverride.seen": "adopt_live_replicas",
     "controller.surge.model:ReplicaOverride.changed": "with_pending_scale",
@@ -327,7 +327,7 @@ ALIASES |= {
     "controller.wait.planning:decide_wait": "controller.wait._legacy:decide_wait",
     "controller.wait.planning:hold_pod_until_timeout": "controller.wait._legacy:hold_pod_until_timeout",
     "controller.wait.reader": "controller.wait._legacy",
-    "controller.wait.windows": "rules._hold.windows",
+    "controller.wait.windows": "rules._drain.hold.windows",
 }
 
 # Private names in the pickles of released classes.

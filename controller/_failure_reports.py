@@ -29,12 +29,16 @@ from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.planning.request import is_done
 from controller.eviction.planning.writes import status_write
 from controller.eviction.routing import WorkItem, target_uid
-from rules._controller_failure import FAILURE_CONDITION, controller_failure, with_controller_failure
+from rules._lifecycle.controller_failure import (
+    FAILURE_CONDITION,
+    controller_failure,
+    with_controller_failure,
+)
+from rules._lifecycle.request_metadata import is_queued, wants_eviction
+from rules._text.texts import printable, truncate
+from rules._text.times import format_time
 from rules.api import EvictionRequest, PodReference
 from rules.request import STATUS
-from rules.request_metadata import is_queued, wants_eviction
-from rules.texts import printable, truncate
-from rules.times import format_time
 
 _WORK_ITEM_KIND: Final = "failure-report"
 _MANAGER: Final = "usher-controller-failures"

@@ -15,13 +15,13 @@ from cachetools import TTLCache
 
 from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HoldStore
-from rules._disruption.availability import EVICTION_TIME
-from rules._hold.record import Phase, is_recent
+from rules._drain.disruption.availability import EVICTION_TIME
+from rules._drain.disruption.pdbs import READY
+from rules._drain.hold.record import Phase, is_recent
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.states import condition_of
+from rules._model_parts.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.api import ConditionStatus, ObjectMeta
-from rules.node_drain import NodeDrainState
-from rules.pdbs import READY
-from rules.pod_parts import SpecWithNodeName, StatusWithConditions
-from rules.states import condition_of
 
 _MAX_PODS: Final = 10_000
 

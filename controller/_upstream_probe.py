@@ -17,8 +17,8 @@ from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from rules._text.times import format_time, parse_time
 from rules.api import API_VERSION, Intent
-from rules.times import format_time, parse_time
 
 MANAGER: Final = "evictionrequest-controller"
 """The upstream controller's field manager."""

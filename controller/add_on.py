@@ -24,10 +24,10 @@ from controller.eviction.loop import Handler
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._rule_parts.mutation import ApiMode
 from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded
-from rules.mutation import ApiMode
-from rules.pdbs import DisruptionBudget
 
 
 @dataclass(frozen=True)

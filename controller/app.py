@@ -53,10 +53,10 @@ from controller.metrics import Metrics
 from controller.settings import Settings, create_enabled_add_ons
 from controller.state_metrics import StateCollector
 from controller.upstream_controller import UpstreamControllerMonitor
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded
-from rules.pdbs import DisruptionBudget
-from rules.states import HEARTBEAT_DEADLINE
 
 __all__ = ["AGENT", "Controller", "Settings", "run"]
 

@@ -26,13 +26,13 @@ from cluster.store import Store
 from controller.add_on import AddOn
 from controller.eviction.caches import PodCacheEntry, unpack_pod
 from controller.eviction.ownership import MANAGER
-from rules._disruption.selector_index import SelectorIndex
-from rules._warnings.empty_fields import StoredPolicy
-from rules._warnings.installation import Installation
-from rules._warnings.policy_status import SelectedPods, plan_status
+from rules._admission.responders import responders_of
+from rules._drain.disruption.selector_index import SelectorIndex
+from rules._drain.warnings.empty_fields import StoredPolicy
+from rules._drain.warnings.policy_status import SelectedPods, plan_status
+from rules._rule_parts.installation import Installation
 from rules.api import TERMINAL_PHASES, ObjectMeta, Pod, PodSpec
 from rules.policies import POLICY_API_VERSION, AnyPolicy, PolicyStatus, policy_selects_pod
-from rules.responders import responders_of
 
 COUNT_SECONDS: Final = 60.0
 """The interval between counts. A new or edited policy is counted at once."""

@@ -23,8 +23,8 @@ from controller.policies import PolicyReconciler
 from controller.surge.add_on import SurgeAddOn
 from controller.surge.reconciler import SurgeSettings
 from controller.wait.add_on import WaitAddOn
-from rules._warnings.installation import Installation
-from rules.mutation import ApiMode
+from rules._rule_parts.installation import Installation
+from rules._rule_parts.mutation import ApiMode
 
 
 @dataclass(frozen=True)

@@ -24,9 +24,9 @@ from cluster.resources import CLUSTER_ROLES
 from controller import _upstream_probe
 from controller._upstream_probe import UpstreamProbe
 from controller.eviction.ownership import ManagedFields
+from rules._lifecycle.states import CLOCK_SKEW
 from rules.api import ApiType
 from rules.decode import DecodeError, Encoded, decode
-from rules.states import CLOCK_SKEW
 
 MANAGER: Final = _upstream_probe.MANAGER
 """The upstream controller's field manager."""

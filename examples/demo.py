@@ -21,7 +21,7 @@ from rich.console import Console
 from rich.padding import Padding
 from rich.text import Text
 
-from rules.times import format_time, parse_time
+from rules._text.times import format_time, parse_time
 
 REVIEWS: Final = Path(__file__).parents[1] / "tools" / "demo-reviews.yaml"
 LOG: Final = Path(__file__).parents[1] / "build" / "webhook.log"

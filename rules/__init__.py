@@ -1,7 +1,7 @@
 """The API types, and the decisions that servers and commands share, as pure functions.
 
 For admission, start at :func:`rules.evaluate.evaluate`; :mod:`rules.catalog` lists all rules.
-The private packages decide on holds, waits, disruptions and warnings. Callers supply the time.
+:mod:`rules._drain` has what only drains need. Callers supply the time.
 """
 
 from rules import _compat  # noqa: F401

@@ -4,8 +4,8 @@ from collections.abc import Set as AbstractSet
 from functools import cache, lru_cache
 from typing import Any, Final, TypeAlias
 
+from rules._model_parts.changes import PARTS
 from rules.api import Eviction, EvictionRequest, Pod
-from rules.changes import PARTS
 from rules.constraints import CONSTRAINTS
 from rules.eviction import (
     active_reports,
@@ -48,7 +48,7 @@ from rules.rule import Check, Rule
 CONSTRAINT_RULES: Final[tuple[Rule[Any], ...]] = tuple(
     Rule(name=constraint.rule, doc=constraint.__doc__ or "") for constraint in CONSTRAINTS
 )
-"""The field constraints; :mod:`rules.field_validation` applies them to every kind."""
+"""The field constraints; :mod:`rules._model_parts.field_validation` applies them to every kind."""
 
 EVICTION_REQUEST: Final[tuple[Rule[Any], ...]] = (
     object_metadata.RULE,

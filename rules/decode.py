@@ -17,6 +17,8 @@ from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 import jiter
 import msgspec
 
+from rules._model_parts.field_validation import fields_of
+from rules._text.times import TIME_HELP, parse_time
 from rules.api import (
     GROUP,
     UNREAD_METADATA,
@@ -29,10 +31,8 @@ from rules.api import (
     Pod,
 )
 from rules.field import Path
-from rules.field_validation import fields_of
 from rules.policies import POLICY_GROUP, POLICY_VERSION, ClusterResponderPolicy, ResponderPolicy
 from rules.request import ValidatedObject
-from rules.times import TIME_HELP, parse_time
 
 MAX_DEPTH: Final = 100
 """Maximum JSON nesting. Valid objects have about 10 levels, or 20 with managedFields."""

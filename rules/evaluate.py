@@ -9,18 +9,18 @@ from typing import Any, Final
 from msgspec import Struct
 
 from rules import catalog
-from rules._warnings.installation import Installation
+from rules._lifecycle.reports import pair_responder_reports
+from rules._lifecycle.states import state_transition
+from rules._model_parts.changes import changed_fields
+from rules._model_parts.field_validation import ConstraintViolation, fields_of, validate_fields
+from rules._rule_parts.callers import classify_caller
+from rules._rule_parts.installation import Installation
 from rules.api import Eviction, Pod, PodSpec
-from rules.callers import classify_caller
-from rules.changes import changed_fields
 from rules.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
 from rules.field import FieldError, Path
-from rules.field_validation import ConstraintViolation, fields_of, validate_fields
 from rules.pod.responder_lists import responder_lists
-from rules.reports import pair_responder_reports
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
-from rules.states import state_transition
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Policy:
     response_budget: int = DEFAULT_RESPONSE_BUDGET
     """The limit of the guard ``response-budget`` on a pod's number of responders."""
     controllers: AbstractSet[str] = frozenset()
-    """User names to treat as controllers, in addition to those in :mod:`rules.callers`."""
+    """User names to treat as controllers, in addition to Kubernetes' own."""
     break_glass: AbstractSet[str] = frozenset()
     """Groups whose guard violations are only audited."""
     installation: Installation = field(default_factory=Installation)

@@ -10,10 +10,10 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple, TypeAlias, cast
 
-from rules import formats
+from rules._text import formats
+from rules._text.times import ZERO
 from rules.api import GROUP, Pod, PodReference
 from rules.policies import AnyPolicy
-from rules.times import ZERO
 
 EVICT_ONLY_ANNOTATION: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
 """The descheduler calls ``pods/eviction`` only once for such a pod (EvictionsInBackground)."""

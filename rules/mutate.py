@@ -4,12 +4,12 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
-from rules import formats
+from rules._rule_parts.mutation import ApiMode, Mutation, MutationContext
+from rules._rule_parts.patch import Document, PatchOperation, set_field
+from rules._text import formats
 from rules.decode import decode_model
 from rules.facts import NO_FACTS, Facts, Lookup
-from rules.mutation import ApiMode, Mutation, MutationContext
 from rules.mutations import fill_target_uid, register_responders, trim_requesters
-from rules.patch import Document, PatchOperation, set_field
 from rules.request import Request
 
 _IN_ORDER: Final[tuple[Mutation[Any], ...]] = (

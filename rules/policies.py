@@ -12,8 +12,8 @@ from typing import Annotated, Final, TypeAlias
 from msgspec import field
 from msgspec.structs import force_setattr
 
-from rules._policy_until import HttpGet as HttpGet  # noqa: PLC0414 - exported
-from rules._policy_until import WaitUntil as WaitUntil  # noqa: PLC0414 - exported
+from rules._model_parts.policy_until import HttpGet as HttpGet  # noqa: PLC0414 - exported
+from rules._model_parts.policy_until import WaitUntil as WaitUntil  # noqa: PLC0414 - exported
 from rules.api import (
     MAX_PRIORITY,
     ApiType,

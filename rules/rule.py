@@ -9,12 +9,12 @@ from typing import Any, Final, Generic, Protocol, TypeVar
 
 from msgspec import Struct
 
-from rules.callers import Caller
+from rules._lifecycle.reports import ResponderReport
+from rules._lifecycle.states import StateTransition
+from rules._rule_parts.callers import Caller
 from rules.facts import NO_FACTS, Facts, Lookup
 from rules.field import FieldError, Path
-from rules.reports import ResponderReport
 from rules.request import Operation, User
-from rules.states import StateTransition
 
 DEFAULT_RESPONSE_BUDGET: Final = 5
 """Five unresponsive responders delay a drain by 100 minutes, which fits a two-hour window."""
@@ -51,7 +51,7 @@ class Context(Struct, gc=False):
     response_budget: int
     """The limit of the guard ``response-budget`` on a pod's number of responders."""
     changed: AbstractSet[str]
-    """The fields that an update changes, see :mod:`rules.changes`."""
+    """The fields that an update changes, see :mod:`rules._model_parts.changes`."""
     progress: StateTransition | None = None
     """The state transition of an Eviction's status write; None if its lists are malformed."""
     reports: Sequence[ResponderReport] = ()
@@ -83,7 +83,7 @@ class Rule(Generic[ModelT_contra]):
 
     ``create`` and ``update`` validate the main resource and ignore ``status``. ``update_status``
     validates ``/status`` and ignores ``spec`` and most metadata. A rule without checks describes a
-    field constraint, which :mod:`rules.field_validation` applies.
+    field constraint, which :mod:`rules._model_parts.field_validation` applies.
     """
 
     name: str

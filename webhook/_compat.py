@@ -1,6 +1,6 @@
-"""Released names of this package that have moved. ``rules/_aliases.py`` describes the format."""
+"""Released names of this package that have moved. ``rules/_compat/aliases.py`` describes the format."""
 
-from rules._aliases import install
+from rules._compat.aliases import install
 
 ALIASES: dict[str, str] = {
     "webhook.gate.calls": "webhook.gate._recording.request_plan",
@@ -30,15 +30,15 @@ ALIASES: dict[str, str] = {
 ALIASES |= {
     "webhook.app:every": "webhook.serving:run_periodically",
     "webhook.cluster": "cluster.lookups",
-    "webhook.cluster:live_pod": "rules._hold.pod_view:live_pod",
+    "webhook.cluster:live_pod": "rules._drain.hold.pod_view:live_pod",
     "webhook.connection:JSON": "webhook.content:JSON",
     "webhook.endpoints:Endpoint": "webhook.handler:Endpoint",
     "webhook.facts": "cluster.facts",
     "webhook.handler:Validator": "webhook.handler:ReviewHandlers",
     "webhook.listening": "cluster.listening",
     "webhook.logs": "cli.logs",
-    "webhook.review:cut": "rules.texts:truncate",
-    "webhook.review:printable": "rules.texts:printable",
+    "webhook.review:cut": "rules._text.texts:truncate",
+    "webhook.review:printable": "rules._text.texts:printable",
     "webhook.selfcheck": "webhook.health",
     "webhook.settings:BACKLOG": "cluster.listening:BACKLOG",
     "webhook.metrics:Row": "webhook.metrics:WebhookMetrics",

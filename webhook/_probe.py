@@ -2,9 +2,9 @@
 
 from cluster.client import PROBE
 from rules._admission.prediction import describe_pod_admission
+from rules._lifecycle.delete_options import DeleteOptions
 from rules.api import ApiType
 from rules.decode import read
-from rules.delete_options import DeleteOptions
 from rules.evaluate import Policy
 from webhook.endpoints import PendingReview
 from webhook.gate.answer import encode

@@ -5,7 +5,7 @@ from typing import Final
 from prometheus_client import Counter
 
 from cluster.metrics import MetricFactory
-from rules.formats import is_dns_label
+from rules._text.formats import is_dns_label
 
 MAX_SERIES: Final = 2000
 OTHER_NAMESPACES: Final = "(other)"

@@ -5,8 +5,8 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from rules._warnings.empty_fields import find_empty_fields
-from rules._warnings.policies import (
+from rules._drain.warnings.empty_fields import find_empty_fields
+from rules._drain.warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     FieldWarning,

@@ -11,11 +11,11 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 import structlog
 
 from rules._admission.reapplied import Reapplication, with_own_count
-from rules._warnings.target_uid import filled_uid_warnings
+from rules._drain.warnings.target_uid import filled_uid_warnings
+from rules._rule_parts.patch import Document
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
-from rules.patch import Document
 from rules.request import Request
 from webhook._responder_keeper import ResponderKeeper
 from webhook._warnings import with_warnings

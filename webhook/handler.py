@@ -15,12 +15,12 @@ from aiohttp import web
 
 from cluster.facts import ClusterLookupError, ClusterStateFinder
 from cluster.recorder import Record
+from rules._text.texts import printable, truncate
+from rules._text.times import parse_duration
 from rules.decode import DecodeError
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
-from rules.texts import printable, truncate
-from rules.times import parse_duration
 from webhook._lookup_queue import LookupQueue, lookup_seconds
 from webhook._responder_keeper import ResponderKeeper
 from webhook.access import GateAuthenticator

@@ -13,11 +13,11 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.json import Encoder
 
+from rules._rule_parts.patch import render
+from rules._text.texts import ELLIPSIS, printable, truncate
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
 from rules.mutate import MutationResult
-from rules.patch import render
 from rules.rule import DenialReason, Enforcement
-from rules.texts import ELLIPSIS, printable, truncate
 from webhook.review import KIND, Review, resource_plural
 
 MAX_CAUSES: Final = 100

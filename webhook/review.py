@@ -9,13 +9,13 @@ from typing import Final
 
 from msgspec import Raw, Struct
 
+from rules._rule_parts.patch import Document
+from rules._text.texts import is_control_character
 from rules.api import ApiType, ObjectMeta
 from rules.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
 from rules.evaluate import validates_deletion
 from rules.field import Path
-from rules.patch import Document
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
-from rules.texts import is_control_character
 
 API_VERSION: Final = "admission.k8s.io/v1"
 API_VERSIONS: Final = (API_VERSION, "admission.k8s.io/v1beta1")

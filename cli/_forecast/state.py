@@ -21,7 +21,7 @@ from cluster._registration.probe import GateAnswer
 from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
-from rules._warnings.installation import SYSTEM_NAMESPACES
+from rules._rule_parts.installation import SYSTEM_NAMESPACES
 from rules.api import EvictionRequest
 from rules.field import Path
 from rules.policies import selector_matches

@@ -14,7 +14,7 @@ from cluster.client import Document
 from cluster.controller_lease import PAUSED, PAUSED_TIME
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from rules.times import ZERO
+from rules._text.times import ZERO
 
 _DEFAULT_NAME: Final = "usher-controller"
 _WEBHOOK: Final = "validate.usher.dev"

@@ -16,7 +16,7 @@ from cluster.client import Cluster
 from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster.failures import ClusterFailure, Forbidden, Rejected
 from cluster.resources import LEASES
-from rules.times import format_time
+from rules._text.times import format_time
 
 _CONFIRMATION_SECONDS: Final = 20.0
 """By default, a leader renews its Lease every 2 s, and the Lease expires after 15 s."""

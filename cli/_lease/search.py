@@ -11,7 +11,7 @@ from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
 from cluster.responses import decode
-from rules.texts import printable
+from rules._text.texts import printable
 
 _NOT_OF_NODES: Final = "metadata.namespace!=kube-node-lease"
 

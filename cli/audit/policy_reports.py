@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from cli.validation.findings import DocumentReport, Finding, Report, Severity
 from cluster.key import Key
 from cluster.resources import Resource
-from rules.texts import truncate
+from rules._text.texts import truncate
 
 NAME: Final = "usher-audit"
 LABELS: Final = {"app.kubernetes.io/managed-by": NAME}

@@ -20,10 +20,10 @@ from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
+from rules._model_parts.pod_parts import StatusWithPhase
 from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.decode import KIND_SCHEMAS, KindSchema, load, read
 from rules.facts import LivePod, NamedPod
-from rules.pod_parts import StatusWithPhase
 from webhook.review import resource_plural
 
 _may_declare = re.compile(rb"usher|evict|respon", re.IGNORECASE).search

@@ -10,13 +10,13 @@ from msgspec.structs import replace
 from cli.manifests.objects import Manifest
 from cli.validation.admission import ValidationSettings, violation_finding
 from cli.validation.findings import Finding
+from rules._lifecycle.states import is_condition_true
 from rules.api import ConditionType, Eviction, EvictionRequest
 from rules.decode import decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts, NamedPod, PodsByNameAndUid
 from rules.guards import target_truth
 from rules.request import STATUS, Operation, Request
-from rules.states import is_condition_true
 
 
 def reported_evicted_uid(manifest: Manifest) -> str:

@@ -17,8 +17,8 @@ from cli.progress import Count, progress_counter
 from cluster._upstream import PROBE_REQUESTER
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
+from rules._text.texts import pluralize
 from rules.api import API_VERSION
-from rules.texts import pluralize
 
 _KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
 _SERVER_METADATA: Final = ("managedFields", "resourceVersion", "selfLink")

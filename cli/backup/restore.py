@@ -28,8 +28,8 @@ from controller.eviction.planning.restoration import (
     decode_backup_object,
     plan_restoration,
 )
+from rules._text.texts import printable
 from rules.decode import DecodeError
-from rules.texts import printable
 
 
 class RestoreOutcome(StrEnum):

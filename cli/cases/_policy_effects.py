@@ -14,12 +14,12 @@ from cli.validation._policies.workloads import Workload, find_workloads
 from cli.validation.admission import ValidationSettings, violation_finding
 from cli.validation.findings import Finding
 from rules._admission.prediction import with_policy_responders
-from rules._warnings.installation import SYSTEM_NAMESPACES
+from rules._admission.responders import effective_responders_pod, responders_of
+from rules._rule_parts.installation import SYSTEM_NAMESPACES
+from rules._rule_parts.mutation import ApiMode
+from rules._text.texts import printable
 from rules.evaluate import evaluate
-from rules.mutation import ApiMode
 from rules.request import Operation, Request
-from rules.responders import effective_responders_pod, responders_of
-from rules.texts import printable
 
 
 class PolicyEffects(NamedTuple):

@@ -17,7 +17,7 @@ from cli.validation._policies.matching import (
 )
 from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
 from cli.validation.findings import Severity
-from rules.texts import printable
+from rules._text.texts import printable
 
 
 class PolicyFiles(NamedTuple):

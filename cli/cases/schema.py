@@ -8,7 +8,7 @@ from cli.cases._responders import NameOrResponder
 from cli.patching import PatchType
 from cli.suggestions import did_you_mean
 from cluster.files.models import FileModel, Timestamp
-from rules import formats
+from rules._text import formats
 from rules.catalog import RULES
 from rules.request import Operation
 

@@ -11,8 +11,8 @@ from cli.exits import CLEAN, VIOLATIONS
 from cli.manifests.sources import find_sources
 from cli.output.junit import xml_attr, xml_text
 from cluster import clock
+from rules._text.texts import pluralize, printable
 from rules.evaluate import Policy
-from rules.texts import pluralize, printable
 
 
 def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:

@@ -18,9 +18,9 @@ from cli.settings.model import Option, typed_command
 from cluster import clock
 from cluster.failures import Rejected
 from cluster.kubeconfig import Kubeconfig
+from rules._admission.responders import responder_list_error
 from rules.api import Pod, PodSpec
 from rules.guards import controller_fields, controller_objects
-from rules.responders import responder_list_error
 
 _EPILOG: Final = """\b
 Examples:

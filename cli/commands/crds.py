@@ -7,8 +7,8 @@ import click
 import yaml
 
 from cli.options import CONTEXT_SETTINGS, common_options, output_option
+from rules._rule_parts.mutation import ApiMode
 from rules.crd import definitions, policy_definitions
-from rules.mutation import ApiMode
 
 
 @click.command(

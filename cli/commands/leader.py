@@ -10,7 +10,7 @@ from cli.clients import ClusterOptions, connect, run
 from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseHolderOptions
 from cli.settings.model import typed_command
-from rules.texts import printable
+from rules._text.texts import printable
 
 _EPILOG: Final = f"""\b
 Examples:

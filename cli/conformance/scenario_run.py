@@ -15,10 +15,10 @@ from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
+from rules._lifecycle.current_eviction import has_ended
+from rules._text.times import format_duration
 from rules.api import Eviction, PodReference
-from rules.current_eviction import has_ended
 from rules.decode import decode_model
-from rules.times import format_duration
 
 
 @dataclass(frozen=True, slots=True)

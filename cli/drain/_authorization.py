@@ -14,7 +14,7 @@ from cluster._denials import is_from_gate, is_from_pdb_check
 from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
 from cluster.client import Cluster
 from cluster.failures import ServerFailure, TooManyRequests, TooManyRequestsCause
-from rules.texts import printable
+from rules._text.texts import printable
 
 
 async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:

@@ -15,7 +15,7 @@ from cli._forecast.state import ClusterState
 from cli.drain._own_controller import with_lost_controller
 from cli.drain.spec import DrainSpec
 from cluster.client import Cluster
-from rules.texts import printable
+from rules._text.texts import printable
 
 _READ_SECONDS: Final = 30
 """How long a slow API server can delay a real drain."""

@@ -13,9 +13,15 @@ from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
 from cli.drain.planning import DrainHistory, DrainState
-from rules.pdbs import READY, DisruptionBudget, find_pdb_denial, pdb_selects_pod, pdbs_for_pod
-from rules.states import condition_of
-from rules.times import ZERO
+from rules._drain.disruption.pdbs import (
+    READY,
+    DisruptionBudget,
+    find_pdb_denial,
+    pdb_selects_pod,
+    pdbs_for_pod,
+)
+from rules._lifecycle.states import condition_of
+from rules._text.times import ZERO
 
 SWITCHOVER_TIME: Final = timedelta(minutes=1)
 """How long an operator has to promote a standby that is ready, before the next standby moves."""

@@ -16,10 +16,8 @@ from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
-from rules.api import EvictionRequest, Intent
-from rules.pdbs import pdb_selects_pod
-from rules.request_metadata import (
+from rules._drain.disruption.pdbs import pdb_selects_pod
+from rules._lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
     CALL_TIME_ANNOTATION,
     OFFER_ANNOTATION,
@@ -31,7 +29,9 @@ from rules.request_metadata import (
     wants_eviction,
     withdrawal_patch,
 )
-from rules.times import ZERO, format_time
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._text.times import ZERO, format_time
+from rules.api import EvictionRequest, Intent
 
 ANSWER_TIME: Final = timedelta(seconds=30)
 """A leader that leaves a queued request unanswered for this long is too old to grant it a slot."""

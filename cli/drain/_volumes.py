@@ -16,10 +16,10 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import PODS, Resource
+from rules._model_parts.pod_parts import StatusWithPhase
+from rules._text.texts import printable
+from rules._text.times import format_duration
 from rules.api import TERMINAL_PHASES, ApiType, ObjectMeta
-from rules.pod_parts import StatusWithPhase
-from rules.texts import printable
-from rules.times import format_duration
 
 DETACH_TIMEOUT: Final = timedelta(minutes=2)
 _POLL_INTERVAL: Final = timedelta(seconds=2)

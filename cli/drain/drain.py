@@ -32,10 +32,10 @@ from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Reje
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
-from rules._hold.clock import running_waits
-from rules.request_metadata import deadline_of
-from rules.texts import printable
-from rules.times import ZERO
+from rules._drain.hold.clock import running_waits
+from rules._lifecycle.request_metadata import deadline_of
+from rules._text.texts import printable
+from rules._text.times import ZERO
 
 Show = Callable[[DrainProgress], None]
 

@@ -14,7 +14,7 @@ from cli.durations import Duration
 from cli.leases import LeaseOptions
 from cli.settings.model import Option
 from cluster.key import Key
-from rules.request_metadata import DRAIN_REQUESTER
+from rules._lifecycle.request_metadata import DRAIN_REQUESTER
 
 
 class DryRun(StrEnum):

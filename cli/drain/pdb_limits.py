@@ -15,10 +15,10 @@ from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.planning.request import is_done
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
+from rules._lifecycle.request_metadata import deadline_of, wants_eviction
 from rules.decode import decode_model
-from rules.disruption_slots import STUCK_TIME, EvictionCandidate, find_blocker
-from rules.pdbs import DisruptionBudget
-from rules.request_metadata import deadline_of, wants_eviction
 
 
 async def list_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:

@@ -14,11 +14,11 @@ from cli.status import formatting
 from cli.status.overview import Overview, Phase, PodEviction, stuck_terminating_cause
 from cluster.key import Key
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED, parse_requested_deadline
+from rules._lifecycle.request_metadata import RETRY_WINDOW, deadline_of, is_queued, wants_eviction
+from rules._lifecycle.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
+from rules._text.times import ZERO, add_duration
 from rules.api import ConditionType, EvictionRequest
 from rules.policies import WAIT_RESPONDER
-from rules.request_metadata import RETRY_WINDOW, deadline_of, is_queued, wants_eviction
-from rules.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
-from rules.times import ZERO, add_duration
 
 SETTLING: Final = timedelta(seconds=10)
 """How long after the cordon a pod may still arrive because the scheduler had already chosen the

@@ -12,8 +12,8 @@ from rich.text import Text
 from cli._forecast.preflight.check import DrainEffect
 from cli._forecast.preflight.results import PreflightResult
 from cluster.key import Key
-from rules.texts import pluralize, printable
-from rules.times import format_duration
+from rules._text.texts import pluralize, printable
+from rules._text.times import format_duration
 
 _HEADINGS: Final = {
     DrainEffect.WARN: ("Warnings:", "bold"),

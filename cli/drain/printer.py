@@ -23,8 +23,8 @@ from cli.status.as_json import change_json
 from cli.status.changes import changes
 from cli.status.lines import change_line
 from cli.status.overview import Overview
-from rules.texts import pluralize, printable
-from rules.times import format_time
+from rules._text.texts import pluralize, printable
+from rules._text.times import format_time
 
 _PIPE_WIDTH: Final = 10_000
 """The console width for pipes, wide enough that no line wraps."""

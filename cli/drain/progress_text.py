@@ -9,8 +9,8 @@ from cli.drain.planning import DrainProgress, estimate_time_left
 from cli.status import formatting
 from cli.status.overview import Overview
 from cli.status.rows import PodRow, PodTable, eviction_row
-from rules.texts import printable
-from rules.times import format_duration
+from rules._text.texts import printable
+from rules._text.times import format_duration
 
 
 def render(progress: DrainProgress, height: int) -> RenderableType:

@@ -37,9 +37,9 @@ from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import EVICTIONS
+from rules._rule_parts.mutation import ApiMode
+from rules._text.texts import printable
 from rules.decode import decode
-from rules.mutation import ApiMode
-from rules.texts import printable
 
 _MAX_WATCHES: Final = 20
 """Up to this many nodes get a pod watch each. Above it, one watch covers all pods of the cluster,

@@ -9,8 +9,7 @@ from typing import Any
 from cli._forecast.objects.pods import DrainedPod
 from cluster.key import Key
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from rules.api import API_VERSION, EvictionRequest, Intent
-from rules.request_metadata import (
+from rules._lifecycle.request_metadata import (
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     DRAIN_LABEL,
@@ -19,7 +18,8 @@ from rules.request_metadata import (
     drain_label,
     wants_eviction,
 )
-from rules.times import format_time
+from rules._text.times import format_time
+from rules.api import API_VERSION, EvictionRequest, Intent
 
 
 def pod_request_name(uid: str) -> str:

@@ -12,8 +12,8 @@ from cluster.client import Cluster, Document
 from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
+from rules._text.texts import printable
 from rules.decode import decode
-from rules.texts import printable
 
 
 class Targets(NamedTuple):

@@ -21,17 +21,17 @@ from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from controller.eviction.planning.request import is_done
-from rules._hold.old_format import is_in_wait_phase
-from rules._hold.record import EvictionHold
-from rules.api import EvictionRequest
-from rules.decode import decode_model
-from rules.request_metadata import (
+from rules._drain.hold.record import EvictionHold
+from rules._lifecycle.old_hold_format import is_in_wait_phase
+from rules._lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     GATE_REQUESTER,
     is_queued,
     wants_eviction,
     withdrawal_patch,
 )
+from rules.api import EvictionRequest
+from rules.decode import decode_model
 
 
 @dataclass(slots=True)

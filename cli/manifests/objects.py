@@ -15,8 +15,8 @@ from cli.validation.findings import ObjectName
 from cluster.files.documents import Document, UnreadableDocument, read_documents
 from cluster.files.positions import SourcePosition, locate_field_path
 from cluster.files.yaml_values import DocumentError
+from rules._text.texts import printable
 from rules.decode import KIND_SCHEMAS, KindSchema
-from rules.texts import printable
 
 _DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "EvictionRequest")
 

@@ -14,7 +14,7 @@ from cli.exits import InputError
 from cli.manifests._globs import is_covered_by_glob, matches_any_glob
 from cli.manifests._searched import MANIFEST_SUFFIXES, is_skipped_folder
 from cluster.files.content import MAX_BYTES, FileError, read_stream, size_limit_message
-from rules.texts import printable
+from rules._text.texts import printable
 
 STANDARD_INPUT: Final = "-"
 

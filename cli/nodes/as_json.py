@@ -6,7 +6,7 @@ from typing import Any
 from cli.nodes.forecast import NodeForecast
 from controller.node_health.planning.simulation import SimulatedEviction
 from controller.node_health.planning.zones import Zone, ZoneStatus
-from rules.times import format_time
+from rules._text.times import format_time
 
 
 def render(outlook: NodeForecast) -> str:

@@ -19,9 +19,9 @@ from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
 from controller.node_health.planning.token_bucket import StoredBuckets
+from rules._text.texts import printable
 from rules.api import API_VERSION
 from rules.decode import DecodeError, decode_model, load
-from rules.texts import printable
 
 _DOCS_PAGE: Final = "docs/node-health.md"
 """The page with the RBAC role for this command."""

@@ -7,9 +7,15 @@ from cli._forecast.objects.pdb_index import pdb_index
 from cluster.key import Key
 from controller.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
 from controller.node_health.planning.zones import Node
-from rules.pdbs import READY, DisruptionBudget, PodForPdbCheck, find_pdb_denial, pdbs_for_pod
-from rules.pod_parts import StatusWithConditions
-from rules.states import is_condition_true
+from rules._drain.disruption.pdbs import (
+    READY,
+    DisruptionBudget,
+    PodForPdbCheck,
+    find_pdb_denial,
+    pdbs_for_pod,
+)
+from rules._lifecycle.states import is_condition_true
+from rules._model_parts.pod_parts import StatusWithConditions
 
 
 class PodMetaWithLabels(NodePodMeta):

@@ -17,10 +17,10 @@ from controller.node_health.planning.plan import NodeHealthSnapshot, request_nam
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller.node_health.planning.token_bucket import StoredBuckets, from_lease_state
 from controller.node_health.planning.zones import Node, NodeObject
+from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from rules._text.texts import printable
 from rules.api import GROUP, EvictionRequest
 from rules.decode import DecodeError, decode_model, load
-from rules.pdbs import DisruptionBudget, PodForPdbCheck
-from rules.texts import printable
 
 DEFAULT_TOLERATION: Final = timedelta(seconds=300)
 """The toleration that the DefaultTolerationSeconds admission plugin gives to pods."""

@@ -30,7 +30,7 @@ from controller.node_health.planning.simulation import (
     with_full_token_buckets,
 )
 from controller.node_health.planning.token_bucket import ZoneBucket
-from rules.texts import printable
+from rules._text.texts import printable
 
 _LATEST: Final = datetime.max.replace(tzinfo=UTC)
 

@@ -10,8 +10,8 @@ from cli.nodes.text import rate_text, zone_eviction_totals
 from cli.output.junit import xml_text
 from controller.node_health.planning.simulation import SimulationResult, ZoneChange
 from controller.node_health.planning.zones import Zone, ZoneState
-from rules.texts import printable
-from rules.times import format_time
+from rules._text.texts import printable
+from rules._text.times import format_time
 
 # Lengths are in the picture's own units, which are pixels unless it is scaled.
 _WIDTH: Final = 960

@@ -14,8 +14,8 @@ from controller.node_health.planning.simulation import (
     ZoneChange,
 )
 from controller.node_health.planning.zones import Zone, ZoneState
-from rules.texts import pluralize, printable
-from rules.times import format_time
+from rules._text.texts import pluralize, printable
+from rules._text.times import format_time
 
 _MAX_LISTED: Final = 10
 """The most entries in a list. '-o json' has all of them."""

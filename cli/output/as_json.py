@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from cli.validation.findings import DocumentReport, FileReport, Finding, Report, Severity
-from rules.times import format_time
+from rules._text.times import format_time
 
 
 def render(report: Report) -> Iterator[str]:

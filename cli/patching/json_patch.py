@@ -8,7 +8,7 @@ import jsonpatch
 
 from cli.patching import PatchError
 from cli.suggestions import did_you_mean
-from rules.texts import truncate
+from rules._text.texts import truncate
 
 _OPERATIONS: Final = ("add", "remove", "replace", "move", "copy", "test")
 _MAX_COPIED_BYTES: Final = 3 * 2**20

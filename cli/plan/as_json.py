@@ -18,8 +18,8 @@ from controller.evictor.planning import (
     recover_attempts,
     responder_status_write,
 )
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.api import ApiType, PodReference
-from rules.pdbs import DisruptionBudget
 
 
 class PodsAndPdbs(ApiType):

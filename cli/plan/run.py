@@ -20,10 +20,10 @@ from cluster.files.content import read_stream
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot
+from rules._text.texts import pluralize, printable
 from rules.api import Time
 from rules.decode import DecodeError, decode_model
 from rules.field import Path
-from rules.texts import pluralize, printable
 
 
 class _SnapshotLine(Snapshot):

@@ -19,7 +19,7 @@ from cli.rbac.models import (
     RoleBinding,
     Subject,
 )
-from rules.callers import SUPERUSERS
+from rules._rule_parts.callers import SUPERUSERS
 from rules.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,

@@ -21,10 +21,10 @@ from cli.validation.reporting import (
     yaml_to_json_findings,
 )
 from cluster.files.documents import UnreadableDocument
+from rules._text.texts import printable
 from rules.decode import DecodeError, decode_model
 from rules.field import Path
 from rules.request import User
-from rules.texts import printable
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ from pydantic import AfterValidator
 
 from cli.settings.model import Option, Options
 from cli.settings.values import Labels
-from rules import formats
+from rules._text import formats
 
 
 def _check_labels(labels: dict[str, str]) -> dict[str, str]:

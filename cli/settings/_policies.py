@@ -5,9 +5,9 @@ from typing import Annotated
 
 from cli.durations import Duration
 from cli.settings.model import Option, Options
-from rules._hold.limits import DEFAULT_WAIT_LIMIT
-from rules._hold.node import RECLAIM_TAINTS
-from rules._warnings.installation import Installation
+from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT
+from rules._drain.hold.node import RECLAIM_TAINTS
+from rules._rule_parts.installation import Installation
 
 
 class ResponderPolicyOptions(Options):

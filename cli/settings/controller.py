@@ -27,8 +27,8 @@ from controller.node_health.planning.plan import EvictionTiming
 from controller.node_health.reconciler import NodeHealthSettings, validate_requester_name
 from controller.settings import Settings
 from controller.surge.reconciler import SurgeSettings
-from rules.mutation import ApiMode
-from rules.times import format_duration
+from rules._rule_parts.mutation import ApiMode
+from rules._text.times import format_duration
 
 _ELECTION: Final = ElectionTimings()
 _PERIOD: Final = Duration("0.1s", "1h")

@@ -29,7 +29,7 @@ from pydantic.fields import FieldInfo
 from cli.configuration import config_key_location
 from cli.exits import InputError
 from cli.options import CONTEXT_SETTINGS, ENVIRONMENT_PREFIX, combine_options, common_options
-from rules.texts import printable
+from rules._text.texts import printable
 
 _ERRORS: Final = "usher.errors"
 """Key in ``Context.meta`` of the invalid values found so far."""

@@ -17,9 +17,9 @@ from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
 from cli.validation.options import Mutations, PolicyOptions
+from rules._rule_parts.mutation import ApiMode
 from rules.evaluate import Policy
 from rules.mutate import MUTATIONS
-from rules.mutation import ApiMode
 from rules.mutations import register_responders
 from webhook.gate.decision import GateMode
 from webhook.settings import WebhookSettings

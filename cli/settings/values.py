@@ -10,7 +10,7 @@ from pydantic import Field
 
 from cli.settings.model import Option
 from cluster.key import Key
-from rules.times import parse_time
+from rules._text.times import parse_time
 
 _SIZE_UNITS: Final = {"Mi": 1024**2, "Ki": 1024, "": 1}
 

@@ -21,8 +21,8 @@ from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import NODES
+from rules._drain.node import NodeDrainState, node_drain_state
 from rules.decode import decode
-from rules.node_drain import NodeDrainState, node_drain_state
 
 
 class NodeStatusCache(StatusCache[PartialPod]):

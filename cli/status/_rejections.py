@@ -13,9 +13,9 @@ from cluster._reads import list_decoded
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import EVENTS
+from rules._text.texts import printable
+from rules._text.times import ZERO, format_time
 from rules.api import ApiType, Time
-from rules.texts import printable
-from rules.times import ZERO, format_time
 
 _GATE_ERRORS: Final = "reason=EvictionGateError"
 

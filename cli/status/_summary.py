@@ -4,7 +4,7 @@ from typing import Final
 
 from cli.status.formatting import summary_line
 from cli.status.overview import Overview
-from rules._extended_tuple import ExtendedTuple
+from rules._compat.extended_tuple import ExtendedTuple
 
 HELD_PODS: Final = "pods that a policy holds"
 

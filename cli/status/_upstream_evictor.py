@@ -7,7 +7,7 @@ Source: pkg/controller/imperativeevictionresponder of Kubernetes 1.38.0-rc.0.
 import re
 from typing import Final
 
-from rules.progress import AWAITING_RETRY_MESSAGE
+from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
 
 AWAITING_EVICTOR: Final = (
     "The gate denied the last call of Kubernetes' own evictor, which can take up to 10 minutes to "

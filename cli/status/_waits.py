@@ -4,12 +4,12 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
-from rules._hold.clock import reset_clocks, running_waits
-from rules._hold.record import EvictionHold
-from rules._hold.requests import first_hold, has_old_hold, is_open
+from rules._drain.hold.clock import reset_clocks, running_waits
+from rules._drain.hold.record import EvictionHold
+from rules._drain.hold.requests import first_hold, has_old_hold, is_open
+from rules._lifecycle.turns import ActiveResponder
 from rules.api import EvictionRequest
 from rules.policies import WAIT_RESPONDER
-from rules.turns import ActiveResponder
 
 
 class PolicyHold(NamedTuple):

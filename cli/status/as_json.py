@@ -8,11 +8,15 @@ from cli.status.changes import StatusChange
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import blocking_pdb_name
-from rules._controller_failure import with_controller_failure
-from rules._disruption.pdb_counts import clarify_counts
+from rules._drain.disruption.pdb_counts import clarify_counts
+from rules._lifecycle.controller_failure import with_controller_failure
+from rules._lifecycle.request_metadata import (
+    CALLER_ANNOTATION,
+    deadline_of,
+    last_eviction_call_time,
+)
+from rules._text.times import ZERO, format_time
 from rules.api import EvictionRequest
-from rules.request_metadata import CALLER_ANNOTATION, deadline_of, last_eviction_call_time
-from rules.times import ZERO, format_time
 
 
 def overview_json(overview: Overview) -> dict[str, Any]:

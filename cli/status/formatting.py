@@ -11,15 +11,15 @@ from cli.status.overview import Phase, PodEviction
 from cluster._denials import is_from_gate
 from cluster.failures import ClusterFailure
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
-from rules._controller_failure import with_controller_failure
-from rules._disruption.pdb_counts import clarify_counts
+from rules._drain.disruption.pdb_counts import clarify_counts
+from rules._lifecycle.controller_failure import with_controller_failure
+from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
+from rules._lifecycle.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
+from rules._lifecycle.turns import ActiveResponder
+from rules._text.texts import pluralize, printable, truncate
+from rules._text.times import format_duration
 from rules.api import EVICTOR, EvictionRequest
 from rules.policies import WAIT_RESPONDER
-from rules.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
-from rules.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
-from rules.texts import pluralize, printable, truncate
-from rules.times import format_duration
-from rules.turns import ActiveResponder
 
 MAX_MESSAGE: Final = 200
 """The longest message shown, in characters. A responder's message can have 4,000."""

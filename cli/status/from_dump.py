@@ -14,12 +14,12 @@ from cli.status.selecting import NODE, split_pods_and_nodes
 from cluster.files.documents import Document, read_documents
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
-from rules._hold.clock import is_silent
-from rules._hold.decoding import in_current_format
-from rules._hold.record import EvictionHold
+from rules._drain.hold.clock import is_silent
+from rules._drain.hold.decoding import in_current_format
+from rules._drain.hold.record import EvictionHold
+from rules._text.texts import printable
 from rules.api import ApiType
 from rules.decode import DecodeError, decode_model
-from rules.texts import printable
 
 _NO_HOLDS: Final = (
     f"{HELD_PODS}: the dump has no EvictionHolds; there are none, or "

@@ -9,7 +9,7 @@ from cluster.client import Document
 from cluster.controller_lease import STEADY_SINCE, Pause, read_pause_state
 from cluster.key import Key
 from cluster.server_time import SETTLING
-from rules.times import add_duration
+from rules._text.times import add_duration
 
 _STOOD_DOWN: Final = "standing down: Kubernetes' own controller handles Evictions"
 

@@ -9,8 +9,8 @@ from cli.status._summary import summarize
 from cli.status.changes import GONE, STAYING, StatusChange
 from cli.status.leadership import Leadership
 from cli.status.overview import Overview, Phase, PodEviction
-from rules.texts import printable
-from rules.times import format_duration, format_time
+from rules._text.texts import printable
+from rules._text.times import format_duration, format_time
 
 _OUTCOMES = {GONE: "gone", STAYING: "stays on its node"}
 

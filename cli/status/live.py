@@ -22,8 +22,8 @@ from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
 from cluster.store import Store
-from rules._hold.decoding import decode_hold
-from rules._hold.record import EvictionHold
+from rules._drain.hold.decoding import decode_hold
+from rules._drain.hold.record import EvictionHold
 from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded, decode
 

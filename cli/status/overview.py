@@ -14,22 +14,22 @@ from cli.status._waits import PolicyHold, find_hold, waiting_holds
 from cli.status.leadership import Leadership
 from cluster.key import Key
 from controller.evictor.planning import AttemptResult, EvictionAttempts
-from rules._absent_responders import absent_responder_message
-from rules._controller_failure import controller_failure
-from rules._hold.record import EvictionHold
-from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
-from rules.current_eviction import relevant_eviction
-from rules.pod_parts import SpecWithNodeName
-from rules.policies import WAIT_RESPONDER
-from rules.progress import (
+from rules._drain.hold.record import EvictionHold
+from rules._lifecycle.absent_responders import absent_responder_message
+from rules._lifecycle.controller_failure import controller_failure
+from rules._lifecycle.current_eviction import relevant_eviction
+from rules._lifecycle.progress import (
     STUCK_TERMINATING_PREFIX,
     EvictionProgress,
     EvictionStage,
     classify_eviction,
 )
-from rules.request_metadata import deadline_of, is_queued, queued_reason, wants_eviction
-from rules.times import ZERO
-from rules.turns import ActiveResponder
+from rules._lifecycle.request_metadata import deadline_of, is_queued, queued_reason, wants_eviction
+from rules._lifecycle.turns import ActiveResponder
+from rules._model_parts.pod_parts import SpecWithNodeName
+from rules._text.times import ZERO
+from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
+from rules.policies import WAIT_RESPONDER
 
 
 class _PodMeta(ApiType):

@@ -10,8 +10,8 @@ from rich.text import Text
 
 from cli.status import formatting
 from cli.status.overview import Phase, PodEviction
-from rules.texts import ELLIPSIS, printable
-from rules.times import ZERO, format_duration
+from rules._text.texts import ELLIPSIS, printable
+from rules._text.times import ZERO, format_duration
 
 _STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red", Phase.WITHDRAWN: "dim"}
 _INDENT: Final = "  "

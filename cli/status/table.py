@@ -12,7 +12,7 @@ from cli.status._remaining import PodOnCordonedNode
 from cli.status._summary import summarize
 from cli.status.overview import Overview, Phase, PodEviction
 from cli.status.rows import PodRow, PodTable, eviction_row
-from rules.times import format_time
+from rules._text.times import format_time
 
 _WARNING: Final = "bold yellow"
 

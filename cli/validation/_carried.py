@@ -17,10 +17,10 @@ from cli.validation.reporting import field_warning
 from cli.validation.responder_declarations import FIELD, NATIVE
 from cluster.files.documents import Document
 from cluster.files.positions import json_positions
+from rules._text.texts import printable
 from rules.api import RESPONDERS_ANNOTATION
 from rules.field import Path
 from rules.pod.responder_lists import annotation_path
-from rules.texts import printable
 
 LIST_ROOT: Final = Path("template")
 """Where a responder list is put to be validated as that of a pod template."""

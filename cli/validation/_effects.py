@@ -7,15 +7,15 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.validation import checks
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
-from rules._warnings.empty_fields import find_empty_fields
-from rules._warnings.policies import (
+from rules._drain.warnings.empty_fields import find_empty_fields
+from rules._drain.warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     pod_warnings,
     policy_warnings,
     surge_label_warnings,
 )
-from rules._warnings.slips import EMPTY_SELECTOR_EFFECTS, HOLDS_ALL, SELECTOR_PARTS
+from rules._drain.warnings.slips import EMPTY_SELECTOR_EFFECTS, HOLDS_ALL, SELECTOR_PARTS
 from rules.api import Pod
 from rules.field import Path
 from rules.policies import POLICY_GROUP, AnyPolicy

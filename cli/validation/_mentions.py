@@ -9,7 +9,7 @@ from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import TargetLines, may_name_own_kind
 from cli.validation.findings import Finding, Severity
 from cluster.files.documents import UnreadableDocument
-from rules.texts import printable
+from rules._text.texts import printable
 
 CHECKED_MENTIONS: Final = "checked-mentions"
 SCHEMA_FIELD: Final = "openAPIV3Schema"

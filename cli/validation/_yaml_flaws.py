@@ -11,8 +11,8 @@ from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import yaml_to_json_findings
 from cli.validation.responder_declarations import FIELD, pod_template_paths
 from cluster.files.yaml_values import DocumentError
+from rules._lifecycle.request_metadata import ANNOTATION_PREFIX
 from rules.api import Pod
-from rules.request_metadata import ANNOTATION_PREFIX
 
 
 def yaml_flaw_findings(manifest: Manifest) -> Iterator[Finding]:

@@ -42,8 +42,8 @@ from cli.validation.responder_declarations import (
 from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.stored_status import validate_stored_status
 from cli.validation.suppressions import suppress
-from rules._wait.table import is_duration
-from rules._warnings.target_uid import EVICTS_SUCCESSOR
+from rules._drain.wait.table import is_duration
+from rules._drain.warnings.target_uid import EVICTS_SUCCESSOR
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
 from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
 from rules.evaluate import Policy, Validation, Violation

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from cli.validation._mentions import CHECKED_MENTIONS
 from cli.validation._policies.check import SELECTED_WORKLOADS, SELECTED_WORKLOADS_DOC
-from rules._warnings import policies as policy_warnings
+from rules._drain.warnings import policies as policy_warnings
 from rules.rule import Enforcement, Rule
 
 READABLE_FILE: Final = "readable-file"

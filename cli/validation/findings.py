@@ -7,7 +7,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS
-from rules.texts import pluralize
+from rules._text.texts import pluralize
 
 
 class Severity(StrEnum):

@@ -5,8 +5,8 @@ from typing import Final
 
 from cli.validation.findings import Notice, Report
 from cli.validation.skipped_guards import explain_skipped_guards
+from rules._text.texts import pluralize
 from rules.decode import KIND_SCHEMAS
-from rules.texts import pluralize
 
 _LISTED_PATHS: Final = 5
 

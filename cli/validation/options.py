@@ -8,9 +8,9 @@ from pydantic import AfterValidator, Field
 
 from cli.settings.model import Option, Options
 from cli.suggestions import did_you_mean
+from rules._text.formats import SHORT_NAME_HELP, is_dns_label
 from rules.catalog import GUARDS, RULES
 from rules.evaluate import Policy
-from rules.formats import SHORT_NAME_HELP, is_dns_label
 from rules.mutate import MUTATIONS
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement
 

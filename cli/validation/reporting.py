@@ -6,8 +6,8 @@ from cli.manifests.objects import Manifest
 from cli.validation import checks
 from cli.validation.findings import DocumentReport, Finding, ObjectName, Severity
 from cluster.files.documents import UnreadableDocument
+from rules._text.texts import printable
 from rules.field import Path
-from rules.texts import printable
 
 
 def report_unreadable(part: UnreadableDocument) -> DocumentReport:

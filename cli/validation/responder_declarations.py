@@ -17,20 +17,20 @@ from cli.validation._template_paths import PodTemplatePath, steps_of
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
-from rules._disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from rules._hold.autoscaler import OWNER_ANNOTATION
-from rules._hold.record import RELEASE_ANNOTATION
-from rules._warnings.policies import NOT_A_SWITCH_VALUE, SWITCH_VALUES
-from rules.api import RESPONDERS_ANNOTATION, Pod
-from rules.decode import DecodeError, load
-from rules.field import Path
-from rules.pod.responder_lists import annotation_path
-from rules.request_metadata import (
+from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
+from rules._drain.hold.autoscaler import OWNER_ANNOTATION
+from rules._drain.hold.record import RELEASE_ANNOTATION
+from rules._drain.warnings.policies import NOT_A_SWITCH_VALUE, SWITCH_VALUES
+from rules._lifecycle.request_metadata import (
     ANNOTATION_PREFIX,
     CACHED_ANNOTATIONS,
     CALLER_ANNOTATION,
     CALLER_PREFIX,
 )
+from rules.api import RESPONDERS_ANNOTATION, Pod
+from rules.decode import DecodeError, load
+from rules.field import Path
+from rules.pod.responder_lists import annotation_path
 
 FIELD: Final = "evictionResponders"
 NATIVE: Final = f"spec.{FIELD}"

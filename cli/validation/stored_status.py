@@ -6,12 +6,12 @@ that Kubernetes applies to unchanged objects, and the order of timestamps.
 
 from collections.abc import Iterator
 
+from rules._model_parts.field_validation import validate_fields
 from rules.api import Eviction, EvictionRequest, EvictionStatus
 from rules.catalog import RULES
 from rules.evaluate import Policy, Violation, evaluate
 from rules.eviction import expected_completion_times, heartbeat_times
 from rules.field import FieldError, Path, invalid
-from rules.field_validation import validate_fields
 from rules.request import STATUS, Operation, Request
 
 _STATUS = Path("status")

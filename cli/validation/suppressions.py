@@ -14,10 +14,10 @@ from cli.validation import checks
 from cli.validation._policies.check import SELECTED_WORKLOADS
 from cli.validation.findings import Finding
 from cli.validation.reporting import field_warning
-from rules._warnings.policies import EFFECTIVE_POLICY
+from rules._drain.warnings.policies import EFFECTIVE_POLICY
+from rules._text.texts import printable
 from rules.catalog import GUARDS
 from rules.field import Path
-from rules.texts import printable
 
 PREFIX: Final = "ignore.usher.dev/"
 _SUPPRESSIBLE: Final = (

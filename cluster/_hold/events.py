@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable
 
 from cluster.event import Event, ObjectReference
 from cluster.recorder import Record
-from rules._hold.limits import WaitDecision
-from rules.times import format_time
+from rules._drain.hold.limits import WaitDecision
+from rules._text.times import format_time
 
 
 class HoldEvents:

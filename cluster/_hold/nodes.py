@@ -13,8 +13,8 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
-from rules._hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
-from rules.node_drain import NodeDrainState
+from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
+from rules._drain.node import NodeDrainState
 
 _CACHE_SECONDS: Final = 4.0
 """Less than kubectl's retry interval, because a reclaimed node may have only 30 seconds left."""

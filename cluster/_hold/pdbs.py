@@ -6,8 +6,8 @@ from cluster._reads import list_decoded
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import DISRUPTION_BUDGETS
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.decode import DecodeError
-from rules.pdbs import DisruptionBudget
 from rules.policies import selector_matches
 
 

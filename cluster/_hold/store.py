@@ -16,8 +16,8 @@ from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import Resource
 from cluster.store import Change, CompactCachedObject, Index, Store
-from rules._hold.decoding import decode_hold, in_current_format
-from rules._hold.record import RELEASE_ANNOTATION, EvictionHold, new_hold
+from rules._drain.hold.decoding import decode_hold, in_current_format
+from rules._drain.hold.record import RELEASE_ANNOTATION, EvictionHold, new_hold
 from rules.decode import Encoded, decode, read
 from rules.policies import POLICY_GROUP, POLICY_VERSION
 

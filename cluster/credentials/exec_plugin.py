@@ -17,8 +17,8 @@ import msgspec
 from cluster.credentials.schema import ExecConfig
 from cluster.files.content import read_file
 from cluster.kubeconfig import ConfigurationError, Settings
+from rules._text.texts import printable
 from rules.api import ApiType
-from rules.texts import printable
 
 _GROUP: Final = "client.authentication.k8s.io"
 _KIND: Final = "ExecCredential"

@@ -5,7 +5,7 @@ import errno
 from pathlib import Path
 from typing import IO, Final
 
-from rules.texts import printable
+from rules._text.texts import printable
 
 MAX_BYTES: Final = 32 * 2**20
 """The default size limit. A List of 5,000 pods takes about 25 MiB."""

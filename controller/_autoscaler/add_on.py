@@ -12,7 +12,7 @@ from controller._autoscaler.nodes import Node, NodeMarker
 from controller._hold.pods import read_pod
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.routing import WorkItem
-from rules._hold.autoscaler import (
+from rules._drain.hold.autoscaler import (
     LONGEST_HANDOVER,
     PodOnNode,
     end_pause,
@@ -21,9 +21,9 @@ from rules._hold.autoscaler import (
     keeps_taint,
     record_pause,
 )
-from rules._hold.phases import HoldInputs
-from rules._hold.record import EvictionHold
-from rules._warnings.installation import Installation
+from rules._drain.hold.phases import HoldInputs
+from rules._drain.hold.record import EvictionHold
+from rules._rule_parts.installation import Installation
 
 _LEFTOVERS: Final = WorkItem("autoscaler-leftovers", Key("", "autoscaler-leftovers"), "")
 _NODE: Final = "autoscaler-node"

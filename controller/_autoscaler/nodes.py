@@ -7,7 +7,7 @@ from cluster._reads import get_or_none
 from cluster.key import Key
 from cluster.resources import NODES
 from controller.add_on import AddOnContext
-from rules._hold.autoscaler import (
+from rules._drain.hold.autoscaler import (
     OWNER_ANNOTATION,
     PAUSE_TAINT,
     SCALE_DOWN_DISABLED,

@@ -7,8 +7,8 @@ from cluster.key import Key
 from controller._hold.pods import read_pod
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.routing import WorkItem
-from rules._hold.autoscaler import is_scale_down_denied, scale_down_remedy
-from rules._hold.phases import decide_hold
+from rules._drain.hold.autoscaler import is_scale_down_denied, scale_down_remedy
+from rules._drain.hold.phases import decide_hold
 
 _WORK_ITEM_KIND: Final = "autoscaler-warning"
 

@@ -11,8 +11,8 @@ from cluster.key import Key
 from controller._availability.ties import TiedPods
 from controller._hold.pods import read_pod
 from controller.add_on import AddOnContext
-from rules._hold.order import HeldNeighbor, held_neighbor
-from rules._hold.record import Phase
+from rules._drain.hold.order import HeldNeighbor, held_neighbor
+from rules._drain.hold.record import Phase
 
 _ARRIVAL_SECONDS: Final = 2.5
 """A drain's first calls have all arrived after a pause of this length. kubectl retries after 5."""

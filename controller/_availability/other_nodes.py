@@ -14,7 +14,7 @@ from cluster.key import Key
 from cluster.resources import NODES
 from cluster.store import Store
 from controller.eviction.caches import PodCacheEntry
-from rules._disruption.volume_ties import (
+from rules._drain.disruption.volume_ties import (
     MAX_COMPARED_NODES,
     KnownNodes,
     Terms,

@@ -7,15 +7,15 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.wait._turns import WorkloadState, WorkloadTurn
-from rules._disruption.availability import (
+from rules._drain.disruption.availability import (
     Protection,
     choose_protection,
     free_places,
     max_unavailable,
     replaces_early,
 )
-from rules._hold.availability import WorkloadAnswer
-from rules._hold.record import CLOCK_ERROR
+from rules._drain.hold.availability import WorkloadAnswer
+from rules._drain.hold.record import CLOCK_ERROR
 
 _PAIR: Final = 2
 _AWAITS_EVICTION: Final = "a replacement is ready, and the pod awaits its eviction"

@@ -7,9 +7,9 @@ from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_on import AddOnContext
 from controller.eviction.caches import read_pod
-from rules._selector_text import format_selector
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.api import TERMINAL_PHASES
-from rules.pdbs import DisruptionBudget
+from rules.policy._selector_text import format_selector
 
 
 class _Selection(NamedTuple):

@@ -16,8 +16,8 @@ from cluster.store import Store
 from controller._availability.other_nodes import OtherNodes
 from controller.eviction.caches import PodCacheEntry
 from controller.wait._workloads import CachedPod
-from rules._disruption.ties import is_tied
-from rules._disruption.volume_ties import Terms, volume_affinities
+from rules._drain.disruption.ties import is_tied
+from rules._drain.disruption.volume_ties import Terms, volume_affinities
 
 _CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")

@@ -11,9 +11,9 @@ from cluster.failures import ClusterFailure
 from cluster.resources import PODS
 from controller.wait._uncached import PodDetails
 from controller.wait._workloads import CachedPod
+from rules._drain.disruption.pdbs import READY
+from rules._lifecycle.states import condition_of
 from rules.decode import DecodeError, decode
-from rules.pdbs import READY
-from rules.states import condition_of
 
 _MAX_PODS: Final = 20_000
 

@@ -28,11 +28,11 @@ from controller.eviction.planning._policy_responders import policy_responders
 from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.planning.events import involved_objects
 from controller.eviction.planning.request import is_done
-from rules._hold.clock import reset_clocks
-from rules._hold.conditions import policy_waits
-from rules._hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
-from rules._hold.node import RECLAIM_TAINTS, NodeState
-from rules._hold.phases import (
+from rules._drain.hold.clock import reset_clocks
+from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
+from rules._drain.hold.node import RECLAIM_TAINTS, NodeState
+from rules._drain.hold.phases import (
     Attempt,
     HoldInputs,
     Source,
@@ -42,16 +42,16 @@ from rules._hold.phases import (
     record_interval,
     rests_on_pdb,
 )
-from rules._hold.pod_view import waiting_pod
-from rules._hold.record import Clocks, ConditionKind, EvictionHold, is_recent, new_hold
-from rules._hold.requests import first_hold, is_open
-from rules._hold.responders import has_disruption_started, has_surge_ended
+from rules._drain.hold.pod_view import waiting_pod
+from rules._drain.hold.record import Clocks, ConditionKind, EvictionHold, is_recent, new_hold
+from rules._drain.hold.requests import first_hold, is_open
+from rules._drain.hold.responders import has_disruption_started, has_surge_ended
+from rules._lifecycle.current_eviction import has_ended, relevant_eviction
+from rules._lifecycle.request_metadata import GATE_REQUESTER, is_descheduler_request
 from rules.api import Eviction, EvictionRequest, EvictionResponder, PodReference
-from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import DecodeError, decode
 from rules.facts import PodToEvict
 from rules.policies import AnyPolicy
-from rules.request_metadata import GATE_REQUESTER, is_descheduler_request
 
 _CONTROLLER: Final = "usher-controller"
 _RETRY_TIME: Final = timedelta(seconds=10)

@@ -14,7 +14,7 @@ from cluster.lookups import LookupClient
 from cluster.resources import PODS
 from cluster.store import Store, decode_metadata, parse_resource_version
 from controller.eviction.caches import PodCacheEntry
-from rules._disruption.tolerations import Toleration
+from rules._drain.disruption.tolerations import Toleration
 from rules.api import ApiType, ObjectMeta, OwnerReference
 from rules.decode import DecodeError, Encoded, decode
 from rules.facts import PodToEvict

@@ -4,8 +4,8 @@ from typing import Final
 
 from cluster.key import Key
 from controller.add_on import AddOnContext
-from rules._hold.autoscaler import PodOnNode
-from rules._hold.record import EvictionHold
+from rules._drain.hold.autoscaler import PodOnNode
+from rules._drain.hold.record import EvictionHold
 
 _NODE_BOUND: Final = ("DaemonSet/", "Node/")
 

@@ -14,17 +14,17 @@ from controller._hold.checker import needs_no_retry
 from controller.add_on import AddOnContext
 from controller.eviction.planning.request import is_done
 from controller.eviction.routing import WorkItem
-from rules._hold import old_format
-from rules._hold.clock import met_policies
-from rules._hold.node import NodeState
-from rules._hold.phases import HoldInputs
-from rules._hold.record import EvictionHold, Phase
-from rules._hold.requests import awaits_responders, has_old_hold, is_open
-from rules._hold.review import Observation, OpenRequests, review_hold
+from rules._drain.hold.clock import met_policies
+from rules._drain.hold.node import NodeState
+from rules._drain.hold.phases import HoldInputs
+from rules._drain.hold.record import EvictionHold, Phase
+from rules._drain.hold.requests import awaits_responders, has_old_hold, is_open
+from rules._drain.hold.review import Observation, OpenRequests, review_hold
+from rules._drain.node import NodeDrainState
+from rules._lifecycle import old_hold_format
+from rules._lifecycle.request_metadata import GATE_REQUESTER, last_eviction_call_time
+from rules._text.times import ZERO
 from rules.api import TERMINAL_PHASES, EvictionRequest
-from rules.node_drain import NodeDrainState
-from rules.request_metadata import GATE_REQUESTER, last_eviction_call_time
-from rules.times import ZERO
 
 GATE_HOLD: Final = "gate-hold"
 """The work queue item for one pod's record."""
@@ -158,7 +158,7 @@ class HoldReconciler:
         for entry in self._core.view.requests_of(hold.metadata.namespace, hold.spec.pod.uid):
             if has_old_hold(entry.value):  # first, or it would seed a new record
                 await self._core.writer.merge(
-                    EVICTION_REQUESTS.name, entry.key, old_format.REMOVAL_PATCH
+                    EVICTION_REQUESTS.name, entry.key, old_hold_format.REMOVAL_PATCH
                 )
         if hold.is_stored:
             await self._holds.delete(hold)

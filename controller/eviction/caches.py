@@ -25,9 +25,15 @@ from controller.eviction.planning.snapshot import (
     TargetPodSpec,
     TargetPodStatus,
 )
-from rules._disruption.availability import PodCondition, is_ready, is_service
-from rules._extended_tuple import ExtendedTuple
-from rules._hold.requests import has_old_hold
+from rules._compat.extended_tuple import ExtendedTuple
+from rules._drain.disruption.availability import PodCondition, is_ready, is_service
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.slots import workload_of
+from rules._drain.hold.requests import has_old_hold
+from rules._lifecycle.request_metadata import CACHED_ANNOTATIONS, wants_eviction
+from rules._model_parts.pod_parts import BasePodMeta
+from rules._rule_parts.mutation import ApiMode
+from rules._text.times import ZERO
 from rules.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
@@ -39,12 +45,6 @@ from rules.api import (
     OwnerReference,
 )
 from rules.decode import Encoded, decode, read
-from rules.disruption_slots import workload_of
-from rules.mutation import ApiMode
-from rules.pdbs import DisruptionBudget
-from rules.pod_parts import BasePodMeta
-from rules.request_metadata import CACHED_ANNOTATIONS, wants_eviction
-from rules.times import ZERO
 
 _STEM_LENGTH: Final = 200
 """Evictions are indexed by this many characters of their pod's name. At least that many survive

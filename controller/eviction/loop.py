@@ -16,9 +16,9 @@ from controller.eviction.routing import POOLS, WorkItem
 from controller.eviction.verification import UNPROVED_SECONDS, StaleCacheError
 from controller.eviction.writer import InvalidWriteError, NotLeadingError
 from controller.metrics import Metrics
+from rules._lifecycle.current_eviction import has_ended
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules.api import Eviction
-from rules.current_eviction import has_ended
-from rules.states import HEARTBEAT_DEADLINE
 
 _log = structlog.get_logger()
 PERMISSION_SECONDS: Final = 30.0

@@ -31,8 +31,8 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.verification import AssumptionVerifier
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
+from rules._lifecycle.request_metadata import withdrawal_patch
 from rules.api import Eviction, EvictionRequest, EvictionResponder
-from rules.request_metadata import withdrawal_patch
 
 _log = structlog.get_logger()
 

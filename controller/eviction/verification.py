@@ -16,9 +16,9 @@ from controller.eviction.planning.assumptions import (
     PodIsGone,
     RequestIsInactive,
 )
+from rules._lifecycle.request_metadata import wants_eviction
 from rules.api import PodReference
 from rules.decode import DecodeError, Encoded
-from rules.request_metadata import wants_eviction
 
 CacheUpdater = Callable[[Encoded], None]
 """Puts a freshly read or written object into its informer cache."""

@@ -5,10 +5,15 @@ from collections.abc import Iterable
 from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pod_for_pdb_check
-from rules._disruption.pdb_outlook import is_healthy
-from rules._hold.responders import has_disruption_started
+from rules._drain.disruption.pdb_outlook import is_healthy
+from rules._drain.disruption.pdbs import (
+    DisruptionBudget,
+    PodForPdbCheck,
+    pdb_selects_pod,
+    pdbs_for_pod,
+)
+from rules._drain.hold.responders import has_disruption_started
 from rules.api import Eviction
-from rules.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod, pdbs_for_pod
 
 
 def started_pods(view: InformerCaches, eviction: Eviction) -> list[PodForPdbCheck]:

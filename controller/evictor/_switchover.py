@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
-from rules._disruption.pdb_outlook import is_healthy
-from rules._disruption.virtual_clusters import host_owner_of
-from rules.disruption_slots import workload_of
-from rules.pdbs import UNGUARDED_PHASES, DisruptionBudget, pdb_selects_pod
+from rules._drain.disruption.pdb_outlook import is_healthy
+from rules._drain.disruption.pdbs import UNGUARDED_PHASES, DisruptionBudget, pdb_selects_pod
+from rules._drain.disruption.slots import workload_of
+from rules._drain.disruption.virtual_clusters import host_owner_of
 
 RECHECK: Final = timedelta(seconds=2)
 """The new primary's labels do not wake the evictor of the old one."""

@@ -10,8 +10,8 @@ from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.verification import CacheUpdater, StaleCacheError
 from controller.evictor._started_pods import reason_to_defer, started_pods
+from rules._lifecycle.request_metadata import allows_default_evictor
 from rules.api import Eviction, EvictionRequest
-from rules.request_metadata import allows_default_evictor
 
 
 class UncachedCheck:

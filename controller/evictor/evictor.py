@@ -45,10 +45,10 @@ from controller.evictor.planning import (
     status_admission_request,
 )
 from controller.metrics import Metrics
-from rules._disruption.pdb_counts import clarify_counts
+from rules._drain.disruption.pdb_counts import clarify_counts
+from rules._drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
+from rules._lifecycle.delete_options import DeleteOptions, requested_options
 from rules.api import Eviction, EvictionRequest, PodReference
-from rules.delete_options import DeleteOptions, requested_options
-from rules.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
 
 _log = structlog.get_logger()
 

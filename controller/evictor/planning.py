@@ -21,9 +21,8 @@ from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Write, status_write
-from rules.api import MAX_MESSAGE, Eviction, PodReference, ResponderStatus
-from rules.pdbs import PdbDenial
-from rules.progress import (
+from rules._drain.disruption.pdbs import PdbDenial
+from rules._lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,
     BLOCKED_MESSAGE,
     DEFERRED_MESSAGE,
@@ -32,10 +31,11 @@ from rules.progress import (
     EvictionStage,
     classify_eviction,
 )
+from rules._lifecycle.request_metadata import allows_default_evictor, wants_eviction
+from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_SPACING
+from rules._text.times import format_time
+from rules.api import MAX_MESSAGE, Eviction, PodReference, ResponderStatus
 from rules.request import STATUS, Operation, Request
-from rules.request_metadata import allows_default_evictor, wants_eviction
-from rules.states import CLOCK_SKEW, HEARTBEAT_SPACING
-from rules.times import format_time
 
 FIRST_BACKOFF: Final = timedelta(seconds=5)
 LONGEST_BACKOFF: Final = timedelta(minutes=10)

@@ -8,9 +8,9 @@ from cluster.store import Change, Entry
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.events import involved_objects
 from controller.eviction.routing import WorkItem, target_uid
-from rules._absent_responders import absent_from, absent_responder_message
+from rules._lifecycle.absent_responders import absent_from, absent_responder_message
+from rules._lifecycle.turns import ActiveResponder, find_active_responder
 from rules.api import Eviction
-from rules.turns import ActiveResponder, find_active_responder
 
 _ABSENT_RESPONDER: Final = "absent-responder"
 

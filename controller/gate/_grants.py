@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 
 from controller.gate.queue_planning import GateRequestUpdate, QueueAction, QueueSnapshot
-from rules._hold.responders import may_disrupt
-from rules.pdbs import pdb_selects_pod, pdbs_for_pod
+from rules._drain.disruption.pdbs import pdb_selects_pod, pdbs_for_pod
+from rules._drain.hold.responders import may_disrupt
 
 
 def grants_to_confirm(state: QueueSnapshot, updates: Iterable[GateRequestUpdate]) -> dict[str, str]:

@@ -7,10 +7,10 @@ from cluster._hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.event import Event
 from cluster.failures import ClusterFailure
-from rules._hold.drain import WithdrawalCause, describe_withdrawal
+from rules._drain.hold.drain import WithdrawalCause, describe_withdrawal
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION
 from rules.api import EvictionRequest
-from rules.node_drain import NodeDrainState
-from rules.request_metadata import CORDONED_NODE_ANNOTATION
 
 
 class NodeDrainCache:

@@ -26,16 +26,21 @@ from controller.gate.queue_inputs import (
     to_eviction_candidate,
 )
 from controller.gate.queue_planning import GatedPod, QueueSnapshot
-from rules._disruption.pdb_outlook import is_healthy, is_primary
-from rules._disruption.slot_requests import refusal_count
-from rules._hold.limits import NOT_HELD, WaitDecision
+from rules._drain.disruption.pdb_outlook import is_healthy, is_primary
+from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._drain.disruption.slots import EvictionCandidate
+from rules._drain.hold.limits import NOT_HELD, WaitDecision
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import (
+    GATE_REQUESTER,
+    is_queued,
+    queued_reason,
+    wants_eviction,
+)
+from rules._lifecycle.slot_requests import refusal_count
+from rules._lifecycle.turns import ActiveResponder, find_active_responder
 from rules.api import Eviction, EvictionRequest
-from rules.disruption_slots import EvictionCandidate
-from rules.node_drain import NodeDrainState
-from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.request_metadata import GATE_REQUESTER, is_queued, queued_reason, wants_eviction
-from rules.turns import ActiveResponder, find_active_responder
 
 _WAIT_CACHE_SECONDS: Final = 4.0
 _MAX_CACHED_WAITS: Final = 10_000

@@ -9,20 +9,20 @@ from controller.eviction.routing import target_uid
 from controller.gate._surge_line import NO_LINE, SurgeLine, without_time_in_line
 from controller.gate.queue_inputs import cached_target_pod, to_eviction_candidate
 from controller.gate.queue_planning import GateRequestUpdate, QueueAction, QueueSnapshot
-from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
-from rules._hold.availability import concerns_workload
-from rules._hold.record import EvictionHold, is_recent
-from rules._hold.requests import awaits_responders
-from rules._hold.responders import has_surge_ended
-from rules.api import EvictionRequest
-from rules.disruption_slots import find_blocker
-from rules.policies import SURGE_RESPONDER
-from rules.request_metadata import (
+from rules._drain.disruption.slots import find_blocker
+from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules._drain.hold.availability import concerns_workload
+from rules._drain.hold.record import EvictionHold, is_recent
+from rules._drain.hold.requests import awaits_responders
+from rules._drain.hold.responders import has_surge_ended
+from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     GATE_REQUESTER,
     is_descheduler_request,
     is_queued,
 )
+from rules.api import EvictionRequest
+from rules.policies import SURGE_RESPONDER
 
 
 class SurgeLimiter:

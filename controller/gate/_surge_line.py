@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from rules._hold.clock import without_clocks
-from rules._hold.record import EvictionHold, PolicyClock
-from rules.disruption_slots import EvictionBlocker
+from rules._drain.disruption.slots import EvictionBlocker
+from rules._drain.hold.clock import without_clocks
+from rules._drain.hold.record import EvictionHold, PolicyClock
 
 NODE_IS_BUSY: Final = EvictionBlocker(
     "its node is not being drained, so surge replaces one of its pods at a time"

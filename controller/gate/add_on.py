@@ -11,10 +11,10 @@ from controller.eviction.caches import PodCacheEntry
 from controller.eviction.routing import WorkItem, target_uid
 from controller.gate.queue_reconciler import GATE_SLOTS, GateQueueReconciler
 from controller.gate.reconciler import GateReconciler
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._lifecycle.request_metadata import is_queued
 from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded
-from rules.pdbs import DisruptionBudget
-from rules.request_metadata import is_queued
 
 
 class GateAddOn(AddOn):

@@ -4,7 +4,7 @@ from prometheus_client import CollectorRegistry, Counter
 
 from cluster.metrics import MetricFactory
 from controller.metrics import PREFIX
-from rules._hold.drain import WithdrawalCause
+from rules._drain.hold.drain import WithdrawalCause
 
 
 def withdrawals_counter(registry: CollectorRegistry) -> Counter:

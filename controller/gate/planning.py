@@ -5,16 +5,16 @@ from typing import Final, NamedTuple
 
 from controller.eviction.planning._expired_requests import has_missed_deadline
 from controller.eviction.planning.request import is_done
-from rules._hold.drain import WithdrawalCause, drain_of_request, give_up_cause
-from rules.api import EvictionRequest
-from rules.node_drain import NodeDrainState
-from rules.request_metadata import (
+from rules._drain.hold.drain import WithdrawalCause, drain_of_request, give_up_cause
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
     GATE_REQUESTER,
     is_descheduler_request,
     last_eviction_call_time,
     wants_eviction,
 )
+from rules.api import EvictionRequest
 
 IDLE_TIMEOUT: Final = timedelta(minutes=20)
 """How long a request stays active without a call. cluster-autoscaler gives up on a node after 2

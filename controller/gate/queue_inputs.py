@@ -11,10 +11,10 @@ from cluster.store import Change, Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget
-from rules._disruption.pdb_outlook import recount
+from rules._drain.disruption.pdb_outlook import recount
+from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
+from rules._drain.disruption.slots import STUCK_TIME, EvictionCandidate
 from rules.api import EVICTOR, EvictionRequest, PodReference
-from rules.disruption_slots import STUCK_TIME, EvictionCandidate
-from rules.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
 
 _RECREATION_TIME: Final = timedelta(seconds=15)
 """How long a PDB that has lost a pod still expects it."""

@@ -19,22 +19,14 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
 from controller.gate._surge_line import NO_LINE, NODE_IS_BUSY, SurgeLine
-from rules._disruption.pdb_outlook import needs_always_allow
-from rules._disruption.slot_requests import (
-    PREEMPTION_ANNOTATION,
-    REFUSAL_TIME_ANNOTATION,
-    REFUSALS_ANNOTATION,
-    is_backing_off,
-    refusal_count,
-)
-from rules._hold.clock import LONGEST_SILENCE
-from rules._hold.drain import drain_of_request, give_up_cause
-from rules._hold.limits import NOT_HELD, WaitDecision
-from rules.api import EvictionRequest, Intent
-from rules.disruption_slots import EvictionBlocker, EvictionCandidate, find_blocker
-from rules.node_drain import NodeDrainState
-from rules.pdbs import DisruptionBudget, PdbDenial, find_pdb_denial, pdbs_for_pod
-from rules.request_metadata import (
+from rules._drain.disruption.pdb_outlook import needs_always_allow
+from rules._drain.disruption.pdbs import DisruptionBudget, PdbDenial, find_pdb_denial, pdbs_for_pod
+from rules._drain.disruption.slots import EvictionBlocker, EvictionCandidate, find_blocker
+from rules._drain.hold.clock import LONGEST_SILENCE
+from rules._drain.hold.drain import drain_of_request, give_up_cause
+from rules._drain.hold.limits import NOT_HELD, WaitDecision
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BLOCKER_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
@@ -50,7 +42,15 @@ from rules.request_metadata import (
     wants_eviction,
     withdrawal_patch,
 )
-from rules.times import ZERO, format_time
+from rules._lifecycle.slot_requests import (
+    PREEMPTION_ANNOTATION,
+    REFUSAL_TIME_ANNOTATION,
+    REFUSALS_ANNOTATION,
+    is_backing_off,
+    refusal_count,
+)
+from rules._text.times import ZERO, format_time
+from rules.api import EvictionRequest, Intent
 
 OFFER_TIME: Final = timedelta(seconds=10)
 """How long a slot is offered to one pod before the next gets the offer too. Offering it to all at

@@ -29,12 +29,9 @@ from controller.gate.queue_planning import (
     dequeue_request,
     plan_queue_updates,
 )
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
-from rules._hold.drain import WithdrawalCause
-from rules.api import EvictionRequest, PodReference
-from rules.decode import DecodeError
-from rules.pdbs import DisruptionBudget
-from rules.request_metadata import (
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.hold.drain import WithdrawalCause
+from rules._lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
     GATE_REQUESTER,
     RETRY_WINDOW,
@@ -42,6 +39,9 @@ from rules.request_metadata import (
     queued_reason,
     wants_eviction,
 )
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.api import EvictionRequest, PodReference
+from rules.decode import DecodeError
 
 GATE_SLOTS: Final = "gate-slots"
 """The work queue item for the slots of one namespace."""

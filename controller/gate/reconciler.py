@@ -25,12 +25,12 @@ from controller.eviction.writer import Writer
 from controller.gate.metrics import withdrawals_counter
 from controller.gate.planning import GateRequestPlan, plan_gate_request
 from controller.metrics import Metrics
-from rules._hold.drain import WithdrawalCause, describe_withdrawal
+from rules._drain.hold.drain import WithdrawalCause, describe_withdrawal
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.current_eviction import relevant_eviction
+from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION, GATE_REQUESTER
 from rules.api import EvictionRequest, Intent, PodReference
-from rules.current_eviction import relevant_eviction
 from rules.decode import Encoded
-from rules.node_drain import NodeDrainState
-from rules.request_metadata import CORDONED_NODE_ANNOTATION, GATE_REQUESTER
 
 _MANAGER: Final = "usher-controller-gate"
 """The field manager of withdrawals."""

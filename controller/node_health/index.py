@@ -23,9 +23,9 @@ from controller.node_health.planning.pods import (
 )
 from controller.node_health.planning.token_bucket import ZoneBucket
 from controller.node_health.planning.zones import Node, NodeObject, Zone
+from rules._rule_parts.mutation import ApiMode
 from rules.api import EvictionRequest
 from rules.decode import Encoded, decode
-from rules.mutation import ApiMode
 
 
 class NodeHealthIndex:

@@ -17,7 +17,7 @@ from controller.surge._keda import (
 )
 from controller.surge.deployments import MetadataOnlyObject
 from controller.surge.model import FailureReason, ReplacementProblem, Surge
-from rules._disruption.surge import SurgeFacts, find_surge_obstacle
+from rules._drain.disruption.surge import SurgeFacts, find_surge_obstacle
 from rules.decode import decode
 
 

@@ -13,8 +13,8 @@ from controller.eviction.planning.events import object_reference
 from controller.surge._pod_states import PodStates
 from controller.surge.model import ReplacementPhase, Surge
 from controller.surge.reader import ObservedDeployment
-from rules.pdbs import find_pdb_denial, pdbs_for_pod
-from rules.times import format_duration
+from rules._drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+from rules._text.times import format_duration
 
 _MAX_PODS: Final = 4096
 

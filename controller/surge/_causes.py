@@ -25,9 +25,9 @@ from controller.surge.model import (
     Replica,
     Surge,
 )
-from rules._disruption.surge import describe_exclusive_claim
-from rules._hold.limits import WaitDecision
-from rules.times import format_duration
+from rules._drain.disruption.surge import describe_exclusive_claim
+from rules._drain.hold.limits import WaitDecision
+from rules._text.times import format_duration
 
 _CONFLICTS: Final = (
     "affinity rules",

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from cluster.event import Event
 from cluster.resources import Resource
 from controller.surge._field_owners import FieldOwner
-from rules._disruption.surge import is_scaled_object
+from rules._drain.disruption.surge import is_scaled_object
 from rules.api import ApiType, ObjectMeta
 
 SCALED_OBJECTS: Final = Resource("keda.sh", "v1alpha1", "scaledobjects")

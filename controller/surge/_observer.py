@@ -22,10 +22,10 @@ from controller.surge.deployments import (
 )
 from controller.surge.model import Surge
 from controller.surge.reader import ObservedDeployment, Reader
+from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._text.times import ZERO
 from rules.api import ObjectMeta
 from rules.decode import DecodeError, Encoded, decode
-from rules.pdbs import DisruptionBudget, pdbs_for_pod
-from rules.times import ZERO
 
 _REUSE_TIME: Final = timedelta(seconds=2)
 """For how long consecutive writes share one read."""

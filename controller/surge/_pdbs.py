@@ -10,7 +10,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from controller.surge.model import Deployment
-from rules.pdbs import DisruptionBudget
+from rules._drain.disruption.pdbs import DisruptionBudget
 
 
 class PdbMargin(NamedTuple):

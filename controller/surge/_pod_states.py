@@ -16,11 +16,8 @@ from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
 from controller.gate.queue_inputs import to_eviction_candidate
 from controller.surge.deployments import ReplicaPod
-from rules._hold.limits import WaitDecision
-from rules.api import EvictionRequest, OwnerReference
-from rules.decode import DecodeError
-from rules.policies import SURGE_RESPONDER
-from rules.request_metadata import (
+from rules._drain.hold.limits import WaitDecision
+from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     CALL_TIME_ANNOTATION,
     DRAIN_REQUESTER,
@@ -28,7 +25,10 @@ from rules.request_metadata import (
     last_eviction_call_time,
     wants_eviction,
 )
-from rules.times import format_time
+from rules._text.times import format_time
+from rules.api import EvictionRequest, OwnerReference
+from rules.decode import DecodeError
+from rules.policies import SURGE_RESPONDER
 
 _MAX_HELD_PODS: Final = 4096
 _QUICK_STOP_SECONDS: Final = 5.0

@@ -14,7 +14,7 @@ from controller.surge.deployments import ReplicaPod
 from controller.surge.model import PodToReplace, ReplacementPhase, Replica, Surge
 from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.store import SurgeStore
-from rules.pdbs import find_pdb_denial, pdbs_for_pod
+from rules._drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
 
 _ABANDONED: Final = "cluster-autoscaler has given up on the node, so a replacement could land on it"
 

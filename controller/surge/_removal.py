@@ -24,8 +24,8 @@ from controller.surge.model import (
     ReplacementProblem,
     Surge,
 )
-from rules._hold.record import is_recent
-from rules.times import format_duration
+from rules._drain.hold.record import is_recent
+from rules._text.times import format_duration
 
 _ADMISSION_LIFETIME: Final = timedelta(seconds=30)
 """For how long an admitted dry run allows the scale-down, which takes several reads and writes."""

@@ -8,7 +8,7 @@ from typing import Final, TypeAlias
 
 from controller.eviction.routing import WorkItem
 from controller.surge.model import ReplacementProblem
-from rules.states import HEARTBEAT_DEADLINE
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
 
 REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
 """It is written with the turn's completion."""

@@ -5,8 +5,8 @@ from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
 from controller.surge._pod_states import PodStates
 from controller.surge.reconciler import SurgeReconciler, SurgeSettings
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.decode import Encoded
-from rules.pdbs import DisruptionBudget
 
 
 class SurgeAddOn(AddOn):

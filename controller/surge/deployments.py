@@ -13,8 +13,12 @@ from msgspec import field
 from controller.surge import model
 from controller.surge._handover import STARTING
 from controller.surge.model import FailureReason, ReplacementProblem
-from rules._disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
-from rules._selector_text import format_selector
+from rules._admission.responders import responders_of
+from rules._drain.disruption.pdbs import PodForPdbCheck
+from rules._drain.disruption.slots import NON_DISRUPTIVE_RESPONDERS
+from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
+from rules._lifecycle.states import condition_of
+from rules._model_parts.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.api import (
     TERMINAL_PHASES,
     ApiType,
@@ -27,12 +31,8 @@ from rules.api import (
 )
 from rules.api import OwnerReference as Owner
 from rules.api import Pod as DeclaringPod
-from rules.disruption_slots import NON_DISRUPTIVE_RESPONDERS
-from rules.pdbs import PodForPdbCheck
-from rules.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.policies import LabelSelector
-from rules.responders import responders_of
-from rules.states import condition_of
+from rules.policy._selector_text import format_selector
 
 DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 """The annotation that orders a ReplicaSet's scale-down (core/v1, ``PodDeletionCost``)."""

@@ -37,13 +37,13 @@ from controller.surge.deployments import (
     unsupported_owner_problem,
 )
 from controller.surge.model import ReplacementProblem
-from rules._disruption.surge import Claim, is_exclusive
-from rules._selector_text import format_selector
+from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._drain.disruption.surge import Claim, is_exclusive
+from rules._drain.node import NodeDrainState, node_drain_state
+from rules._text.times import ZERO
 from rules.api import OwnerReference
 from rules.decode import decode
-from rules.node_drain import NodeDrainState, node_drain_state
-from rules.pdbs import DisruptionBudget, pdbs_for_pod
-from rules.times import ZERO
+from rules.policy._selector_text import format_selector
 
 _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 10.0

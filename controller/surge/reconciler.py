@@ -55,9 +55,9 @@ from controller.surge.plan import plan
 from controller.surge.reader import ObservedDeployment, Reader
 from controller.surge.registration import SurgePolicyManager
 from controller.surge.store import SurgeStore
-from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules.decode import DecodeError, Encoded, decode
-from rules.pdbs import DisruptionBudget
 
 RESYNC_INTERVAL: Final = timedelta(seconds=10)
 """The resync interval, which catches timeouts and the changes that no watch reports."""

@@ -12,9 +12,9 @@ from cluster._policy_cache import PolicyCache
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from rules._hold import limits
-from rules._hold.record import Clocks
-from rules._wait import condition
+from rules._drain.hold import limits
+from rules._drain.hold.record import Clocks
+from rules._drain.wait import condition
 from rules.facts import PodToEvictLookup
 from rules.policies import AnyPolicy
 

@@ -26,13 +26,13 @@ from controller.wait import _http_probe
 from controller.wait._turns import WorkloadState, WorkloadTurn, last_turn_call
 from controller.wait._uncached import read_workload_pods
 from controller.wait._workloads import CachedPod, workload_key
-from rules._hold.conditions import policy_waits
-from rules._hold.probes import ProbeResult, needed_probes, record_probe
-from rules._hold.record import LAPSE_TIME, ConditionKind
-from rules._wait.condition import NOT_PROBED
-from rules._wait.table import kinds_of
+from rules._drain.disruption.slots import STUCK_TIME
+from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.probes import ProbeResult, needed_probes, record_probe
+from rules._drain.hold.record import LAPSE_TIME, ConditionKind
+from rules._drain.wait.condition import NOT_PROBED
+from rules._drain.wait.table import kinds_of
 from rules.decode import DecodeError
-from rules.disruption_slots import STUCK_TIME
 from rules.policies import HttpGet
 
 INTERVAL_SECONDS: Final = 2.0

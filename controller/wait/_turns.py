@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from rules._hold.record import LAPSE_TIME, HoldStatus
-from rules.times import ZERO
+from rules._drain.hold.record import LAPSE_TIME, HoldStatus
+from rules._text.times import ZERO
 
 _SHORTEST_TURN: Final = timedelta(seconds=30)
 _CALLS_TO_CLAIM: Final = 2

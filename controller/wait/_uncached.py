@@ -9,9 +9,9 @@ from cluster.store import build_cache_entry
 from controller.add_on import AddOnContext
 from controller.eviction.caches import read_pod
 from controller.wait._workloads import CachedPod, template_of, workload_key
+from rules._model_parts.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.api import ApiType, ObjectMeta
 from rules.decode import decode
-from rules.pod_parts import SpecWithNodeName, StatusWithConditions
 
 _INDEX_LABEL: Final = "apps.kubernetes.io/pod-index"
 

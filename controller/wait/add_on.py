@@ -14,12 +14,12 @@ from controller.eviction.routing import WorkItem, target_uid
 from controller.evictor.planning import responder_status_write, status_admission_request
 from controller.wait._prober import Prober
 from controller.wait.planning import next_responder_status
-from rules._hold.record import CLOCK_ERROR
+from rules._drain.hold.record import CLOCK_ERROR
+from rules._lifecycle.current_eviction import has_ended
+from rules._lifecycle.turns import find_active_responder
 from rules.api import Eviction, ResponderStatus
-from rules.current_eviction import has_ended
 from rules.decode import Encoded
 from rules.policies import WAIT_RESPONDER
-from rules.turns import find_active_responder
 
 _WORK_ITEM_KIND: Final = "wait"
 _FIELD_MANAGER: Final = "usher-wait"

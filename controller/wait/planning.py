@@ -1,13 +1,13 @@
-"""Decides what the wait responder reports. :mod:`rules._hold` decides whether it holds a pod."""
+"""Decides what the wait responder reports. :mod:`rules._drain.hold` decides on the hold."""
 
 from datetime import datetime, timedelta
 from typing import Final
 
 from msgspec.structs import replace
 
-from rules._hold import limits
+from rules._drain.hold import limits
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules.api import MAX_MESSAGE, ResponderStatus
-from rules.states import HEARTBEAT_DEADLINE
 
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 2
 _MIN_WRITE_INTERVAL: Final = timedelta(minutes=5)

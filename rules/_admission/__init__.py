@@ -1,1 +1,1 @@
-"""What admission restores on a rewritten object, and the prediction of a pod's admission."""
+"""What admission restores on a rewritten object, and what it would say about a pod."""

@@ -8,10 +8,10 @@ from typing import Final
 
 from msgspec import to_builtins
 
+from rules._rule_parts.patch import PatchOperation
 from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.evaluate import Policy, evaluate
 from rules.mutate import UNCHANGED, AppliedMutation, MutationResult
-from rules.patch import PatchOperation
 from rules.pod import fixed_pod_responders, readable_annotation
 from rules.pod.responder_lists import responder_lists
 from rules.request import STATUS, Request

@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 from msgspec import to_builtins
 
 from rules import catalog
+from rules._rule_parts.mutation import ApiMode, MutationContext
+from rules._rule_parts.patch import set_field
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.evaluate import Policy, Violation, evaluate
 from rules.facts import CLUSTER_POLICIES, Facts, NamespaceLabels, PoliciesLookup
-from rules.mutation import ApiMode, MutationContext
 from rules.mutations import register_responders
-from rules.patch import set_field
 from rules.policies import AnyPolicy
 from rules.request import Operation, Request
 from rules.rule import Enforcement

@@ -9,6 +9,9 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import to_builtins
 
+from rules._admission.responders import responders_of
+from rules._rule_parts.patch import Document, PatchOperation, set_field
+from rules._text.formats import is_dns_label
 from rules.api import (
     MAX_POD_RESPONDERS,
     RESPONDERS_ANNOTATION,
@@ -19,14 +22,11 @@ from rules.api import (
 )
 from rules.facts import CLUSTER_POLICIES, Facts, Lookup, NamespaceLabels, PoliciesLookup
 from rules.field import Path
-from rules.formats import is_dns_label
 from rules.mutate import UNCHANGED, AppliedMutation, MutationPolicy, MutationResult
 from rules.mutations import fill_target_uid, register_responders
-from rules.patch import Document, PatchOperation, set_field
 from rules.pod.responder_lists import responder_lists
 from rules.policies import policy_selects_pod, registered_responders
 from rules.request import Operation, Request
-from rules.responders import responders_of
 
 OWN_RESPONDERS: Final = "usher.dev/own-responders"
 """The annotation with the length of a pod's list before policies extended it."""

@@ -1,8 +1,9 @@
 """Field constraints, such as Required, Immutable and MaxItems.
 
 Models declare them in annotations: ``priority: Annotated[int | None, Maximum(100_000)]``.
-:mod:`rules.field_validation` applies them to changed values; :mod:`rules.crd` builds their schema.
-Each class is also a rule: ``rule`` is its id, and ``usher explain`` prints its docstring.
+:mod:`rules._model_parts.field_validation` applies them to changed values; :mod:`rules.crd` builds
+their schema. Each class is also a rule: ``rule`` is its id, and ``usher explain`` prints its
+docstring.
 
 Source: the ``+k8s:`` markers of ``k8s.io/api/lifecycle/v1alpha1/types.go`` and the validators
 behind them in apimachinery ``pkg/api/validate``, Kubernetes 1.37.2.

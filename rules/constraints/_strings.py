@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-from rules import formats
+from rules._text import formats
 from rules.constraints._base import Constraint
 from rules.field import (
     FieldError,

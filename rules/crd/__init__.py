@@ -23,7 +23,7 @@ from typing import Final
 
 from msgspec import structs
 
-from rules._hold.record import HOLD_KIND, EvictionHold
+from rules._drain.hold.record import HOLD_KIND, EvictionHold
 from rules.api import GROUP, ApiType, Eviction, EvictionRequest
 from rules.crd._hold import HOLD_COLUMNS
 from rules.crd.cel import must_be_set, with_cel_rules

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from rules._hold.record import (
+from rules._drain.hold.record import (
     RELEASE_ANNOTATION,
     Clocks,
     EvictionHold,

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from rules._warnings.policy_status import EFFECTIVE
+from rules._drain.warnings.policy_status import EFFECTIVE
 from rules.api import ConditionType, Intent, ResponderState
 from rules.crd._column import AGE_COLUMN, column
 

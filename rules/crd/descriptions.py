@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from rules._wait.table import CONDITIONS
+from rules._drain.wait.table import CONDITIONS
 from rules.api import (
     EVICTOR,
     EVICTOR_PRIORITY,

@@ -6,7 +6,7 @@ from typing import Any, Final, get_args, get_origin
 from msgspec import Meta, structs
 from msgspec.structs import FieldInfo
 
-from rules import formats
+from rules._text import formats
 from rules.api import (
     ApiType,
     Condition,
@@ -122,8 +122,8 @@ def _type_schema(annotation: Any, markers: Sequence[Any]) -> Schema:
     raise TypeError(f"no schema for {annotation}")
 
 
-# Matches `rules.times`. The date-time format alone would admit lower case and invalid offsets,
-# which Go cannot decode. The format does reject single-digit hours, which Go accepts.
+# Matches `rules._text.times`. The date-time format alone would admit lower case and invalid
+# offsets, which Go cannot decode. The format does reject single-digit hours, which Go accepts.
 _TIME_PATTERN: Final = (
     "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.,][0-9]+)?"
     "(Z|[+-]([01][0-9]|2[0-4]):([0-5][0-9]|60))$"
@@ -141,8 +141,8 @@ _INTEGERS: Final[Mapping[Any, str]] = {2**31 - 1: "int32", 2**63 - 1: "int64"}
 _LONG_NAME: Final = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"
 _NAME_PART: Final = rf"[A-Za-z0-9]([-A-Za-z0-9_.]{{0,{formats.MAX_LABEL_BYTES - 2}}}[A-Za-z0-9])?"
 _MAX_KEY: Final = formats.MAX_LONG_NAME_BYTES + len("/") + formats.MAX_LABEL_BYTES
-# The predicates of `rules.formats` in RE2, where `$` matches only at the very end. RE2 cannot bound
-# the length of a key's domain, so only the whole key has a limit.
+# The predicates of `rules._text.formats` in RE2, where `$` matches only at the very end. RE2
+# cannot bound the length of a key's domain, so only the whole key has a limit.
 _FORMATS: Final[Mapping[type[Constraint], Schema]] = {
     DnsSubdomain: {"maxLength": formats.MAX_LONG_NAME_BYTES, "pattern": f"^{_LONG_NAME}$"},
     PrefixedKey: {"maxLength": _MAX_KEY, "pattern": f"^{_LONG_NAME}/{_NAME_PART}$"},

@@ -9,6 +9,7 @@ from typing import Final
 
 from msgspec import structs
 
+from rules._lifecycle.states import FINAL_CONDITIONS, PROCESSED, TRANSITIONS
 from rules.api import (
     EVICTOR,
     EVICTOR_PRIORITY,
@@ -24,7 +25,6 @@ from rules.api import (
 from rules.constraints import RESERVED_PRIORITY_END
 from rules.crd.cel import CelRule, self_and_old_self_expressions
 from rules.crd.type_hints import unwrap_annotation
-from rules.states import FINAL_CONDITIONS, PROCESSED, TRANSITIONS
 
 
 def _cel_list(values: Iterable[str]) -> str:
@@ -131,8 +131,8 @@ _FINAL_CONDITIONS: Final = CelRule(
     field="conditions",
 )
 
-# The part of `rules.states.allowed_responder_states` that priorities alone decide. These rules
-# reject only writes that would leave an eviction permanently stuck.
+# The part of `rules._lifecycle.states.allowed_responder_states` that priorities alone decide.
+# These rules reject only writes that would leave an eviction permanently stuck.
 _STATE_MACHINE: Final = (
     CelRule(
         name="responder-states",

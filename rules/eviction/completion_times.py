@@ -8,7 +8,7 @@ Refused: completionTime without startTime, or of five minutes ago
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import Eviction
 from rules.field import FieldError, invalid
 from rules.rule import Context, Rule

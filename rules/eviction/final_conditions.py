@@ -9,7 +9,7 @@ Refused: TargetEvicted True â†’ False; Failed True with reason EvictionInvalid â
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Rule

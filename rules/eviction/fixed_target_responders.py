@@ -8,7 +8,7 @@ Refused: [a.io/x, b.io/y] → [a.io/x]; [a.io/x] → [a.io/z]
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Rule

@@ -10,7 +10,7 @@ Refused: heartbeatTime without startTime, an earlier one, or one of five minutes
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import Eviction
 from rules.field import FieldError, invalid, required
 from rules.rule import Context, Rule

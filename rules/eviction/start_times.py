@@ -8,7 +8,7 @@ Refused: an Active responder without startTime; startTime five minutes ago
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import Eviction
 from rules.field import FieldError, invalid, required
 from rules.rule import Context, Rule

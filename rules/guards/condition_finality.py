@@ -8,7 +8,7 @@ Refused: TargetEvicted True → Unknown with the same reason
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import ConditionStatus, Eviction
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Rule

@@ -27,10 +27,10 @@ Example:
 
 from collections.abc import Iterator
 
+from rules._rule_parts.ownership import changed_ownership
 from rules.api import Eviction
 from rules.facts import USER_LOOKUP, Lookup
 from rules.field import FieldError, Path, forbidden
-from rules.ownership import changed_ownership
 from rules.request import Operation
 from rules.rule import Context, DenialReason, Rule
 

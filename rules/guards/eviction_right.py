@@ -32,10 +32,14 @@ Example:
 
 from collections.abc import Iterator
 
+from rules._lifecycle.request_metadata import (
+    DELETE_OPTIONS_ANNOTATION,
+    is_descheduler_request,
+    is_queued,
+)
 from rules.api import EvictionRequest, Intent
 from rules.facts import EvictPermissionLookup, Lookup, TargetLookup, evict_permission
 from rules.field import FieldError, Path, forbidden
-from rules.request_metadata import DELETE_OPTIONS_ANNOTATION, is_descheduler_request, is_queued
 from rules.rule import Context, DenialReason, Rule
 
 _FIELD = Path("spec.target.pod")

@@ -36,13 +36,13 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
+from rules._lifecycle.request_metadata import ANNOTATION_PREFIX
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._rule_parts.ownership import changed_ownership
 from rules.api import EvictionRequest
 from rules.facts import Lookup, requester_permission
 from rules.field import FieldError, Path, forbidden
-from rules.ownership import changed_ownership
 from rules.request import Operation
-from rules.request_metadata import ANNOTATION_PREFIX
 from rules.rule import Context, DenialReason, Rule
 
 _FIELD = Path("spec.requester")

@@ -35,10 +35,10 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from rules._lifecycle.reports import ResponderReport
 from rules.api import EVICTOR, Eviction
 from rules.facts import Lookup, responder_permission
 from rules.field import FieldError, forbidden
-from rules.reports import ResponderReport
 from rules.rule import Context, DenialReason, Rule
 
 

@@ -10,7 +10,7 @@ Refused: one more
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import Pod
 from rules.field import FieldError, forbidden
 from rules.pod.responder_lists import responder_lists

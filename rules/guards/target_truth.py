@@ -21,7 +21,7 @@ Example:
 
 from collections.abc import Iterator
 
-from rules import states
+from rules._lifecycle import states
 from rules.api import ConditionType, Eviction, EvictionRequest, PodReference
 from rules.facts import Lookup, TargetLookup
 from rules.field import FieldError, Path, forbidden

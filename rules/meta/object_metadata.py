@@ -9,7 +9,7 @@ Refused: {name: Drain_Web_0, labels: {acme.io/team: "web team"}}
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
-from rules import formats
+from rules._text import formats
 from rules.api import Eviction, EvictionRequest, ObjectMeta, OwnerReference
 from rules.field import FieldError, Path, forbidden, invalid, required, too_long
 from rules.policies import AnyPolicy

@@ -15,11 +15,11 @@ After: {target: {pod: {name: web-0, uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}}
 from collections.abc import Iterator
 from typing import Final
 
-from rules import formats
+from rules._rule_parts.mutation import FieldChange, Mutation, MutationContext
+from rules._rule_parts.patch import Document
+from rules._text import formats
 from rules.api import EvictionRequest
 from rules.facts import Lookup, PodLookup
-from rules.mutation import FieldChange, Mutation, MutationContext
-from rules.patch import Document
 from rules.request import Operation
 
 _PATH: Final = ("spec", "target", "pod", "uid")

@@ -13,12 +13,12 @@ After: the same with spec.evictionResponders: [{name: db.acme.io/failover, prior
 from collections.abc import Iterator
 from typing import Any, Final
 
+from rules._rule_parts.mutation import ApiMode, FieldChange, Mutation, MutationContext
+from rules._rule_parts.patch import Document, compact_json
 from rules.api import MAX_POD_RESPONDERS, MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Pod
 from rules.decode import load
 from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS, Lookup, NamespaceLabels, PoliciesLookup
 from rules.field import Path
-from rules.mutation import ApiMode, FieldChange, Mutation, MutationContext
-from rules.patch import Document, compact_json
 from rules.pod.responder_lists import responder_lists
 from rules.policies import policy_selects_pod, registered_responders
 from rules.request import Operation

@@ -10,9 +10,9 @@ After: 100 requesters, the later one of the 2 among them
 
 from typing import Final
 
+from rules._rule_parts.mutation import FieldChange, Mutation, MutationContext
+from rules._rule_parts.patch import Document
 from rules.api import MAX_REQUESTERS, Eviction, Intent
-from rules.mutation import FieldChange, Mutation, MutationContext
-from rules.patch import Document
 from rules.request import STATUS, Operation
 
 _PATH: Final = ("status", "requesters")

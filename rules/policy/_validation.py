@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from rules import formats
+from rules._model_parts.field_validation import validate_fields
+from rules._text import formats
 from rules.field import FieldError, Path, forbidden, invalid, required
-from rules.field_validation import validate_fields
 from rules.policies import (
     COMPARING,
     AnyPolicy,

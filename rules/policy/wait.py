@@ -12,7 +12,7 @@ Refused: {atMost: 4 hours}
 from collections.abc import Iterator
 from typing import Final
 
-from rules._wait.table import conditions_of, validate_duration
+from rules._drain.wait.table import conditions_of, validate_duration
 from rules.field import FieldError, Path
 from rules.policies import AnyPolicy, WaitSpec
 from rules.rule import Context, Rule

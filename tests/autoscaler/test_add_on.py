@@ -11,7 +11,7 @@ import pytest
 from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
-from rules._warnings.installation import Installation
+from rules._rule_parts.installation import Installation
 from tests.autoscaler.pool import CANDIDATE, PAUSED
 from tests.controller import virtual_time
 from tests.controller.objects import NAMESPACE

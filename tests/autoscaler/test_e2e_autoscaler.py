@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules.times import parse_time
+from rules._text.times import parse_time
 from tests.autoscaler.imitation import UNNEEDED_SCANS, Autoscaler
 from tests.autoscaler.pool import BUSY, CANDIDATE, DISABLED, OWNER, PAUSED, TO_BE_DELETED, Pool
 from tests.chart.rendering import NAMESPACE

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 import pytest
 
+from rules._rule_parts.callers import COLLECTORS
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, Pod
-from rules.callers import COLLECTORS
 from rules.crd import definitions
 from rules.decode import KIND_SCHEMAS
 from rules.evaluate import validates_deletion

@@ -9,12 +9,12 @@ import yaml
 
 from cli.reference import rule_docs
 from cli.validation.skipped_guards import NEEDS
+from rules._text.times import parse_time
 from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts, LivePod, Lookup, LookupResult
 from rules.request import Operation, Request, User
-from rules.times import parse_time
 from tests.cases import fact_about
 from tests.cli.conftest import NOW, Run, Usher
 from tests.cli.test_validate import EVICTION, HEARTBEAT, REQUEST

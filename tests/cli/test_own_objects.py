@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from rules import request_metadata
+from rules._lifecycle import request_metadata
 from rules.api import API_VERSION
 from tools import ROOT
 from webhook.gate.progress import call_time_annotation

@@ -17,13 +17,13 @@ from cli.status.overview import Overview, Phase, PodFilter, pod_evictions
 from cli.status.table import render
 from cluster.key import Key
 from cluster.leader_election import PAUSED, PAUSED_TIME
-from rules.api import EVICTOR, Condition, EvictionStatus
-from rules.progress import (
+from rules._lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,
     DEFERRED_MESSAGE,
     RETRY_BLOCKED_PREFIX,
     STUCK_TERMINATING_PREFIX,
 )
+from rules.api import EVICTOR, Condition, EvictionStatus
 from tests.cli.status_scene import (
     EVICTIONS,
     FAILOVER,

@@ -15,20 +15,20 @@ from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import pod_evictions
-from rules._hold.old_format import (
+from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, record_attempt
+from rules._drain.hold.record import EvictionHold, new_hold
+from rules._drain.wait.condition import WaitingPod
+from rules._lifecycle.old_hold_format import (
     HELD_LABEL,
     WAIT_LIMIT_ANNOTATION,
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
-from rules._hold.phases import Attempt, HoldInputs, Source, Step, record_attempt
-from rules._hold.record import EvictionHold, new_hold
-from rules._wait.condition import WaitingPod
+from rules._lifecycle.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
+from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules.api import API_VERSION, EVICTOR, PodReference
 from rules.decode import decode_model
 from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER, ResponderPolicy
-from rules.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
-from rules.request_metadata import GATE_REQUESTER
 from tests.cli.test_status import drawn
 from tools.generate import check_scene
 from tools.generate.status_scene import (

@@ -10,7 +10,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from cluster.files.documents import read_document
-from rules import pdbs
+from rules._drain.disruption import pdbs
 from tests.cli.test_nodes import NOW, dump, node, pods
 from tests.cli.test_restore import api, eviction, request
 

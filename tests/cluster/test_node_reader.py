@@ -3,7 +3,7 @@
 import asyncio
 
 from cluster._hold.nodes import NodeReader
-from rules.node_drain import NodeDrainState
+from rules._drain.node import NodeDrainState
 from tests.controller import virtual_time
 from tests.webhook.reviews import NOW
 

@@ -44,10 +44,10 @@ from controller.gate.planning import PATIENCE, Cause, look_at
 from controller.node_health.planning.budget import StoredBudgets, restored
 from controller.surge.memory import Memory
 from controller.wait.planning import WaitingPod, decide_wait
-from rules._hold.phases import HoldInputs, decide_hold
-from rules._hold.pod_view import waiting_pod
-from rules._hold.record import HOLD_KIND, EvictionHold
-from rules._hold.requests import first_hold
+from rules._drain.hold.phases import HoldInputs, decide_hold
+from rules._drain.hold.pod_view import waiting_pod
+from rules._drain.hold.record import HOLD_KIND, EvictionHold
+from rules._drain.hold.requests import first_hold
 from rules.api import Eviction, EvictionRequest
 from rules.crd import definitions
 from rules.decode import SHAPES, decode_model, decode_object

@@ -30,7 +30,7 @@ import pytest
 
 from controller.wait import _http_probe
 from controller.wait.add_on import WaitSettings
-from rules._hold.record import EvictionHold, Phase
+from rules._drain.hold.record import EvictionHold, Phase
 from rules.decode import decode_model
 from rules.times import format_time, parse_time
 from tests.autoscaler import test_add_on

@@ -19,8 +19,8 @@ The last four are ``deferred``. Their nodes are annotated, so the autoscaler has
 
 import pytest
 
-from rules._hold.autoscaler import OWNER_ANNOTATION, SCALE_DOWN_DISABLED, is_set_by_others
-from rules._hold.record import EvictionHold, Phase
+from rules._drain.hold.autoscaler import OWNER_ANNOTATION, SCALE_DOWN_DISABLED, is_set_by_others
+from rules._drain.hold.record import EvictionHold, Phase
 from rules.api import ObjectMeta
 from rules.decode import decode_model
 from rules.times import parse_time

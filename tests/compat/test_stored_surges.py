@@ -7,7 +7,7 @@ import pytest
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
 from controller.surge._field_owners import FieldOwner, field_owners
-from rules._hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
+from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
 from tests.compat.test_stored_data import stored
 from tests.compat.test_stored_workloads import FORMAT_9, FORMAT_10, since_format_8

@@ -13,7 +13,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules._disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.times import parse_time
 from tests.autoscaler.test_add_on import in_virtual_time, usher
 from tests.compat.test_stored_drains import Snapshot, pod_of

@@ -47,7 +47,7 @@ from cluster.key import Key
 from cluster.resources import CONFIG_MAPS
 from controller.eviction.planning.writes import status_write
 from controller.surge.reconciler import SurgeSettings
-from rules._controller_failure import FAILURE_CONDITION, controller_failure
+from rules._lifecycle.controller_failure import FAILURE_CONDITION, controller_failure
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER

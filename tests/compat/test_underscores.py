@@ -98,8 +98,8 @@ def test_product_does_not_silence_ruff_about_private_members():
     [
         ("from rules.times import _PATTERN", ["rules.times:_PATTERN"]),
         ("def f():\n    from rules.times import _PATTERN as P", ["rules.times:_PATTERN"]),
-        ("from rules._hold.clock import LONGEST_SILENCE", []),
-        ("from rules import _aliases", []),
+        ("from rules._drain.hold.clock import LONGEST_SILENCE", []),
+        ("from rules import _compat", []),
     ],
 )
 def test_private_module_may_be_imported_but_no_private_name(source, found):

@@ -33,7 +33,7 @@ from controller.node_health.planning.plan import REQUESTER
 from controller.node_health.planning.pods import NodePod
 from controller.node_health.planning.zones import Health, Node, Zone
 from controller.node_health.reconciler import NodeHealthSettings, NodeReconciler
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B
 from tests.controller.objects import Document, uid
 

@@ -28,9 +28,9 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.metrics import Metrics
+from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
+from rules._text.times import format_time
 from rules.api import ResponderState
-from rules.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
-from rules.times import format_time
 from tests.controller import virtual_time
 from tests.controller.api_world import CALL_SECONDS, PODS, Link, World
 from tests.controller.objects import Document, target_of

@@ -9,6 +9,8 @@ from typing import Any, Final
 from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
+from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION, GATE_REQUESTER
+from rules._text.times import format_time
 from rules.api import Eviction, EvictionRequest, PodReference
 from rules.catalog import GUARDS
 from rules.decode import decode_model
@@ -23,9 +25,7 @@ from rules.facts import (
     requester_permission,
 )
 from rules.request import STATUS, Operation, Request, User
-from rules.request_metadata import DEADLINE_ANNOTATION, GATE_REQUESTER
 from rules.rule import Enforcement
-from rules.times import format_time
 from tests.cases import fact_about
 from tests.controller import objects
 from tests.controller.objects import Document, target_of

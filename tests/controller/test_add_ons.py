@@ -17,7 +17,7 @@ from controller._upstream_probe import MANAGER, NAME
 from controller.add_on import AddOn
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller import virtual_time
 from tests.controller.api_world import Link, World
 from tests.controller.objects import target_of

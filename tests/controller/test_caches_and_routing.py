@@ -20,11 +20,11 @@ from controller.eviction.plan import EVICTOR, ReconcileKind, plan
 from controller.eviction.planning.deferral import INTERIM_DELAY, defer_interim_status
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.routing import ChangeRouter, WorkItem
+from rules._rule_parts.mutation import ApiMode
+from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from rules.mutation import ApiMode
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START

@@ -20,8 +20,8 @@ from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.deferral import defer_interim_status
 from controller.eviction.routing import WorkItem
 from controller.evictor.planning import FIRST_BACKOFF, AttemptResult, EvictionAttempts
+from rules._text.times import format_time
 from rules.api import EVICTOR
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import Document, target_of
 from tests.controller.program import reasons, states

@@ -7,8 +7,8 @@ import pytest
 
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
+from rules._text.times import format_time
 from rules.api import EVICTOR
-from rules.times import format_time
 from tests.controller.extended import Extended
 from tests.controller.objects import target_of
 from tests.controller.program import reasons, states

@@ -4,8 +4,8 @@ from typing import Final
 
 import pytest
 
+from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
 from rules.api import PodReference
-from rules.request_metadata import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
 from tests.controller.program import Program, Users, cluster, controller, states, users
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import Object

@@ -19,12 +19,12 @@ from controller.evictor.planning import (
     responder_status_write,
     status_admission_request,
 )
+from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
+from rules._text.times import format_time
 from rules.api import EVICTOR, MAX_MESSAGE, Intent, ResponderStatus
 from rules.decode import decode_model
 from rules.evaluate import evaluate
-from rules.progress import AWAITING_RETRY_MESSAGE
-from rules.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START

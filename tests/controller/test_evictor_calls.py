@@ -34,10 +34,10 @@ from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
+from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
+from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
-from rules.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
-from rules.times import format_time
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START
 from tests.controller.test_evictor import KEY, Scene

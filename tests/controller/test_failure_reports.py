@@ -21,7 +21,7 @@ from controller import _failure_reports
 from controller._failure_reports import FailureReporter
 from controller.eviction.caches import InformerCaches, read_pod, request_cache_entry
 from controller.eviction.routing import WorkItem
-from rules._controller_failure import controller_failure
+from rules._lifecycle.controller_failure import controller_failure
 from rules.api import PodReference
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE

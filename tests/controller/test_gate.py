@@ -24,15 +24,15 @@ from controller.gate.planning import (
 )
 from controller.gate.reconciler import GateReconciler
 from controller.metrics import Metrics
-from rules.api import EvictionRequest, PodReference
-from rules.decode import decode_model
-from rules.request_metadata import (
+from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
 )
-from rules.times import format_time
+from rules._text.times import format_time
+from rules.api import EvictionRequest, PodReference
+from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START

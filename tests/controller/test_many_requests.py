@@ -28,7 +28,7 @@ from controller.eviction.planning.owners import (
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
 from rules import api
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START

@@ -26,10 +26,10 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import WorkItem as RoutedItem
 from controller.metrics import MAX_OLDEST, Metrics, StateCollector
-from rules._hold.record import Clocks, EvictionHold, HoldStatus
+from rules._drain.hold.record import Clocks, EvictionHold, HoldStatus
+from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction
 from rules.policies import WAIT_RESPONDER
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.extended import Extended
 from tests.controller.objects import Document, target_of

@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.target import ResolvedTarget
+from rules._lifecycle.current_eviction import has_ended
+from rules._lifecycle.request_metadata import earliest_deadline
+from rules._lifecycle.states import PROCESSED
+from rules._text.times import format_time
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
-from rules.current_eviction import has_ended
-from rules.request_metadata import earliest_deadline
-from rules.states import PROCESSED
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.extended import Extended
 from tests.controller.objects import NAMESPACE, Document

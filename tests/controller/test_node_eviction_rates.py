@@ -20,8 +20,8 @@ from controller.node_health.planning.zones import (
     ZoneState,
     assess_zones,
 )
+from rules._text.times import format_time
 from rules.decode import decode_model
-from rules.times import format_time
 from tests.controller.nodes import SECOND, START, A, B, C, nodes, pod, snapshot, writes
 
 TestT = TypeVar("TestT", bound=Callable[..., object])

@@ -12,9 +12,9 @@ from controller.node_health.planning.plan import EvictionTiming, NodeHealthPlan,
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
 from controller.node_health.planning.zones import CustomTaint, Health, Node
 from controller.node_health.reconciler import NodeHealthSettings
+from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from rules.mutation import ApiMode
 from tests.controller.node_world import PODS_OF_A_NODE, Leader, World, virtual_clocks
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
 

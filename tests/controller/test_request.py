@@ -11,6 +11,8 @@ from controller.eviction.planning.metadata import with_labels_and_owners
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
+from rules._lifecycle.current_eviction import new_eviction_name
+from rules._text.times import format_time
 from rules.api import (
     EVICTOR,
     MAX_REQUESTERS,
@@ -18,9 +20,7 @@ from rules.api import (
     EvictionRequest,
     Requester,
 )
-from rules.current_eviction import new_eviction_name
 from rules.decode import decode_model
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import Document
 from tests.controller.store import START, Store

@@ -15,8 +15,8 @@ from controller.eviction.planning.extensions import (
     check_ttl,
 )
 from controller.eviction.planning.snapshot import Snapshot
+from rules._text.times import format_time
 from rules.decode import decode_model
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
 from tests.controller.store import START

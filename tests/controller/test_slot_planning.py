@@ -7,12 +7,12 @@ import pytest
 from controller.gate._surge_line import NO_LINE, SurgeLine
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.gate.queue_planning import GatedPod, QueueSnapshot, plan_queue_updates
-from rules._hold.limits import WaitDecision
+from rules._drain.hold.limits import WaitDecision
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import GATE_REQUESTER
+from rules._text.times import format_time
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
-from rules.node_drain import NodeDrainState
 from rules.policies import SURGE_RESPONDER
-from rules.request_metadata import GATE_REQUESTER
-from rules.times import format_time
 from tests.controller.store import START
 from tests.rules.test_slots import budget, pod
 

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.progression import COMPLETION_GRACE
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR
-from rules.states import HEARTBEAT_DEADLINE
-from rules.times import format_time, parse_time
 from tests.controller import objects
 from tests.controller.extended import Extended
 from tests.controller.objects import Document

@@ -11,7 +11,7 @@ import yaml
 
 from cli.main import usher
 from cli.reference import rule_docs
-from rules._hold.record import Phase
+from rules._drain.hold.record import Phase
 from rules.catalog import GUARDS, RULES
 from rules.rule import Enforcement
 from tests.examples.shell import ROOT, page

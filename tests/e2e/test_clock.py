@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rules.states import CLOCK_SKEW
+from rules._lifecycle.states import CLOCK_SKEW
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.test_identity import KEEP, RESPONDER, WEBHOOK_USER, Change, Scene, first_report

@@ -10,14 +10,11 @@ from datetime import timedelta
 
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.gate.queue_planning import GatedPod, QueueAction, QueueSnapshot, plan_queue_updates
-from rules._disruption.pdb_outlook import recount
-from rules._disruption.slot_requests import SLOTS_ANNOTATION, refusal_count
-from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
-from rules.decode import decode_model
-from rules.disruption_slots import EvictionCandidate
-from rules.node_drain import NodeDrainState
-from rules.pdbs import DisruptionBudget, PodForPdbCheck
-from rules.request_metadata import (
+from rules._drain.disruption.pdb_outlook import recount
+from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from rules._drain.disruption.slots import EvictionCandidate
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
     CALL_TIME_ANNOTATION,
     DRAIN_REQUESTER,
@@ -25,7 +22,10 @@ from rules.request_metadata import (
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
 )
-from rules.times import format_time
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION, refusal_count
+from rules._text.times import format_time
+from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
+from rules.decode import decode_model
 from tests.controller.store import START
 from tests.gate.budgets import budget_status, permits_eviction
 

@@ -1,4 +1,4 @@
-"""Kubernetes' PDB arithmetic for the models, written independently of ``rules.pdbs``.
+"""Kubernetes' PDB arithmetic for the models, written independently of Usher's.
 
 Source: pkg/controller/disruption and pkg/registry/core/pod/storage/eviction.go.
 """

@@ -5,7 +5,7 @@ import asyncio
 from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller import objects
 from tests.controller.program import reasons, states
 from tests.gate.hold_availability_schedules import NEVER, Ban

@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import partial
 
 from cluster.failures import TooManyRequests, TooManyRequestsCause
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller import objects
 from tests.gate.hold_clock_judge import REQUEST_RETRY, ScheduleJudge
 from tests.gate.hold_clock_schedules import (

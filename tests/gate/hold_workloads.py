@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
 
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller.program import reasons, states
 from tests.gate.budgets import budget_status, permits_eviction
 from tests.gate.hold_rule import Pod

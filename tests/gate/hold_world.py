@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from cluster.failures import Conflict
 from cluster.resources import NODES
-from rules.times import format_time, parse_time
+from rules._text.times import format_time, parse_time
 from tests.controller.api_world import PODS
 from tests.controller.objects import NAMESPACE
 from tests.controller.store import START

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from rules._hold.annotations import KARPENTER_MARK
+from rules._drain.hold.annotations import KARPENTER_MARK
 from tests.controller.program import Users
 from tests.controlplane import binary_path
 from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS

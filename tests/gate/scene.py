@@ -9,7 +9,7 @@ from typing import Final
 
 import pytest
 
-from rules.request_metadata import CALL_TIME_ANNOTATION
+from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from tests.chart.registration import grant, registered, wait_until_in_effect
 from tests.chart.rendering import NAMESPACE
 from tests.chart.values import Values

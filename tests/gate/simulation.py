@@ -12,8 +12,8 @@ from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import EVENTS, LEASES
+from rules._text.times import format_time
 from rules.evaluate import Policy
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.api_world import Link, World
 from tests.controller.objects import NAMESPACE

@@ -7,7 +7,7 @@ import os
 import re
 from collections import Counter
 
-from rules.request_metadata import BLOCKER_ANNOTATION
+from rules._lifecycle.request_metadata import BLOCKER_ANNOTATION
 from tests.gate.availability import LONGEST, Schedule
 
 SCHEDULES = int(os.environ.get("USHER_TEST_GATE_SCHEDULES", "400"))

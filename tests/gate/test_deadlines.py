@@ -3,7 +3,7 @@
 import asyncio
 from datetime import timedelta
 
-from rules.request_metadata import DRAIN_REQUESTER
+from rules._lifecycle.request_metadata import DRAIN_REQUESTER
 from tests.controller.objects import target_of
 from tests.gate.test_model import DRAIN_SECONDS, play
 

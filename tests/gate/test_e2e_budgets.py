@@ -10,8 +10,8 @@ from functools import partial
 import pytest
 
 from controller.surge.registration import NAME as SURGE
-from rules._disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from rules.progress import DEFERRED_MESSAGE
+from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
+from rules._lifecycle.progress import DEFERRED_MESSAGE
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled, gated

@@ -8,7 +8,7 @@ from uuid import uuid4
 
 import pytest
 
-from rules._controller_failure import FAILURE_CONDITION
+from rules._lifecycle.controller_failure import FAILURE_CONDITION
 from tests.chart.rendering import NAMESPACE
 from tests.controller.program import Program, now_timestamp, reasons, states
 from tests.controller.rights import CONTROLLER

@@ -22,10 +22,10 @@ from controller.surge import plan as surge_plan
 from controller.surge._karpenter import marker
 from controller.surge._removal import RemovalChecker
 from controller.surge.model import Deployment
-from rules._hold import availability as product_availability
-from rules._hold import clock as product_clock
-from rules._hold.conditions import PolicyWait
-from rules._hold.node import NodeState
+from rules._drain.hold import availability as product_availability
+from rules._drain.hold import clock as product_clock
+from rules._drain.hold.conditions import PolicyWait
+from rules._drain.hold.node import NodeState
 from tests.gate import (
     hold_availability_consent,
     hold_availability_costs,

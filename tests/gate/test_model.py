@@ -18,9 +18,9 @@ from cluster.event import EventLevel
 from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
+from rules._lifecycle.request_metadata import QUEUED_ANNOTATION
+from rules._text.times import format_time
 from rules.api import EVICTOR
-from rules.request_metadata import QUEUED_ANNOTATION
-from rules.times import format_time
 from tests.controller import virtual_time
 from tests.controller.program import reasons, states
 from tests.gate.simulation import (

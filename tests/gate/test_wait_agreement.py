@@ -15,10 +15,10 @@ import pytest
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.waits import predict_wait
-from rules._wait.table import CONDITIONS
+from rules._drain.wait.table import CONDITIONS
+from rules._text.times import format_time
 from rules.decode import decode_model
 from rules.policies import ResponderPolicy
-from rules.times import format_time
 from tests.controller import objects
 from tests.controller.api_world import PODS
 from tests.gate.hold_usher import Usher, play, run_until

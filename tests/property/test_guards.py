@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules.callers import COLLECTORS, CONTROLLERS, EVICTORS, SUPERUSERS
+from rules._rule_parts.callers import COLLECTORS, CONTROLLERS, EVICTORS, SUPERUSERS
+from rules._text.times import parse_time
 from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Policy, Validation, Violation
@@ -27,7 +28,6 @@ from rules.facts import (
 )
 from rules.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
-from rules.times import parse_time
 from tests.differential.generator import UIDS, Case, Generator
 
 pytestmark = pytest.mark.slow

@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from rules._rule_parts.mutation import ApiMode
+from rules._rule_parts.patch import render
 from rules.api import MAX_POD_RESPONDERS, MAX_REQUESTERS
 from rules.decode import DecodeError, decode_responders
 from rules.evaluate import evaluate
 from rules.facts import Facts, LivePod
 from rules.mutate import MUTATIONS, MutationPolicy
-from rules.mutation import ApiMode
-from rules.patch import render
 from rules.request import Request
 from tests.property.test_decode import DOCUMENTS
 from tests.rules.json_patch import apply_patch

@@ -4,6 +4,9 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
+from rules._rule_parts.mutation import ApiMode
+from rules._rule_parts.patch import render
+from rules._text.times import parse_time
 from rules.api import GROUP, VERSION
 from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.facts import (
@@ -19,8 +22,6 @@ from rules.facts import (
     PoliciesLookup,
 )
 from rules.mutate import MutationPolicy, MutationResult, MutationRun
-from rules.mutation import ApiMode
-from rules.patch import render
 from rules.policies import (
     POLICY_API_VERSION,
     POLICY_GROUP,
@@ -30,7 +31,6 @@ from rules.policies import (
 )
 from rules.policy.reading import read_policies
 from rules.request import Operation, Request
-from rules.times import parse_time
 from tests.cases import NOW
 from tests.rules.json_patch import apply_patch
 

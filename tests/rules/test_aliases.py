@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from rules import _aliases
+from rules._compat import aliases
 
 
 @pytest.fixture(autouse=True)
@@ -19,9 +19,9 @@ def package(tmp_path, monkeypatch):
     (tmp_path / "shop/cart.py").write_text("class Cart:\n size = 1\n def add(self): return 2")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "meta_path", list(sys.meta_path))
-    monkeypatch.setattr(_aliases, "_FINDER", _aliases._AliasFinder())
-    _aliases.install({"shop.old": "shop.new", "shop.gone:Basket": "shop.cart:Cart"})
-    _aliases.install(
+    monkeypatch.setattr(aliases, "_FINDER", aliases._AliasFinder())
+    aliases.install({"shop.old": "shop.new", "shop.gone:Basket": "shop.cart:Cart"})
+    aliases.install(
         {
             "shop.cart:VAT": "shop.new.prices:TAX",
             "shop.cart:Cart.put": "add",

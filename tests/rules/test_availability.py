@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._disruption.availability import (
+from rules._drain.disruption.availability import (
     PodCondition,
     Protection,
     can_surge,
@@ -14,7 +14,8 @@ from rules._disruption.availability import (
     max_unavailable,
     opts_out_of_surge,
 )
-from rules._hold.availability import (
+from rules._drain.disruption.slots import workload_of
+from rules._drain.hold.availability import (
     WorkloadAnswer,
     availability_limit,
     concerns_workload,
@@ -23,14 +24,13 @@ from rules._hold.availability import (
     record_replacement,
     wants_turn,
 )
-from rules._hold.node import DELETED_NODE
-from rules._hold.phases import Attempt, Step, decide_hold, record_attempt, rests_on_pdb
-from rules._hold.pod_view import ObservedPod, waiting_pod
-from rules._hold.record import Phase, WorkloadStatus
-from rules._hold.review import Observation, review_hold
+from rules._drain.hold.node import DELETED_NODE
+from rules._drain.hold.phases import Attempt, Step, decide_hold, record_attempt, rests_on_pdb
+from rules._drain.hold.pod_view import ObservedPod, waiting_pod
+from rules._drain.hold.record import Phase, WorkloadStatus
+from rules._drain.hold.review import Observation, review_hold
 from rules.api import OwnerReference, Pod
 from rules.decode import decode_model
-from rules.disruption_slots import workload_of
 from rules.facts import LivePod, PodToEvict
 from rules.policies import ResponderPolicy
 from tests.rules.test_holds import MINUTE, NEW, OPEN, PATIENCE, SECOND, at, inputs, stored

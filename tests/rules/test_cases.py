@@ -2,13 +2,13 @@
 
 import pytest
 
+from rules._text.times import parse_time
 from rules.catalog import RULES
 from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts
 from rules.field import Path
 from rules.request import Operation, Request
-from rules.times import parse_time
 from tests.cases import NOW, Case, Wanted, case_files, load_cases
 
 CASES = load_cases()

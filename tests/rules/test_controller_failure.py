@@ -1,6 +1,10 @@
 """Reading the controller's failure from a pod's requests."""
 
-from rules._controller_failure import FAILURE_CONDITION, controller_failure, with_controller_failure
+from rules._lifecycle.controller_failure import (
+    FAILURE_CONDITION,
+    controller_failure,
+    with_controller_failure,
+)
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 

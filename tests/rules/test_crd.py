@@ -10,13 +10,13 @@ import jsonschema_rs
 import pytest
 
 from rules import constraints as limits
+from rules._model_parts.field_validation import fields_of
+from rules._text.times import parse_time
 from rules.api import API_VERSION, ApiType, Eviction, EvictionRequest
 from rules.catalog import RULES
 from rules.constraints import Constraint, DnsSubdomain, Format, PrefixedKey, Uuid
 from rules.crd import definitions, policy_definitions, schema
-from rules.field_validation import fields_of
 from rules.policies import POLICY_API_VERSION, ClusterResponderPolicy, ResponderPolicy
-from rules.times import parse_time
 from tests.vectors import admission_vectors
 
 MODELS: dict[str, type[ApiType]] = {

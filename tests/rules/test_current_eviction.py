@@ -1,8 +1,8 @@
 """Which of several Evictions of one pod counts."""
 
+from rules._lifecycle.current_eviction import new_eviction_name, relevant_eviction
+from rules._text.times import parse_time
 from rules.api import Condition, Eviction, EvictionStatus, ObjectMeta
-from rules.current_eviction import new_eviction_name, relevant_eviction
-from rules.times import parse_time
 
 HOURS = [parse_time(f"2026-07-01T{hour}:00:00Z") for hour in (10, 11, 12)]
 

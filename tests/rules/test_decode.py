@@ -5,6 +5,7 @@ from typing import Annotated, Any
 import pytest
 from msgspec import Meta
 
+from rules._text.times import parse_time
 from rules.api import ApiType, Eviction, EvictionRequest, Pod
 from rules.decode import (
     KIND_SCHEMAS,
@@ -19,7 +20,6 @@ from rules.decode import (
     unknown_fields,
 )
 from rules.field import Path
-from rules.times import parse_time
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import copy
 
-from rules._hold.pod_view import ObservedPod
+from rules._drain.hold.pod_view import ObservedPod
 from rules.api import Pod
 from rules.facts import LivePod, PodToEvict
 

@@ -1,5 +1,6 @@
 """Field errors use Kubernetes' wording."""
 
+from rules._text.times import parse_time
 from rules.api import PodReference, Target
 from rules.field import (
     MAX_SHOWN_VALUE,
@@ -13,7 +14,6 @@ from rules.field import (
     too_long,
     too_many,
 )
-from rules.times import parse_time
 
 FIELD = Path("status").child("responders").at(0)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules import formats
+from rules._text import formats
 
 
 @pytest.mark.parametrize(

@@ -5,16 +5,16 @@ from typing import Any
 
 import pytest
 
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
+from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._rule_parts.callers import Caller
 from rules.api import EvictionRequest
-from rules.callers import Caller
 from rules.decode import decode_model
 from rules.facts import USER_LOOKUP, Lookup
 from rules.field import Path
 from rules.guards import eviction_right, requester_identity
 from rules.guards.controller_fields import _lookups
 from rules.request import Operation
-from rules.request_metadata import DELETE_OPTIONS_ANNOTATION
 
 
 @pytest.mark.parametrize(

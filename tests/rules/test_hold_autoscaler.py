@@ -2,8 +2,8 @@
 
 import pytest
 
-from rules._hold.annotations import DO_NOT_DISRUPT
-from rules._hold.autoscaler import (
+from rules._drain.hold.annotations import DO_NOT_DISRUPT
+from rules._drain.hold.autoscaler import (
     OWNER_ANNOTATION,
     SCALE_DOWN_DISABLED,
     PodOnNode,
@@ -14,12 +14,12 @@ from rules._hold.autoscaler import (
     record_pause,
     scale_down_remedy,
 )
-from rules._hold.node import NodeState
-from rules._hold.phases import HoldInputs, Step, decide_hold
+from rules._drain.hold.node import NodeState
+from rules._drain.hold.phases import HoldInputs, Step, decide_hold
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from rules.node_drain import NodeDrainState
-from rules.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER
 from tests.rules.test_holds import (
     CORDONED,
     GIVEN_UP,

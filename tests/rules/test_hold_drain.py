@@ -4,10 +4,15 @@ from datetime import timedelta
 
 import pytest
 
-from rules._hold.drain import WithdrawalCause, describe_withdrawal, drain_of_request, give_up_cause
+from rules._drain.hold.drain import (
+    WithdrawalCause,
+    describe_withdrawal,
+    drain_of_request,
+    give_up_cause,
+)
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
 from rules.api import EvictionRequest, ObjectMeta
-from rules.node_drain import NodeDrainState
-from rules.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
 from tests.rules.test_holds import PATIENCE, START, at
 
 CORDONED = {CORDONED_NODE_ANNOTATION: "node-1"}

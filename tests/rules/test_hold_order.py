@@ -2,20 +2,20 @@
 
 import pytest
 
-from rules._disruption.availability import Protection
-from rules._disruption.tolerations import Toleration
-from rules._hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
-from rules._hold.availability import WorkloadAnswer, record_answer, wants_turn
-from rules._hold.node import DELETED_NODE, NodeState, node_state
-from rules._hold.order import has_pod_to_await, held_neighbor, plan_last_place
-from rules._hold.phases import decide_hold
-from rules._hold.record import LastPlace, new_hold
-from rules._hold.responders import has_surge_ended
+from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.tolerations import Toleration
+from rules._drain.hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
+from rules._drain.hold.availability import WorkloadAnswer, record_answer, wants_turn
+from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
+from rules._drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
+from rules._drain.hold.phases import decide_hold
+from rules._drain.hold.record import LastPlace, new_hold
+from rules._drain.hold.responders import has_surge_ended
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules.api import Eviction, EvictionRequest, PodReference
 from rules.decode import decode_model
-from rules.node_drain import NodeDrainState
 from rules.policies import SURGE_RESPONDER
-from rules.request_metadata import GATE_REQUESTER
 from tests.rules.test_availability import NO_ROOM, SURGED, TURN, answered, called, serving
 from tests.rules.test_holds import MINUTE, OPEN, SECOND, at, inputs
 

@@ -2,10 +2,22 @@
 
 import pytest
 
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
-from rules._hold.old_format import HELD_LABEL, WAIT_REASON_ANNOTATION, WAIT_START_ANNOTATION
-from rules._hold.record import Clocks
-from rules._hold.requests import awaits_responders, first_hold
+from rules._drain.hold.record import Clocks
+from rules._drain.hold.requests import awaits_responders, first_hold
+from rules._lifecycle.old_hold_format import (
+    HELD_LABEL,
+    WAIT_REASON_ANNOTATION,
+    WAIT_START_ANNOTATION,
+)
+from rules._lifecycle.request_metadata import (
+    CALL_TIME_ANNOTATION,
+    CALLER_PREFIX,
+    DRAIN_REQUESTER,
+    GATE_REQUESTER,
+    QUEUED_ANNOTATION,
+)
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._text.times import format_time
 from rules.api import (
     EVICTOR,
     Eviction,
@@ -16,14 +28,6 @@ from rules.api import (
 )
 from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER
-from rules.request_metadata import (
-    CALL_TIME_ANNOTATION,
-    CALLER_PREFIX,
-    DRAIN_REQUESTER,
-    GATE_REQUESTER,
-    QUEUED_ANNOTATION,
-)
-from rules.times import format_time
 from tests.rules.test_holds import NEW, START, at, call, inputs, limit, review
 
 STARTED = {WAIT_START_ANNOTATION: format_time(at(-60))}

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 from msgspec.structs import replace
 
-from rules._hold.conditions import ContainerSpec, StatusWithInitContainers, unmet_conditions
-from rules._hold.limits import hold_to_limit, longest_wait
-from rules._hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
-from rules._hold.phases import (
+from rules._drain.hold.conditions import ContainerSpec, StatusWithInitContainers, unmet_conditions
+from rules._drain.hold.limits import hold_to_limit, longest_wait
+from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
+from rules._drain.hold.phases import (
     Attempt,
     HoldInputs,
     Source,
@@ -17,18 +17,18 @@ from rules._hold.phases import (
     next_phase,
     record_attempt,
 )
-from rules._hold.pod_view import ObservedPod, waiting_pod
-from rules._hold.probes import ProbeResult, needed_probes, record_probe
-from rules._hold.record import RELEASE_ANNOTATION, Phase, is_recent, new_hold
-from rules._hold.responders import has_disruption_started
-from rules._hold.review import Observation, OpenRequests, review_hold
-from rules._wait.condition import WaitingPod
+from rules._drain.hold.pod_view import ObservedPod, waiting_pod
+from rules._drain.hold.probes import ProbeResult, needed_probes, record_probe
+from rules._drain.hold.record import RELEASE_ANNOTATION, Phase, is_recent, new_hold
+from rules._drain.hold.responders import has_disruption_started
+from rules._drain.hold.review import Observation, OpenRequests, review_hold
+from rules._drain.node import NodeDrainState
+from rules._drain.wait.condition import WaitingPod
+from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction, Pod, PodReference
 from rules.decode import decode_model
 from rules.facts import LivePod, PodToEvict
-from rules.node_drain import NodeDrainState
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, HttpGet, ResponderPolicy
-from rules.times import format_time
 from tests.rules.test_wait_planning import MINUTE, START
 
 SECOND = timedelta(seconds=1)

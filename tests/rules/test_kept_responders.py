@@ -5,9 +5,9 @@ import json
 import pytest
 
 from rules._admission.kept_responders import keep_stored_responders
+from rules._rule_parts.patch import render
 from rules.evaluate import Policy, evaluate
 from rules.mutate import UNCHANGED
-from rules.patch import render
 from rules.request import User
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, request

@@ -10,7 +10,9 @@ from typing import Any
 import pytest
 
 import rules.mutations
-from rules._warnings.target_uid import filled_uid_warnings
+from rules._drain.warnings.target_uid import filled_uid_warnings
+from rules._rule_parts.mutation import ApiMode, Mutation
+from rules._rule_parts.patch import PatchOperation
 from rules.facts import (
     CLUSTER_POLICIES,
     NATIVE_RESPONDERS,
@@ -22,8 +24,6 @@ from rules.facts import (
     PoliciesLookup,
 )
 from rules.mutate import MUTATIONS, UNCHANGED, MutationPolicy, MutationRun
-from rules.mutation import ApiMode, Mutation
-from rules.patch import PatchOperation
 from tests.cases import change, load_cases
 from tests.rules.revising import (
     ANNOTATION,

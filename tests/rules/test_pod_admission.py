@@ -12,7 +12,7 @@ from rules._admission.prediction import (
     predict_denial,
     read_pod_admission,
 )
-from rules._warnings.installation import Installation
+from rules._rule_parts.installation import Installation
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate

@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 
-from rules import pod_parts
+from rules._model_parts import pod_parts
 from rules.decode import read
 
 READY = {"type": "Ready", "status": "True"}

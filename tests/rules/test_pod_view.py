@@ -2,7 +2,7 @@
 
 import json
 
-from rules._hold.pod_view import observe_pod, waiting_pod
+from rules._drain.hold.pod_view import observe_pod, waiting_pod
 from rules.api import RESPONDERS_ANNOTATION
 from tools.generate.check_scene import pod
 

@@ -8,16 +8,16 @@ import pytest
 from msgspec import to_builtins
 from msgspec.structs import replace
 
-from rules._durations import policy_duration
-from rules._hold.conditions import policy_waits
-from rules._hold.record import ConditionKind
-from rules._hold.windows import longest_gap
-from rules._wait.condition import WaitingPod
-from rules._warnings.empty_fields import find_empty_fields, read_stored_policy
-from rules._warnings.installation import Installation
-from rules._warnings.policies import pod_warnings, policy_warnings, surge_label_warnings
-from rules._warnings.policy_status import SelectedPods, plan_status
-from rules._warnings.slips import find_slips
+from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.record import ConditionKind
+from rules._drain.hold.windows import longest_gap
+from rules._drain.wait.condition import WaitingPod
+from rules._drain.warnings.empty_fields import find_empty_fields, read_stored_policy
+from rules._drain.warnings.policies import pod_warnings, policy_warnings, surge_label_warnings
+from rules._drain.warnings.policy_status import SelectedPods, plan_status
+from rules._drain.warnings.slips import find_slips
+from rules._rule_parts.installation import Installation
+from rules._text.durations import policy_duration
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.field import Path

@@ -12,8 +12,9 @@ import pytest
 from msgspec.structs import replace
 
 from rules import catalog
+from rules._model_parts.changes import PARTS, changed_fields
+from rules._model_parts.field_validation import Field, fields_of
 from rules.api import ApiType
-from rules.changes import PARTS, changed_fields
 from rules.decode import load
 from rules.evaluate import Validation
 from rules.facts import (
@@ -25,7 +26,6 @@ from rules.facts import (
     PodsByNameAndUid,
     TargetLookup,
 )
-from rules.field_validation import Field, fields_of
 from rules.request import Operation, Request, ValidatedObject
 from rules.rule import Rule
 from tests.cases import load_cases

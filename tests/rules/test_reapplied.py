@@ -5,10 +5,10 @@ import json
 import pytest
 
 from rules._admission.reapplied import OWN_RESPONDERS, Reapplication, with_own_count
+from rules._rule_parts.patch import render
 from rules.evaluate import evaluate
 from rules.facts import NO_FACTS
 from rules.mutate import UNCHANGED, MutationPolicy
-from rules.patch import render
 from tests.cases import change
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, CRD, NATIVE, facts, policy, request, revise

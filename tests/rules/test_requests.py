@@ -1,8 +1,6 @@
 """What Usher writes on EvictionRequests."""
 
-from rules.api import EvictionRequest, EvictionRequestSpec, Intent, ObjectMeta
-from rules.formats import is_dns_subdomain, is_label_value
-from rules.request_metadata import (
+from rules._lifecycle.request_metadata import (
     CALL_TIME_ANNOTATION,
     DEADLINE_ANNOTATION,
     deadline_of,
@@ -11,7 +9,9 @@ from rules.request_metadata import (
     last_eviction_call_time,
     wants_eviction,
 )
-from rules.times import parse_time
+from rules._text.formats import is_dns_subdomain, is_label_value
+from rules._text.times import parse_time
+from rules.api import EvictionRequest, EvictionRequestSpec, Intent, ObjectMeta
 
 TIME = "2026-07-01T12:00:00Z"
 

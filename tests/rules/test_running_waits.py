@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from msgspec.structs import replace
 
-from rules._hold.clock import is_silent, running_waits
-from rules._hold.record import (
+from rules._drain.hold.clock import is_silent, running_waits
+from rules._drain.hold.record import (
     RELEASE_ANNOTATION,
     Clocks,
     EvictionHold,

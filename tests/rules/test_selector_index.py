@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._disruption.selector_index import SelectorIndex
+from rules._drain.disruption.selector_index import SelectorIndex
 from rules.policies import LabelRequirement, LabelSelector, Operator, selector_matches
 
 WORDS = st.sampled_from("abc")

@@ -2,8 +2,8 @@
 
 import pytest
 
-from rules._selector_text import format_selector
 from rules.policies import LabelRequirement, LabelSelector
+from rules.policy._selector_text import format_selector
 
 
 @pytest.mark.parametrize(

@@ -3,28 +3,28 @@
 import pytest
 from msgspec.structs import replace
 
-from rules._disruption.pdb_outlook import (
+from rules._drain.disruption.pdb_outlook import (
     UNBLOCK_ANNOTATION,
     is_primary,
     needs_always_allow,
     recount,
 )
-from rules._disruption.slot_requests import is_backing_off, refusal_count
-from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
-from rules.decode import decode_model
-from rules.delete_options import DeleteOptions, encode_options, requested_options
-from rules.disruption_slots import EvictionCandidate, find_blocker, workload_of
-from rules.node_drain import NodeDrainState, node_drain_state
-from rules.pdbs import DisruptionBudget, PodForPdbCheck
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.request_metadata import (
+from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from rules._drain.disruption.slots import EvictionCandidate, find_blocker, workload_of
+from rules._drain.node import NodeDrainState, node_drain_state
+from rules._lifecycle.delete_options import DeleteOptions, encode_options, requested_options
+from rules._lifecycle.request_metadata import (
     GATE_REQUESTER,
     allows_default_evictor,
     is_queued,
     queued_reason,
     withdrawal_patch,
 )
-from rules.times import ZERO
+from rules._lifecycle.slot_requests import is_backing_off, refusal_count
+from rules._text.times import ZERO
+from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
+from rules.decode import decode_model
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 DB = "db.acme.io/failover"
 

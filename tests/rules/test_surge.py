@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._disruption.surge import (
+from rules._drain.disruption.surge import (
     Claim,
     ObstacleReason,
     Shortfall,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules.texts import pluralize, printable, truncate
+from rules._text.texts import pluralize, printable, truncate
 
 
 def test_a_text_that_is_too_long_ends_in_an_ellipsis() -> None:

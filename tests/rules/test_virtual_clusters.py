@@ -4,10 +4,19 @@ import json
 
 import pytest
 
-from rules._disruption.availability import can_surge, has_pod_template, is_service, replaces_early
-from rules._disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION, host_owner_of
+from rules._drain.disruption.availability import (
+    can_surge,
+    has_pod_template,
+    is_service,
+    replaces_early,
+)
+from rules._drain.disruption.slots import workload_of
+from rules._drain.disruption.virtual_clusters import (
+    NAMESPACE_LABEL,
+    OWNERS_ANNOTATION,
+    host_owner_of,
+)
 from rules.api import OwnerReference
-from rules.disruption_slots import workload_of
 
 SHOP = "VirtualDeployment/tenant/default/shop"
 SERVICE = OwnerReference("v1", "Service", "tenant", controller=True)

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 
 from controller.wait.planning import next_responder_status
-from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
-from rules._hold.limits import decide_wait, longest_wait
-from rules._hold.record import Clocks
-from rules._wait.condition import WaitingPod
+from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
+from rules._drain.hold.limits import decide_wait, longest_wait
+from rules._drain.hold.record import Clocks
+from rules._drain.wait.condition import WaitingPod
 from rules.api import ResponderStatus
 from rules.policies import WAIT_RESPONDER, HttpGet
 from tests.rules.test_wait_planning import BUSY, CAP, MINUTE, START, policy

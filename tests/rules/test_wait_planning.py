@@ -12,7 +12,9 @@ from controller.wait.planning import (
     hold_pod_until_timeout,
     next_responder_status,
 )
-from rules._hold.windows import next_open_time
+from rules._drain.hold.windows import next_open_time
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from rules._text.times import parse_time
 from rules.api import ResponderStatus
 from rules.decode import decode_model
 from rules.policies import (
@@ -21,8 +23,6 @@ from rules.policies import (
     MaintenanceWindow,
     ResponderPolicy,
 )
-from rules.states import HEARTBEAT_DEADLINE
-from rules.times import parse_time
 
 START = parse_time("2026-07-01T12:00:00Z")
 MINUTE = timedelta(minutes=1)

@@ -3,13 +3,13 @@
 import pytest
 from msgspec import structs
 
-from rules._hold.record import ConditionKind
-from rules._wait.table import CONDITIONS, conditions_of, is_duration, kinds_of
-from rules.field_validation import fields_of
+from rules._drain.hold.record import ConditionKind
+from rules._drain.wait.table import CONDITIONS, conditions_of, is_duration, kinds_of
+from rules._model_parts.field_validation import fields_of
 from rules.policies import WaitSpec, WaitUntil
 from rules.policy.wait import WAIT_FIELD, validate_wait
 
-TABLE = "CONDITIONS in rules/_wait/table.py"
+TABLE = "CONDITIONS in rules/_drain/wait/table.py"
 NOT_CONDITIONS = {"atMost", "until"}
 MARKER = "?"
 """A value that counts as set, and is no valid duration."""

@@ -17,9 +17,9 @@ from controller.surge.model import (
     Replica,
     SetReplicas,
 )
-from rules._hold.limits import WaitDecision
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.hold.limits import WaitDecision
 from rules.decode import decode_model
-from rules.pdbs import DisruptionBudget
 from tests.surge.test_handover import break_pod, converge, surging
 from tests.surge.test_plan import PATIENCE, START, UNREADY, World
 

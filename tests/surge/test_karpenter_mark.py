@@ -13,10 +13,10 @@ from cluster.leader_election import Alone
 from cluster.resources import NODES, PODS
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
-from rules._hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
+from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
+from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
+from rules._text.times import format_time
 from rules.api import EvictionRequest, ObjectMeta
-from rules.request_metadata import CALL_TIME_ANNOTATION
-from rules.times import format_time
 from tests.surge.test_reconciler import start_turn
 from tests.surge.world import NAMESPACE, CrashError, Leader, World
 

@@ -23,7 +23,7 @@ from controller.surge._autoscaler_owner import read_autoscaler_owner
 from controller.surge._pod_states import PodStates
 from controller.surge.reader import Reader
 from controller.surge.registration import SurgePolicyManager
-from rules._hold.record import EvictionHold, WorkloadStatus
+from rules._drain.hold.record import EvictionHold, WorkloadStatus
 from tests.surge.world import NAMESPACE, Leader, World
 
 POD = Key(NAMESPACE, "web-rs-1")

@@ -13,8 +13,8 @@ from cluster.key import Key
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
 from controller.surge.model import FailureReason, ReplacementProblem
 from controller.surge.store import SurgeStore
-from rules._disruption.surge import DEFAULT_SURGE_TIMEOUT
-from rules.states import HEARTBEAT_DEADLINE
+from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tools.generate.chart_values import DEFAULTS
 

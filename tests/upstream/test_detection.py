@@ -10,7 +10,7 @@ from cluster.failures import Forbidden, NotFound, Unreachable
 from cluster.resources import CLUSTER_ROLES
 from controller._upstream_probe import UpstreamProbe
 from controller.upstream_controller import MANAGER, TRACE_AGE, UpstreamDetector
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller.store import START
 
 ACTIVE, ABSENT, UNKNOWN, _ = UpstreamState

@@ -3,7 +3,7 @@
 import pytest
 
 from cli.drain.spec import pod_request_name
-from rules.request_metadata import CALL_TIME_ANNOTATION
+from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from tests.chart.rendering import NAMESPACE
 from tests.controlplane import Mode
 from tests.e2e.waiting import eventually

@@ -13,10 +13,7 @@ from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.restoration import plan_restoration
 from controller.gate.planning import IDLE_TIMEOUT, plan_gate_request
 from controller.node_health.planning.plan import REQUESTER, request_name
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
-from rules.api import API_VERSION, EvictionRequest
-from rules.decode import decode_model
-from rules.request_metadata import (
+from rules._lifecycle.request_metadata import (
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,
     DEADLINE_ANNOTATION,
@@ -24,7 +21,10 @@ from rules.request_metadata import (
     GATE_REQUESTER,
     RETRY_WINDOW,
 )
-from rules.times import format_time
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._text.times import format_time
+from rules.api import API_VERSION, EvictionRequest
+from rules.decode import decode_model
 from tests.controller.extended import Extended
 from tests.controller.objects import NAMESPACE, target_of
 from tests.controller.store import Store

@@ -17,10 +17,10 @@ from cli.status.overview import pod_evictions
 from cluster._upstream import LEASE_KEY
 from cluster.controller_lease import PAUSED
 from cluster.failures import Forbidden
+from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules._rule_parts.mutation import ApiMode
 from rules.api import EVICTOR
-from rules.mutation import ApiMode
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.progress import AWAITING_RETRY_MESSAGE
 from tests.cli.check.bed import ranked
 from tests.upstream.table import BUSY, FIRST, TABLE, Fate, Row
 from tools.generate import check_scene

@@ -11,10 +11,14 @@ from functools import partial
 import pytest
 
 from cluster.controller_lease import PAUSED
-from rules._hold.node import RECLAIM_TAINTS
-from rules._hold.old_format import HELD_LABEL, WAIT_REASON_ANNOTATION, WAIT_START_ANNOTATION
+from rules._drain.hold.node import RECLAIM_TAINTS
+from rules._lifecycle.old_hold_format import (
+    HELD_LABEL,
+    WAIT_REASON_ANNOTATION,
+    WAIT_START_ANNOTATION,
+)
+from rules._text.times import parse_time
 from rules.api import PodReference
-from rules.times import parse_time
 from tests.chart.registration import request_for
 from tests.chart.rendering import NAMESPACE
 from tests.controller.rights import CONTROLLER

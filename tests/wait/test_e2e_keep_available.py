@@ -12,9 +12,9 @@ from functools import partial
 import pytest
 import yaml
 
+from rules._lifecycle.states import CANCELED
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import POLICY_API_VERSION
-from rules.states import CANCELED
 from tests.chart.registration import registered
 from tests.chart.released import SIXTH
 from tests.controller.program import now_timestamp

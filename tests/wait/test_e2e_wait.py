@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rules._hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from rules.api import EVICTOR
 from rules.policies import WAIT_RESPONDER
 from tests.controller.program import states

@@ -8,7 +8,7 @@ import random
 
 import pytest
 
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller.api_world import PODS
 from tests.gate.hold_node_schedules import CAP, PATIENCE
 from tests.gate.hold_usher import Usher, play

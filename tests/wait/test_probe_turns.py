@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from controller.wait._turns import WorkloadState, WorkloadTurn
-from rules._hold.record import PROBE_LIFETIME
+from rules._drain.hold.record import PROBE_LIFETIME
 from tests.rules.test_wait_planning import START
 
 ALL = WorkloadState(frozenset("abc"), ready=3)

@@ -12,8 +12,8 @@ from cluster.store import build_cache_entry
 from controller.eviction.caches import InformerCaches, read_pod
 from controller.wait._prober import Prober, _ProbedPod
 from controller.wait._turns import WorkloadTurn
-from rules._hold.record import LAPSE_TIME, EvictionHold
-from rules.mutation import ApiMode
+from rules._drain.hold.record import LAPSE_TIME, EvictionHold
+from rules._rule_parts.mutation import ApiMode
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE
 from tests.controller.store import START

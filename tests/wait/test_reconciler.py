@@ -11,7 +11,7 @@ from cluster.failures import Forbidden
 from cluster.leader_election import ElectionTimings
 from controller.wait import _http_probe
 from controller.wait.add_on import WaitSettings
-from rules._controller_failure import controller_failure
+from rules._lifecycle.controller_failure import controller_failure
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER

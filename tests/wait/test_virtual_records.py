@@ -8,8 +8,8 @@ from cluster.key import Key
 from cluster.store import build_cache_entry
 from controller._availability.virtual_records import LostPods, count_lost_pods
 from controller.eviction.caches import read_pod
-from rules._disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
-from rules._hold.record import EvictionHold
+from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules._drain.hold.record import EvictionHold
 from rules.decode import decode_model
 
 SHOP = Key("host", "VirtualDeployment/tenant/default/shop")

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from rules._warnings.policies import EFFECTIVE_POLICY
+from rules._drain.warnings.policies import EFFECTIVE_POLICY
 from rules.catalog import RULES
 from rules.facts import LivePod, Permission, PodLookup
 from rules.request import User

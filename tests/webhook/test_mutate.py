@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
+from rules._rule_parts.mutation import ApiMode
 from rules.facts import LivePod, Permission, PodLookup
-from rules.mutation import ApiMode
 from rules.request import User
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, policy

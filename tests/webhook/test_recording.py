@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from aiohttp import web
 
+from rules._text.times import format_time
 from rules.facts import NO_FACTS
-from rules.times import format_time
 from tests.cases import load_cases
 from tests.cli.conftest import Usher
 from tests.cli.conftest import usher as usher  # noqa: PLC0414 - a fixture

@@ -34,8 +34,8 @@ from controller.node_health.planning.zones import (
     Node,
     NodeObject,
 )
+from rules._text.times import format_time
 from rules.decode import decode_model
-from rules.times import format_time
 
 OUTPUT: Final = Path("build/bench-nodes.json")
 _START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)

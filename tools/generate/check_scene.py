@@ -16,9 +16,9 @@ from cli._forecast.state import ClusterState
 from cli.status.leadership import read_leader_status
 from cluster._registration.probe import GateAnswer, Probe
 from cluster._registration.webhooks import Webhook
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from rules.pdbs import DisruptionBudget
 from rules.policies import LabelRequirement, LabelSelector, ResponderPolicy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, before, lease
 

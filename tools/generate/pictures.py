@@ -13,8 +13,8 @@ from rich.console import Console, RenderableType
 
 from cli._forecast.report.text import render as render_check
 from cli.status.table import render
+from rules._lifecycle.states import TRANSITIONS
 from rules.api import ResponderState
-from rules.states import TRANSITIONS
 from tools import ROOT
 from tools.generate import check_scene, hold_picture
 from tools.generate.status_scene import overview

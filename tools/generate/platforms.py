@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Final
 
 from cli._forecast.prediction.platforms import PLATFORMS, Marker, Platform
-from rules.times import format_duration
+from rules._text.times import format_duration
 
 _DOCS: Final = Path(__file__).parents[2] / "docs"
 _START: Final = "<!-- 'make docs' generates this table. -->\n\n"

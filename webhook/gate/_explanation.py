@@ -1,9 +1,9 @@
 """Choose the message or warning that goes with the gate's decision."""
 
-from rules._absent_responders import absent_responder_message
-from rules._controller_failure import with_controller_failure
-from rules.texts import printable
-from rules.times import format_duration
+from rules._lifecycle.absent_responders import absent_responder_message
+from rules._lifecycle.controller_failure import with_controller_failure
+from rules._text.texts import printable
+from rules._text.times import format_duration
 from webhook.gate import messages
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._wait_state import WaitState

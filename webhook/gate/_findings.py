@@ -4,17 +4,23 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from rules._hold.limits import NOT_HELD, WaitDecision
-from rules._hold.phases import HoldInputs
-from rules._hold.record import WAIT_RETRY_WINDOW, EvictionHold, Phase, caller_digest, is_recent
-from rules._hold.responders import has_disruption_started, may_disrupt
+from rules._drain.hold.limits import NOT_HELD, WaitDecision
+from rules._drain.hold.phases import HoldInputs
+from rules._drain.hold.record import (
+    WAIT_RETRY_WINDOW,
+    EvictionHold,
+    Phase,
+    caller_digest,
+    is_recent,
+)
+from rules._drain.hold.responders import has_disruption_started, may_disrupt
+from rules._lifecycle.delete_options import DeleteOptions
+from rules._lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW
+from rules._rule_parts.callers import EVICTORS
 from rules.api import Intent, PodReference
-from rules.callers import EVICTORS
-from rules.delete_options import DeleteOptions
 from rules.facts import PodToEvict
 from rules.policies import SURGE_RESPONDER
 from rules.request import User
-from rules.request_metadata import GATE_REQUESTER, RETRY_WINDOW
 from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import CallerKind, ClassifiedPod, EvictionState, PodState
 from webhook.gate.progress import GateEvictionRequest, GateProgress

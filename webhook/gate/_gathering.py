@@ -28,18 +28,18 @@ from cluster.client import Cluster
 from cluster.facts import ClusterLookupError
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from rules._disruption.availability import SURGE
-from rules._hold.clock import reset_clocks
-from rules._hold.node import NodeState
-from rules._hold.phases import HoldInputs, decide_hold, rests_on_pdb
-from rules._hold.pod_view import is_at_work, waiting_pod
-from rules._hold.record import CLOCK_ERROR, EvictionHold, WorkloadStatus
-from rules._hold.responders import has_disruption_started, has_surge_ended
+from rules._drain.disruption.availability import SURGE
+from rules._drain.hold.clock import reset_clocks
+from rules._drain.hold.node import NodeState
+from rules._drain.hold.phases import HoldInputs, decide_hold, rests_on_pdb
+from rules._drain.hold.pod_view import is_at_work, waiting_pod
+from rules._drain.hold.record import CLOCK_ERROR, EvictionHold, WorkloadStatus
+from rules._drain.hold.responders import has_disruption_started, has_surge_ended
+from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
 from rules.api import PodReference
 from rules.decode import DecodeError
 from rules.facts import PodToEvict, PodToEvictLookup
 from rules.policies import WAIT_RESPONDER, AnyPolicy
-from rules.progress import AWAITING_RETRY_MESSAGE
 from webhook.gate import messages
 from webhook.gate._call_reads import CallReads
 from webhook.gate._findings import (

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 
-from rules._hold.record import is_recent
-from rules.request_metadata import RETRY_WINDOW
+from rules._drain.hold.record import is_recent
+from rules._lifecycle.request_metadata import RETRY_WINDOW
 from webhook.gate._recording.request_plan import HeldEvictionCall
 from webhook.gate.progress import GateEvictionRequest
 

@@ -8,9 +8,9 @@ from typing import TypeAlias
 from cluster._hold.events import HoldEvents
 from cluster.event import pod_reference
 from cluster.recorder import Record
+from rules._text.times import format_duration
 from rules.api import PodReference
 from rules.policies import SURGE_RESPONDER
-from rules.times import format_duration
 from webhook.gate._findings import HELD_STATES
 from webhook.gate.decision import EvictionState
 from webhook.gate.metrics import GateMetrics

@@ -23,12 +23,12 @@ from cluster.informer import Informer
 from cluster.lookups import LookupClient
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from cluster.store import Index, Store
-from rules._selector_text import format_selector
+from rules._rule_parts.mutation import ApiMode
 from rules.api import ApiType
 from rules.decode import decode
 from rules.facts import PodToEvict
-from rules.mutation import ApiMode
 from rules.policies import WAIT_RESPONDER, LabelSelector, selector_matches
+from rules.policy._selector_text import format_selector
 from webhook.gate._findings import EvictionCall
 from webhook.gate.cache import GateCache
 from webhook.gate.decision import classify_pod

@@ -13,14 +13,14 @@ from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
 from cluster.store import Change, Entry, Index, Store
-from rules._hold.clock import running_waits
-from rules._hold.record import EvictionHold
-from rules._hold.requests import first_hold, has_old_hold
-from rules._hold.responders import may_disrupt
+from rules._drain.hold.clock import running_waits
+from rules._drain.hold.record import EvictionHold
+from rules._drain.hold.requests import first_hold, has_old_hold
+from rules._drain.hold.responders import may_disrupt
+from rules._lifecycle.current_eviction import has_ended, relevant_eviction
+from rules._lifecycle.request_metadata import GATE_LABEL, GATE_REQUESTER
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
-from rules.current_eviction import has_ended, relevant_eviction
 from rules.decode import Encoded, decode
-from rules.request_metadata import GATE_LABEL, GATE_REQUESTER
 from webhook.gate.decision import EvictionState
 from webhook.gate.progress import (
     GateEvictionRequest,

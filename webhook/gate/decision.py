@@ -9,13 +9,17 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from rules._admission.responders import (
+    effective_responders_pod,
+    responder_list_error,
+    responders_of,
+)
+from rules._rule_parts.callers import classify_caller
+from rules._rule_parts.mutation import ApiMode
 from rules.api import EvictionResponder
-from rules.callers import classify_caller
 from rules.evaluate import Policy
 from rules.facts import PodToEvict
-from rules.mutation import ApiMode
 from rules.request import User
-from rules.responders import effective_responders_pod, responder_list_error, responders_of
 from webhook.gate._wait_state import WaitState
 
 

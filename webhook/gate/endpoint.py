@@ -16,9 +16,9 @@ from cluster.event import EventLevel
 from cluster.facts import CachingStateFinder, ClusterStateFinder
 from cluster.lookups import LookupClient
 from cluster.recorder import EventRecorder
+from rules._lifecycle.delete_options import DeleteOptions
 from rules.api import ApiType, ObjectMeta, PodReference
 from rules.decode import read
-from rules.delete_options import DeleteOptions
 from rules.evaluate import Policy
 from rules.facts import Facts, PodToEvict, PodToEvictLookup
 from webhook.endpoints import PendingReview, Work, review_log_fields

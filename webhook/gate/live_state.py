@@ -8,9 +8,9 @@ from cluster.client import Cluster
 from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import NODES
+from rules._drain.node import NodeDrainState, node_drain_state
+from rules._text.times import ZERO, parse_time
 from rules.facts import PodToEvict, PodToEvictLookup
-from rules.node_drain import NodeDrainState, node_drain_state
-from rules.times import ZERO, parse_time
 from webhook.gate._pause import PauseReader
 
 

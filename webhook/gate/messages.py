@@ -7,10 +7,10 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
+from rules._lifecycle.turns import ActiveResponder
+from rules._text.texts import printable, truncate
+from rules._text.times import format_duration
 from rules.api import EvictionResponder
-from rules.texts import printable, truncate
-from rules.times import format_duration
-from rules.turns import ActiveResponder
 from webhook.gate.decision import ClassifiedPod, EvictionState
 from webhook.gate.progress import GateProgress
 

@@ -5,8 +5,9 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from rules._controller_failure import controller_failure
-from rules._hold.old_format import (
+from rules._drain.hold.record import caller_digest
+from rules._lifecycle.controller_failure import controller_failure
+from rules._lifecycle.old_hold_format import (
     HELD_LABEL,
     PROBE_PASSED_ANNOTATION,
     PROBE_PROBLEM_ANNOTATION,
@@ -15,10 +16,8 @@ from rules._hold.old_format import (
     WAIT_START_ANNOTATION,
     is_in_wait_phase,
 )
-from rules._hold.record import caller_digest
-from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
-from rules.progress import EvictionStage, classify_eviction
-from rules.request_metadata import (
+from rules._lifecycle.progress import EvictionStage, classify_eviction
+from rules._lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     CALLER_PREFIX,
     CORDONED_NODE_ANNOTATION,
@@ -31,8 +30,9 @@ from rules.request_metadata import (
     time_from_annotation,
     wants_eviction,
 )
-from rules.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
-from rules.turns import ActiveResponder
+from rules._lifecycle.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
+from rules._lifecycle.turns import ActiveResponder
+from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
 from webhook.gate.decision import EvictionState
 
 

@@ -12,6 +12,7 @@ import msgspec
 from msgspec import Raw, Struct
 from msgspec.structs import replace
 
+from rules._lifecycle.request_metadata import ANNOTATION_PREFIX
 from rules.api import UNREAD_METADATA, Pod
 from rules.decode import KIND_SCHEMAS, KindSchema, decode_model, read_object
 from rules.facts import (
@@ -24,7 +25,6 @@ from rules.facts import (
     PodsByNameAndUid,
     TargetLookup,
 )
-from rules.request_metadata import ANNOTATION_PREFIX
 
 
 class RequestAndResponse(NamedTuple):

@@ -9,7 +9,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.preflight.waits import decide_pod_hold, hold_of, selecting_policies
-from rules._hold.autoscaler import (
+from rules._drain.hold.autoscaler import (
     OWNER_ANNOTATION,
     PAUSE_TAINT_KEY,
     SCALE_DOWN_DISABLED,

@@ -8,8 +8,8 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from controller.eviction.planning._expired_requests import has_missed_deadline
 from controller.node_health.planning.plan import request_name
+from rules._lifecycle.request_metadata import allows_default_evictor, deadline_of
 from rules.api import EvictionRequest
-from rules.request_metadata import allows_default_evictor, deadline_of
 
 FINDINGS: Final = Findings()
 

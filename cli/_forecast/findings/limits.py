@@ -10,8 +10,8 @@ from cli._forecast.prediction.nodes import QueueTime, longest_drain, queue_times
 from cli._forecast.prediction.platform_drains import node_drains
 from cli._forecast.prediction.platforms import Platform
 from cli._forecast.preflight.availability import keeps_available
-from rules._hold.limits import longest_wait
-from rules.times import format_duration
+from rules._drain.hold.limits import longest_wait
+from rules._text.times import format_duration
 
 FINDINGS: Final = Findings()
 _MINUTE: Final = timedelta(minutes=1)

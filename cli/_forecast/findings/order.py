@@ -16,8 +16,8 @@ from cli._forecast.prediction.volume_ties import find_unseen_ties
 from cli._forecast.preflight.availability import keeps_available, predict_protection
 from cli._forecast.preflight.order import GOES_LAST, describe_last_place, is_held_for_itself
 from cluster.key import Key
-from rules._disruption.availability import Protection
-from rules.times import format_duration
+from rules._drain.disruption.availability import Protection
+from rules._text.times import format_duration
 
 _HELD_FIRST: Final = "cordon the node, and run 'usher evict' for the held pods before you drain it"
 FINDINGS: Final = Findings()

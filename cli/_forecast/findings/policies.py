@@ -7,8 +7,8 @@ from typing import Final
 from cli._forecast.finding import REMEDY_LABEL, Finding, Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.warnings import policy_name
-from rules._hold.conditions import policy_waits
-from rules._warnings.policy_status import validation_errors
+from rules._drain.hold.conditions import policy_waits
+from rules._drain.warnings.policy_status import validation_errors
 
 _WARNINGS: Final = {
     "empty-field": (
@@ -52,7 +52,7 @@ _WARNINGS: Final = {
         "Set it to one of those two strings.",
     ),
 }
-"""The reasons in rules/_warnings/policies.py that are problems, with meaning and remedy."""
+"""The reasons in rules/_drain/warnings/policies.py that are problems, with meaning and remedy."""
 FINDINGS: Final = Findings()
 
 

@@ -12,7 +12,7 @@ from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import PreflightCheck
 from cli._forecast.preflight.reasons import paused, unheard_responders
 from cli._forecast.preflight.results import SummarizedRemark
-from rules._warnings.policies import pod_warnings
+from rules._drain.warnings.policies import pod_warnings
 from rules.field import Path
 
 

@@ -16,7 +16,7 @@ from cli._forecast.preflight.operators import Operator, known_operator
 from cli._forecast.preflight.spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 from cli._forecast.scheduling.needs import NodeNeed
 from cli._forecast.scheduling.replacements import Shortage
-from rules.times import format_duration
+from rules._text.times import format_duration
 
 FINDINGS: Final = Findings()
 _ADD_ROOM: Final = "add a node with that much room before you drain"

@@ -14,7 +14,7 @@ from cli._forecast.prediction.pods import subject_of
 from cli._forecast.preflight.availability import keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from cluster.key import Key
-from rules._disruption.availability import EVICTION_TIME, replaces_early
+from rules._drain.disruption.availability import EVICTION_TIME, replaces_early
 
 FINDINGS: Final = Findings()
 

@@ -20,10 +20,10 @@ from cli._forecast.objects.fields import (
     find_gaps,
     no_bearing,
 )
+from rules._lifecycle.states import is_condition_true
 from rules.api import ApiType, Condition, ObjectMeta
 from rules.decode import decode_model
 from rules.policies import LabelRequirement
-from rules.states import is_condition_true
 
 _MAX_STATUS_AGE: Final = timedelta(minutes=10)
 """A running cluster-autoscaler rewrites its status in every loop, by default every 10 seconds."""

@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 
 from cluster.key import Key
-from rules._disruption.selector_index import SelectorIndex
-from rules.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
+from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
+from rules._drain.disruption.selector_index import SelectorIndex
 
 
 def pdb_index(budgets: Iterable[DisruptionBudget]) -> SelectorIndex[DisruptionBudget]:

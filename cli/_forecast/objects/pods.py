@@ -4,7 +4,12 @@ from typing import Any
 
 from cli._forecast.objects.fields import Gap
 from cluster.key import Key
-from rules._hold.conditions import ContainerSpec, ContainerStatus, StatusWithInitContainers
+from rules._admission.responders import effective_responders_pod, responders_of
+from rules._drain.disruption.pdbs import READY, PodForPdbCheck
+from rules._drain.disruption.slots import workload_of
+from rules._drain.hold.conditions import ContainerSpec, ContainerStatus, StatusWithInitContainers
+from rules._lifecycle.states import condition_of, is_condition_true
+from rules._model_parts.pod_parts import ScheduledPodSpec
 from rules.api import (
     MIRROR_ANNOTATION,
     TERMINAL_PHASES,
@@ -14,11 +19,6 @@ from rules.api import (
     Pod,
     Time,
 )
-from rules.disruption_slots import workload_of
-from rules.pdbs import READY, PodForPdbCheck
-from rules.pod_parts import ScheduledPodSpec
-from rules.responders import effective_responders_pod, responders_of
-from rules.states import condition_of, is_condition_true
 
 
 class Volume(ApiType):

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from msgspec import structs
 
 from cli._forecast.objects.pods import Container, DrainedPod, DrainedPodSpec, Resources
-from rules.states import condition_of
+from rules._lifecycle.states import condition_of
 
 MILLI: Final = 1000
 COMMON_RESOURCES: Final = ("cpu", "memory", "pods")

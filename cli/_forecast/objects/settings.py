@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from cluster._upstream import UpstreamState, read_upstream_state
-from rules._durations import to_timedelta
-from rules._hold.limits import DEFAULT_WAIT_LIMIT
-from rules._hold.node import RECLAIM_TAINTS
+from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT
+from rules._drain.hold.node import RECLAIM_TAINTS
+from rules._text.durations import to_timedelta
 
 
 class ControllerSettings(NamedTuple):

@@ -16,7 +16,7 @@ from cli._forecast.preflight.availability import (
 )
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.availability import Protection
+from rules._drain.disruption.availability import Protection
 
 
 def with_certain_delays(

@@ -8,7 +8,7 @@ from cli._forecast.prediction.outcome import Outcome, worst_outcome
 from cli._forecast.prediction.pods import PodForecast
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
-from rules._disruption.pdb_outlook import is_healthy
+from rules._drain.disruption.pdb_outlook import is_healthy
 
 
 def with_spent_pdbs(

@@ -34,8 +34,8 @@ from cli._forecast.preflight.order import with_last_places
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.selector_index import SelectorIndex
-from rules._disruption.surge import SurgeObstacle
+from rules._drain.disruption.selector_index import SelectorIndex
+from rules._drain.disruption.surge import SurgeObstacle
 
 
 @dataclass(frozen=True, slots=True)

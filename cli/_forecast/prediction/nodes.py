@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.pods import PodForecast
-from rules._disruption.pdb_outlook import evictable_when_unready
-from rules._hold.responders import may_disrupt
+from rules._drain.disruption.pdb_outlook import evictable_when_unready
+from rules._drain.hold.responders import may_disrupt
 
 
 class QueueTime(NamedTuple):

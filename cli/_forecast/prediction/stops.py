@@ -7,7 +7,7 @@ from typing import NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.state import ClusterState
-from rules.disruption_slots import STUCK_TIME
+from rules._drain.disruption.slots import STUCK_TIME
 
 
 class Stop(NamedTuple):

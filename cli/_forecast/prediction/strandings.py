@@ -22,10 +22,15 @@ from cli._forecast.scheduling.pools import ZONE_LABEL, Pool, upgrade_pool
 from cli._forecast.scheduling.replacements import Drain, Shortage
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.availability import can_surge
-from rules._disruption.pdb_outlook import is_healthy
-from rules._disruption.selector_index import SelectorIndex
-from rules.pdbs import BudgetStatus, DisruptionBudget, allows_unhealthy_eviction, pdbs_for_pod
+from rules._drain.disruption.availability import can_surge
+from rules._drain.disruption.pdb_outlook import is_healthy
+from rules._drain.disruption.pdbs import (
+    BudgetStatus,
+    DisruptionBudget,
+    allows_unhealthy_eviction,
+    pdbs_for_pod,
+)
+from rules._drain.disruption.selector_index import SelectorIndex
 
 
 class Stranding(NamedTuple):

@@ -9,7 +9,7 @@ from cli._forecast.prediction.strandings import Stranding
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.surge import Shortfall, SurgeObstacle, find_surge_obstacle
+from rules._drain.disruption.surge import Shortfall, SurgeObstacle, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
 
 

@@ -12,7 +12,7 @@ from cli._forecast.preflight.operators import known_operator
 from cli._forecast.scheduling.replacements import Shortage
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.pdb_outlook import is_healthy
+from rules._drain.disruption.pdb_outlook import is_healthy
 
 
 class StuckSwitchover(NamedTuple):

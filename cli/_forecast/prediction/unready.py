@@ -10,7 +10,7 @@ from cli._forecast.preflight.results import PreflightResult
 from cli._forecast.preflight.spent_pdb import is_always_closed
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules.pdbs import find_pdb_denial, pdbs_for_pod
+from rules._drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
 from rules.policies import SURGE_RESPONDER
 
 

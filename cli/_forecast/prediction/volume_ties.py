@@ -8,7 +8,7 @@ from typing import Any
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._disruption.volume_ties import (
+from rules._drain.disruption.volume_ties import (
     Terms,
     known_nodes,
     nodes_to_compare,

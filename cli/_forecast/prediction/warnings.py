@@ -6,9 +6,14 @@ from typing import NamedTuple
 
 from cli._forecast.prediction.pods import PodForecast
 from cli._forecast.state import POD_WEBHOOKS, ClusterState
-from rules._warnings.installation import Installation
-from rules._warnings.policies import FieldWarning, pod_warnings, policy_warnings, responder_warnings
-from rules._warnings.policy_status import validation_errors
+from rules._drain.warnings.policies import (
+    FieldWarning,
+    pod_warnings,
+    policy_warnings,
+    responder_warnings,
+)
+from rules._drain.warnings.policy_status import validation_errors
+from rules._rule_parts.installation import Installation
 from rules.field import Path
 from rules.policies import AnyPolicy
 

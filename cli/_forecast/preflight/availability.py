@@ -9,7 +9,7 @@ from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
-from rules._disruption.availability import (
+from rules._drain.disruption.availability import (
     Protection,
     choose_protection,
     counts_as_replica,
@@ -17,10 +17,10 @@ from rules._disruption.availability import (
     is_service,
     opts_out_of_surge,
 )
-from rules._disruption.ties import is_tied
-from rules._hold.conditions import policy_waits
-from rules._hold.record import ConditionKind
-from rules.pdbs import DisruptionBudget
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.ties import is_tied
+from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.record import ConditionKind
 from rules.policies import AnyPolicy
 
 _SEVERAL: Final = 2

@@ -9,12 +9,12 @@ from typing import Any, NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.settings import ControllerSettings
 from cluster.key import Key
-from rules._disruption.surge import SurgeFacts
-from rules._extended_tuple import ExtendedTuple
-from rules._hold.node import NodeState
-from rules._hold.record import EvictionHold
-from rules.mutation import ApiMode
-from rules.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._compat.extended_tuple import ExtendedTuple
+from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._drain.disruption.surge import SurgeFacts
+from rules._drain.hold.node import NodeState
+from rules._drain.hold.record import EvictionHold
+from rules._rule_parts.mutation import ApiMode
 from rules.policies import AnyPolicy
 
 

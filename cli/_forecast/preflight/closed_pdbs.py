@@ -12,9 +12,9 @@ from cli._forecast.preflight.availability import with_tied_pods, with_workload_s
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.workloads import WorkloadObjects, with_workloads
 from cluster.key import Key
-from rules._disruption.pdb_outlook import is_healthy, is_primary, recount
-from rules._hold.responders import may_disrupt
-from rules.pdbs import DisruptionBudget
+from rules._drain.disruption.pdb_outlook import is_healthy, is_primary, recount
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.hold.responders import may_disrupt
 
 
 def with_all_pods(

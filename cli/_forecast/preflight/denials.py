@@ -10,12 +10,12 @@ from cli._forecast.preflight.templates import Replacement, Templates
 from cluster._registration.webhooks import Webhook
 from cluster.key import Key
 from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
-from rules._disruption.selector_index import SelectorIndex
+from rules._admission.responders import responders_of
+from rules._drain.disruption.selector_index import SelectorIndex
+from rules._rule_parts.mutation import ApiMode
 from rules.catalog import GUARDS
-from rules.mutation import ApiMode
 from rules.policies import policy_selects_pod, selector_matches
 from rules.policy._validation import is_invalid_policy
-from rules.responders import responders_of
 
 POD_WEBHOOK: Final = "pods.validate.usher.dev"
 _CHART_CONDITION: Final = "declares-responders"

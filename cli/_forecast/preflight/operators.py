@@ -5,8 +5,8 @@ from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.api import OwnerReference
-from rules.pdbs import DisruptionBudget
 
 _BUILT_IN_VERSIONS: Final = ("v1", "apps/v1", "batch/v1")
 """The API versions of Kubernetes' own controllers."""

@@ -1,4 +1,4 @@
-"""Predict which pods go last on their node, by giving rules/_hold/order.py the predicted holds."""
+"""Predict which pods go last on their node, by giving the controller's rules the predicted holds."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
@@ -15,10 +15,10 @@ from cli._forecast.preflight.results import PreflightFinding, PreflightResult
 from cli._forecast.preflight.upstream import why_request_skips_wait
 from cli._forecast.preflight.waits import PodWait, selecting_policies
 from cluster.key import Key
-from rules._disruption.availability import Protection
-from rules._hold.order import HeldNeighbor, awaited_neighbors, extends_wait
+from rules._drain.disruption.availability import Protection
+from rules._drain.hold.order import HeldNeighbor, awaited_neighbors, extends_wait
+from rules._text.times import ZERO, format_duration
 from rules.policies import WAIT_RESPONDER
-from rules.times import ZERO, format_duration
 
 GOES_LAST: Final = "goes-last"
 _START: Final = ZERO

@@ -9,11 +9,11 @@ from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import DrainEffect, PreflightContext, SummarizedFinding
 from cli._forecast.preflight.upstream import responders_in_order, why_request_skips_wait
 from cli._forecast.preflight.waits import PodWait, predict_wait
-from rules._extended_tuple import ExtendedTuple
+from rules._compat.extended_tuple import ExtendedTuple
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules.api import Eviction
-from rules.pdbs import DisruptionBudget
 from rules.policies import WAIT_RESPONDER
-from rules.states import HEARTBEAT_DEADLINE
 
 
 class PreflightFinding(NamedTuple):

@@ -4,12 +4,12 @@ from typing import Final
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
-from rules._hold.responders import may_disrupt
+from rules._admission.responders import effective_responders_pod, responders_of
+from rules._drain.hold.responders import may_disrupt
+from rules._lifecycle.states import sort_responders
+from rules._rule_parts.mutation import ApiMode
 from rules.api import TargetResponder
-from rules.mutation import ApiMode
 from rules.policies import WAIT_RESPONDER
-from rules.responders import effective_responders_pod, responders_of
-from rules.states import sort_responders
 
 TURN_OFF_UPSTREAM: Final = (
     "turn off Kubernetes' own eviction controller (docs/controller.md#kubernetes-138)"

@@ -7,14 +7,14 @@ from typing import NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.availability import keeps_available, predict_protection
 from cli._forecast.preflight.check import PreflightContext
-from rules._disruption.availability import Protection
-from rules._hold.clock import reset_clocks
-from rules._hold.limits import WaitDecision, longest_wait
-from rules._hold.node import NodeState
-from rules._hold.phases import HoldInputs, decide_hold
-from rules._hold.pod_view import observe_pod, waiting_pod
-from rules._hold.record import ConditionKind, EvictionHold
-from rules._wait.table import conditions_of
+from rules._drain.disruption.availability import Protection
+from rules._drain.hold.clock import reset_clocks
+from rules._drain.hold.limits import WaitDecision, longest_wait
+from rules._drain.hold.node import NodeState
+from rules._drain.hold.phases import HoldInputs, decide_hold
+from rules._drain.hold.pod_view import observe_pod, waiting_pod
+from rules._drain.hold.record import ConditionKind, EvictionHold
+from rules._drain.wait.table import conditions_of
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy, WaitSpec, policy_selects_pod
 
 

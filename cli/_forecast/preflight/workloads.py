@@ -23,8 +23,8 @@ from controller.surge.deployments import (
 )
 from controller.surge.model import Deployment, PodToReplace
 from controller.surge.plan import plan
-from rules._disruption.availability import can_surge, opts_out_of_surge
-from rules._disruption.surge import (
+from rules._drain.disruption.availability import can_surge, opts_out_of_surge
+from rules._drain.disruption.surge import (
     DEFAULT_SURGE_TIMEOUT,
     Claim,
     SurgeFacts,

@@ -40,11 +40,11 @@ from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, 
 from cluster.responses import RequestAttributes
 from cluster.transport import HttpRequest
 from controller.eviction.planning._deadline_failures import deadline_failure_time
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._rule_parts.mutation import ApiMode
+from rules._text.texts import printable
 from rules.api import ApiType, Eviction, EvictionRequest
 from rules.decode import decode
-from rules.mutation import ApiMode
-from rules.pdbs import DisruptionBudget
-from rules.texts import printable
 
 _T = TypeVar("_T")
 _ModelT = TypeVar("_ModelT", bound=ApiType)

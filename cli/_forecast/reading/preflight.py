@@ -31,12 +31,12 @@ from cluster.resources import (
     Resource,
 )
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
-from rules._hold.decoding import decode_hold
-from rules._hold.node import DELETED_NODE, NodeState, node_state
-from rules._hold.record import EvictionHold
-from rules._warnings.empty_fields import StoredPolicy, read_stored_policy
+from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._drain.hold.decoding import decode_hold
+from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
+from rules._drain.hold.record import EvictionHold
+from rules._drain.warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.decode import DecodeError
-from rules.pdbs import DisruptionBudget, pdbs_for_pod
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")

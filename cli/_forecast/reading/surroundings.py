@@ -25,7 +25,7 @@ from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES, Resource
-from rules._hold.node import node_state
+from rules._drain.hold.node import node_state
 from rules.api import ApiType, ObjectMeta
 
 _STATEFUL_SETS: Final = Resource("apps", "v1", "statefulsets")

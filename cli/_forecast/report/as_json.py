@@ -4,7 +4,7 @@ from typing import Any
 
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.report.model import NodeReport, Outage, Report, Verdict, WorkloadReport
-from rules.times import format_time
+from rules._text.times import format_time
 
 
 def report_json(report: Report) -> dict[str, Any]:

@@ -10,8 +10,8 @@ from cli._forecast.preflight.availability import keeps_available, predict_protec
 from cli._forecast.preflight.workloads import can_add_replica
 from cli._forecast.report.model import Outage, OutageRemedy
 from cluster.key import Key
-from rules._disruption.availability import Protection, can_surge, opts_out_of_surge
-from rules._disruption.surge import ObstacleReason
+from rules._drain.disruption.availability import Protection, can_surge, opts_out_of_surge
+from rules._drain.disruption.surge import ObstacleReason
 
 _LACKS_ROOM: Final = (ObstacleReason.QUOTA, ObstacleReason.PLACEMENT)
 

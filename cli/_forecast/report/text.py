@@ -19,9 +19,9 @@ from cli._forecast.report.model import (
     Verdict,
     WorkloadReport,
 )
-from rules._disruption.availability import SURGE_LABEL
-from rules.texts import pluralize, printable
-from rules.times import format_duration
+from rules._drain.disruption.availability import SURGE_LABEL
+from rules._text.texts import pluralize, printable
+from rules._text.times import format_duration
 
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}

@@ -8,11 +8,11 @@ from cli._forecast.objects.requests import COMMON_RESOURCES, Demand
 from cli._forecast.state import ClusterState
 from cluster.key import Key
 from controller.surge.deployments import SpreadConstraint
-from rules._disruption.selector_index import SelectorIndex
-from rules._selector_text import format_selector
+from rules._drain.disruption.selector_index import SelectorIndex
 from rules.api import ApiType
 from rules.decode import decode_model
 from rules.policies import LabelRequirement, LabelSelector, selector_matches
+from rules.policy._selector_text import format_selector
 
 NODE_NAME: Final = "metadata.name"
 """What ``matchFields`` selects. It is treated as one more label of the node."""

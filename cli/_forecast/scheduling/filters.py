@@ -22,7 +22,7 @@ from cli._forecast.scheduling.constraints import (
     SpreadScope,
     Toleration,
 )
-from rules._disruption.tolerations import compare_integers, tolerates
+from rules._drain.disruption.tolerations import compare_integers, tolerates
 from rules.policies import LabelRequirement, LabelSelector, selector_matches
 
 PER_NODE_KEYS: Final = (NODE_NAME, "kubernetes.io/hostname")

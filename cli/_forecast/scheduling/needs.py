@@ -5,8 +5,8 @@ from typing import Final, NamedTuple
 
 from cli._forecast.scheduling.constraints import NodeRules, NodeSelector
 from cli._forecast.scheduling.filters import PER_NODE_KEYS, Node, Occupancy, Rejection
-from rules._selector_text import format_selector
 from rules.policies import LabelRequirement, LabelSelector
+from rules.policy._selector_text import format_selector
 
 _LINUX: Final = ((LabelRequirement("kubernetes.io/os", "In", ("linux",)),),)
 """Most charts select it, and it would hide the labels that matter."""

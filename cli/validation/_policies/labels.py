@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from rules import formats
+from rules._text import formats
 from rules.policies import LabelSelector
 
 ANY_VALUE: Final = ".*"

@@ -14,10 +14,10 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.validation._policies.labels import Labels, decided_part, requirements, undecided_keys
 from cli.validation._policies.workloads import Workload
 from rules._admission.prediction import NewPod
-from rules._disruption.selector_index import SelectorIndex
-from rules._warnings.installation import SYSTEM_NAMESPACES
-from rules.formats import is_dns_label
-from rules.mutation import ApiMode
+from rules._drain.disruption.selector_index import SelectorIndex
+from rules._rule_parts.installation import SYSTEM_NAMESPACES
+from rules._rule_parts.mutation import ApiMode
+from rules._text.formats import is_dns_label
 from rules.policies import AnyPolicy, ClusterResponderPolicy, policy_selects_pod
 from rules.policy.reading import read_policies
 

@@ -13,12 +13,12 @@ from cli.validation._policies.workloads import Workload
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice
 from rules._admission.prediction import PodAdmission, PodDenial, predict_denial
-from rules._selector_text import format_selector
+from rules._rule_parts.mutation import ApiMode
+from rules._text.texts import printable
 from rules.field import Path
-from rules.mutation import ApiMode
 from rules.mutations import register_responders
 from rules.policies import ClusterResponderPolicy, LabelSelector, selector_matches
-from rules.texts import printable
+from rules.policy._selector_text import format_selector
 
 
 class Note(NamedTuple):

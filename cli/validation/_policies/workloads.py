@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from cli.manifests.objects import Manifest, nested_value
 from cli.validation._policies.labels import ANY_VALUE, Labels, read_labels
 from cli.validation.responder_declarations import pod_at_path, pod_template_paths
-from rules import formats
+from rules._text import formats
 from rules.api import Pod
 from rules.decode import DecodeError, decode_model
 from rules.field import Path

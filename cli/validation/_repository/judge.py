@@ -35,7 +35,7 @@ from cli.validation._repository.verdicts import (
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cluster.files.positions import format_field_path
-from rules.texts import printable
+from rules._text.texts import printable
 
 
 class Judge:

@@ -8,7 +8,7 @@ from cli.validation._mentions import has_mention
 from cli.validation._patch_targets import OWN_KINDS
 from cli.validation._repository.kustomizations import Kustomization, Patch
 from cli.validation.findings import Notice
-from rules.texts import printable
+from rules._text.texts import printable
 
 
 class Unbuilt:

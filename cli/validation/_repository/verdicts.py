@@ -17,7 +17,7 @@ from cli.validation._mentions import CHECKED_MENTIONS, unchecked
 from cli.validation._patch_targets import UNAPPLIED_PATCH
 from cli.validation._repository.documents import Checked, Role
 from cli.validation.findings import DocumentReport, Finding, Severity
-from rules._warnings.policies import EFFECTIVE_POLICY
+from rules._drain.warnings.policies import EFFECTIVE_POLICY
 from rules.api import Pod
 from rules.field import ErrorType
 

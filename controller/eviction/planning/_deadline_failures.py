@@ -3,9 +3,9 @@
 from datetime import datetime
 
 from controller.eviction.planning import conditions
+from rules._lifecycle.states import condition_of
+from rules._text.times import ZERO
 from rules.api import ConditionType, Eviction, EvictionRequest
-from rules.states import condition_of
-from rules.times import ZERO
 
 
 def deadline_failure_time(item: Eviction | EvictionRequest) -> datetime | None:

@@ -14,16 +14,16 @@ from controller.eviction.planning.deadline import skip_retry_after_deadline
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS
-from rules._disruption.slot_requests import SLOTS_ANNOTATION
-from rules.api import EvictionRequest, Intent
-from rules.current_eviction import relevant_eviction
-from rules.request_metadata import (
+from rules._lifecycle.current_eviction import relevant_eviction
+from rules._lifecycle.request_metadata import (
     DRAIN_REQUESTER,
     RETRY_WINDOW,
     last_eviction_call_time,
     wants_eviction,
 )
-from rules.times import ZERO
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._text.times import ZERO
+from rules.api import EvictionRequest, Intent
 
 
 def has_missed_deadline(request: EvictionRequest) -> bool:

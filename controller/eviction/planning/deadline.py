@@ -15,17 +15,17 @@ from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan, eviction_status_write
-from rules.api import Condition, ConditionType, Eviction, EvictionRequest, ResponderState
-from rules.current_eviction import has_ended, relevant_eviction
-from rules.request_metadata import (
+from rules._lifecycle.current_eviction import has_ended, relevant_eviction
+from rules._lifecycle.request_metadata import (
     GATE_REQUESTER,
     RETRY_WINDOW,
     deadline_of,
     earliest_deadline,
     wants_eviction,
 )
-from rules.states import condition_of
-from rules.times import ZERO
+from rules._lifecycle.states import condition_of
+from rules._text.times import ZERO
+from rules.api import Condition, ConditionType, Eviction, EvictionRequest, ResponderState
 
 
 def enforce_deadline(

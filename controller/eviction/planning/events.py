@@ -6,6 +6,8 @@ from typing import Final
 from cluster.event import Event, EventLevel, ObjectReference, pod_reference
 from cluster.key import Key
 from controller.eviction.planning.conditions import CANCELED
+from rules._lifecycle.states import HEARTBEAT_DEADLINE, is_final
+from rules._lifecycle.turns import has_responders
 from rules.api import (
     API_VERSION,
     EVICTOR,
@@ -17,8 +19,6 @@ from rules.api import (
     TargetResponder,
 )
 from rules.policies import SURGE_RESPONDER
-from rules.states import HEARTBEAT_DEADLINE, is_final
-from rules.turns import has_responders
 
 _QUIET_RESPONDERS: Final = frozenset({EVICTOR, SURGE_RESPONDER})
 """Their turns and their success are not notable. Surge has Events of its own."""

@@ -16,10 +16,10 @@ from controller.eviction.planning.request import is_done
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan
+from rules._lifecycle.current_eviction import has_ended, relevant_eviction
+from rules._lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW, wants_eviction
+from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
 from rules.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
-from rules.current_eviction import has_ended, relevant_eviction
-from rules.request_metadata import GATE_REQUESTER, RETRY_WINDOW, wants_eviction
-from rules.states import FINAL_CONDITIONS, condition_of
 
 _OFF: Final = timedelta()
 _CLOCK_RECHECK: Final = timedelta(minutes=5)

@@ -6,6 +6,8 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from controller.eviction.planning import conditions
+from rules._lifecycle.progress import EvictionStage, classify_eviction
+from rules._lifecycle.states import EVICTION_INVALID, PROCESSED, is_final
 from rules.api import (
     EVICTOR,
     ConditionStatus,
@@ -14,8 +16,6 @@ from rules.api import (
     EvictionStatus,
     ResponderState,
 )
-from rules.progress import EvictionStage, classify_eviction
-from rules.states import EVICTION_INVALID, PROCESSED, is_final
 
 
 class OutcomeLabel(StrEnum):
@@ -52,7 +52,7 @@ class FinishedEviction(NamedTuple):
 class FinishedTurn(NamedTuple):
     kind: ResponderLabel
     state: str
-    """The responder's final state; see :data:`rules.states.PROCESSED`."""
+    """The responder's final state; see :data:`rules._lifecycle.states.PROCESSED`."""
     took: timedelta | None
 
 

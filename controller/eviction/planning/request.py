@@ -20,11 +20,16 @@ from controller.eviction.planning.writes import (
     owner_reference,
     request_status_write,
 )
+from rules._lifecycle.current_eviction import (
+    has_ended,
+    has_succeeded,
+    new_eviction_name,
+    relevant_eviction,
+)
+from rules._lifecycle.request_metadata import is_queued, queued_reason, wants_eviction
+from rules._lifecycle.states import EVICTION_INVALID, condition_of, is_condition_true
+from rules._text.times import ZERO
 from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
-from rules.current_eviction import has_ended, has_succeeded, new_eviction_name, relevant_eviction
-from rules.request_metadata import is_queued, queued_reason, wants_eviction
-from rules.states import EVICTION_INVALID, condition_of, is_condition_true
-from rules.times import ZERO
 
 POD_WAIT: Final = timedelta(seconds=3)
 """How long after a request's creation its pod may appear, because both may have been created at

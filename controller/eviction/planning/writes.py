@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from cluster.key import Key
+from rules._text.times import format_time
 from rules.api import (
     API_VERSION,
     Condition,
@@ -21,7 +22,6 @@ from rules.api import (
     TargetResponder,
 )
 from rules.request import STATUS
-from rules.times import format_time
 
 EVICTIONS: Final = "evictions"
 EVICTION_REQUESTS: Final = "evictionrequests"

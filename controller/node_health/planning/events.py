@@ -2,7 +2,7 @@
 
 from cluster.event import Event
 from controller.node_health.planning.zones import Node, Zone, ZoneState, ZoneStatus
-from rules.texts import pluralize
+from rules._text.texts import pluralize
 
 
 def eviction_requested_event(node: Node, pods: int) -> Event:

@@ -14,7 +14,11 @@ from typing import Any, Final, NamedTuple
 from cluster.key import Key
 from controller.eviction.planning.request import is_done
 from controller.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
-from rules._disruption.tolerations import tolerates
+from rules._drain.disruption.tolerations import tolerates
+from rules._lifecycle.states import is_condition_true
+from rules._model_parts.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithPhase
+from rules._rule_parts.mutation import ApiMode
+from rules._text.times import add_duration
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,
@@ -26,10 +30,6 @@ from rules.api import (
     Intent,
     OwnerReference,
 )
-from rules.mutation import ApiMode
-from rules.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithPhase
-from rules.states import is_condition_true
-from rules.times import add_duration
 
 _NO_DELAY: Final = timedelta()
 _MAX_TOLERATION_SECONDS: Final = 100 * 365 * 24 * 3600

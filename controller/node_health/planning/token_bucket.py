@@ -15,8 +15,8 @@ from msgspec import Meta, to_builtins
 
 from controller.node_health.planning.outage import Outage
 from controller.node_health.planning.zones import Zone
+from rules._text.times import format_time
 from rules.api import ApiType, Time
-from rules.times import format_time
 
 CAPACITY: Final = 1.0
 """The bucket's size. One token evicts one node."""

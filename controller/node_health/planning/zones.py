@@ -10,8 +10,8 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from rules._lifecycle.states import condition_of
 from rules.api import ApiType, Condition, ConditionStatus, Time
-from rules.states import condition_of
 
 EVICTION_RATE: Final = 0.1
 """Nodes per second, in a zone where most nodes are healthy (``--node-eviction-rate``)."""

@@ -22,11 +22,11 @@ from controller.surge._karpenter.plan import Need, need_of, plan_mark
 from controller.surge._pod_states import PodStates
 from controller.surge.deployments import MetadataOnlyObject, ReplicaPod
 from controller.surge.model import SaveSurgeState, SetDeletionCost, Surge, Write
-from rules._hold.annotations import has_karpenter_mark
+from rules._drain.hold.annotations import has_karpenter_mark
+from rules._lifecycle.request_metadata import last_eviction_call_time
+from rules._text.times import ZERO
 from rules.api import ObjectMeta
 from rules.decode import Encoded, decode
-from rules.request_metadata import last_eviction_call_time
-from rules.times import ZERO
 
 _MANAGER: Final = "usher-karpenter-mark"
 _NODE_POOL_LABEL: Final = "karpenter.sh/nodepool"

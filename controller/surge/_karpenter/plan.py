@@ -16,7 +16,7 @@ from enum import Enum, auto
 from typing import Final
 
 from controller.surge.model import ReplacementPhase, Surge
-from rules._hold.annotations import (
+from rules._drain.hold.annotations import (
     DO_NOT_DISRUPT,
     KARPENTER_MARK,
     do_not_disrupt_duration,
@@ -24,7 +24,7 @@ from rules._hold.annotations import (
     own_do_not_disrupt,
     with_karpenter_mark,
 )
-from rules.times import add_duration
+from rules._text.times import add_duration
 
 LIFETIME: Final = timedelta(minutes=5)
 _RENEWAL_MARGIN: Final = timedelta(minutes=2)

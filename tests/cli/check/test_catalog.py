@@ -60,7 +60,9 @@ def test_usher_explain_describes_every_finding(usher):
 
 
 def test_every_warning_of_the_webhook_is_a_finding():
-    source = "".join((ROOT / f"rules/_warnings/{f}.py").read_text() for f in ("policies", "slips"))
+    source = "".join(
+        (ROOT / f"rules/_drain/warnings/{f}.py").read_text() for f in ("policies", "slips")
+    )
     reasons = set(re.findall(r'"((?:[A-Z][a-z]+){2,})"', source))
     assert "MissingUnit" in reasons
     covered_by_others = {"GateOff", "GateOnlyWarns", "NamespaceExcluded", "UpstreamController"}

@@ -9,7 +9,7 @@ from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
-from rules._hold.record import EvictionHold
+from rules._drain.hold.record import EvictionHold
 from rules.decode import decode_model
 from tools.generate.check_scene import cluster, pod, policy
 

@@ -7,7 +7,7 @@ import pytest
 
 from cli._forecast.report.building import build_report
 from cli._forecast.report.model import Outage, OutageRemedy
-from rules._disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from tools.generate.check_scene import HOSTNAME, cluster, node, pod, policy
 
 KEEP = policy("host/Any/keep", podSelector={}, wait={"atMost": "10m", "keepAvailable": True})

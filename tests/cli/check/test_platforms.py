@@ -11,7 +11,7 @@ from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
 from cli.status.leadership import read_leader_status
-from rules._hold.record import EvictionHold, HoldStatus, Phase
+from rules._drain.hold.record import EvictionHold, HoldStatus, Phase
 from rules.decode import decode_model
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.platforms import current_tables, with_table

@@ -16,7 +16,7 @@ from cli.drain.running import DrainRun
 from cli.drain.targets import Targets
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from rules.times import format_time
+from rules._text.times import format_time
 from tests.controller import virtual_time
 from tests.controller.store import START
 

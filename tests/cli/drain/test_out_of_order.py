@@ -15,10 +15,10 @@ from cli.drain._out_of_order import (
 )
 from cli.drain.planning import DrainHistory, DrainState
 from cli.drain.spec import DrainSpec
+from rules._text.times import format_time
 from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector
-from rules.times import format_time
 from tests.cli.drain.test_planning import drain_state
 from tests.cli.preflight.objects import NOW, budget, owner, pod
 

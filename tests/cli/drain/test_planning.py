@@ -24,10 +24,10 @@ from cli.drain.planning import (
 from cli.drain.spec import DrainSpec
 from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
 from cluster.key import Key
+from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
+from rules._text.times import ZERO, format_time
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
-from rules.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
-from rules.times import ZERO, format_time
 from tests.cli.preflight.objects import FAILOVER, NOW, PROXY, owner, pod
 
 DRAIN_SPEC: Final = DrainSpec(("node-1",))

@@ -10,9 +10,14 @@ from cli.drain.spec import DrainSpec
 from cli.status.leadership import Leadership
 from cluster.controller_lease import Pause
 from cluster.key import Key
+from rules._lifecycle.request_metadata import (
+    BLOCKER_ANNOTATION,
+    OFFER_ANNOTATION,
+    is_queued,
+    wants_eviction,
+)
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from rules.request_metadata import BLOCKER_ANNOTATION, OFFER_ANNOTATION, is_queued, wants_eviction
 from tests.cli.drain.test_slots import budget_pages, pod
 from tests.controller.store import START
 from tests.webhook.gate.world import merged

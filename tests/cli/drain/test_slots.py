@@ -7,9 +7,9 @@ import pytest
 
 from cli._forecast.objects.pods import DrainedPod
 from cli.drain.pdb_limits import PdbLimiter
+from rules._text.times import format_time
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from rules.times import format_time
 from tests.controller.store import START
 
 EARLIER = format_time(START - timedelta(minutes=5))

@@ -5,9 +5,9 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from cli._forecast.objects.pods import DrainedPod
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from rules.pdbs import DisruptionBudget
 
 NOW: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 FAILOVER: Final = "db.acme.io/failover"

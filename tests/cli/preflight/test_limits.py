@@ -10,8 +10,8 @@ from cli._forecast.objects.settings import ControllerSettings, read_controller_s
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.preflight.results import check_pod
 from cli.drain.as_json import preflight_json
+from rules._drain.disruption.pdbs import BudgetMeta
 from rules.decode import decode_model
-from rules.pdbs import BudgetMeta
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER

@@ -15,9 +15,9 @@ from cli._forecast.preflight import reasons
 from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli._forecast.preflight.results import PreflightResult, check_pod, responders_that_reported
+from rules._rule_parts.mutation import ApiMode
 from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
 from rules.decode import decode_model
-from rules.mutation import ApiMode
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.cli.preflight.objects import (
     FAILOVER,

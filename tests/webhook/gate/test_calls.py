@@ -12,18 +12,18 @@ from cluster.facts import PREFETCH_THRESHOLD
 from cluster.failures import Forbidden, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
-from rules.api import EVICTOR, EvictionRequest, PodReference
-from rules.decode import decode_model
-from rules.evaluate import Policy, evaluate
-from rules.facts import EVICT_ONLY_ANNOTATION
-from rules.request import Operation, Request
-from rules.request_metadata import (
+from rules._lifecycle.request_metadata import (
     BACKGROUND_ANNOTATION,
     BLOCKER_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
 )
+from rules.api import EVICTOR, EvictionRequest, PodReference
+from rules.decode import decode_model
+from rules.evaluate import Policy, evaluate
+from rules.facts import EVICT_ONLY_ANNOTATION
+from rules.request import Operation, Request
 from tests.patience import PATIENCE
 from tests.webhook.gate.world import FAILOVER, World, call, ended, gated, under_way
 from tests.webhook.reviews import NOW, POD_UID, Json, metadata, review

@@ -5,10 +5,10 @@ from itertools import product
 
 import pytest
 
+from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
 from rules.evaluate import Policy
 from rules.facts import LivePod, PodToEvict
-from rules.mutation import ApiMode
 from rules.request import User
 from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate._wait_state import WaitState

@@ -8,8 +8,8 @@ import pytest
 
 from cluster._hold.store import HOLDS
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NODES, POLICIES
+from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR
-from rules.times import format_time, parse_time
 from tests.webhook.gate.virtual import SlowWorld, run
 from tests.webhook.gate.world import FAILOVER, under_way
 from webhook._lookup_queue import MAX_ACTIVE

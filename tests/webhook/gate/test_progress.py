@@ -5,6 +5,8 @@ from typing import Any
 
 import pytest
 
+from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
+from rules._lifecycle.turns import ActiveResponder
 from rules.api import (
     Condition,
     ConditionStatus,
@@ -18,8 +20,6 @@ from rules.api import (
     PodReference,
     Target,
 )
-from rules.request_metadata import CALL_TIME_ANNOTATION
-from rules.turns import ActiveResponder
 from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate.decision import ClassifiedPod, EvictionState, PodState
 from webhook.gate.messages import held_event_message, skipped_responders_warning, waiting_message

@@ -4,7 +4,7 @@ import json
 
 from prometheus_client import Counter
 
-from rules._hold.old_format import HELD_LABEL
+from rules._lifecycle.old_hold_format import HELD_LABEL
 from rules.api import PodReference
 from rules.request import User
 from tests.webhook.gate.world import World, ended

@@ -17,14 +17,14 @@ from cluster.resources import (
     NODES,
     POLICIES,
 )
-from rules._hold import old_format
-from rules._hold.annotations import DO_NOT_DISRUPT
-from rules._hold.record import RELEASE_ANNOTATION
+from rules._drain.hold.annotations import DO_NOT_DISRUPT
+from rules._drain.hold.record import RELEASE_ANNOTATION
+from rules._lifecycle import old_hold_format
+from rules._lifecycle.request_metadata import GATE_LABEL, GATE_REQUESTER, QUEUED_ANNOTATION
+from rules._text.times import format_time
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.request_metadata import GATE_LABEL, GATE_REQUESTER, QUEUED_ANNOTATION
-from rules.times import format_time
 from tests.webhook.gate.test_calls import OTHER_UID, annotations, begin, denial, hold_message
 from tests.webhook.gate.world import FAILOVER, World, call, ended, gated, merged, under_way
 from tests.webhook.reviews import NOW, POD_UID
@@ -354,10 +354,10 @@ def test_expired_hold_in_a_stale_cache_does_not_release_the_pod(world, site):
 
 def old_request(requester, start):
     annotations = {
-        old_format.WAIT_REASON_ANNOTATION: "busy",
-        old_format.WAIT_START_ANNOTATION: start,
+        old_hold_format.WAIT_REASON_ANNOTATION: "busy",
+        old_hold_format.WAIT_START_ANNOTATION: start,
     }
-    labels = {GATE_LABEL: "true", old_format.HELD_LABEL: "true"}
+    labels = {GATE_LABEL: "true", old_hold_format.HELD_LABEL: "true"}
     metadata = {"name": f"gate-{POD_UID}", "namespace": "default", "uid": "old"}
     target = {"pod": {"name": "web-0", "uid": POD_UID}}
     return {

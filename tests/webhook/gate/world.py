@@ -24,8 +24,8 @@ from cluster.resources import (
     POLICIES,
     Resource,
 )
+from rules._lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from rules.api import RESPONDERS_ANNOTATION
-from rules.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.webhook.reviews import NOW, POD_UID, Json, eviction, review
 from tests.webhook.running import Answer, Running, running
 from webhook.gate.decision import GateMode

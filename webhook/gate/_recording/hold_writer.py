@@ -14,8 +14,8 @@ from cluster._hold.store import HoldStore, write_problem
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.recorder import Record
-from rules._hold.phases import Attempt, Source, Step, decide_hold, record_attempt
-from rules._hold.record import EvictionHold
+from rules._drain.hold.phases import Attempt, Source, Step, decide_hold, record_attempt
+from rules._drain.hold.record import EvictionHold
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites
 from webhook.gate._wait_state import WaitState

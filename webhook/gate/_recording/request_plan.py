@@ -5,13 +5,11 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from rules._hold.old_format import HOLD_ANNOTATIONS
-from rules._hold.record import is_recent
-from rules._hold.responders import started_responders
-from rules.api import API_VERSION, Intent, PodReference
-from rules.delete_options import DeleteOptions, encode_options
-from rules.policies import SURGE_RESPONDER
-from rules.request_metadata import (
+from rules._drain.hold.record import is_recent
+from rules._drain.hold.responders import started_responders
+from rules._lifecycle.delete_options import DeleteOptions, encode_options
+from rules._lifecycle.old_hold_format import HOLD_ANNOTATIONS
+from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     BLOCKER_ANNOTATION,
@@ -27,8 +25,10 @@ from rules.request_metadata import (
     RETRY_WINDOW,
     withdrawal_patch,
 )
-from rules.texts import truncate
-from rules.times import format_time
+from rules._text.texts import truncate
+from rules._text.times import format_time
+from rules.api import API_VERSION, Intent, PodReference
+from rules.policies import SURGE_RESPONDER
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import CallerKind

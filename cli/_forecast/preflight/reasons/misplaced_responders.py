@@ -19,9 +19,9 @@ from cli._forecast.preflight.check import (
     PreflightCheck,
     PreflightContext,
 )
+from rules._admission.responders import effective_responders_pod, responders_of
+from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION
-from rules.mutation import ApiMode
-from rules.responders import effective_responders_pod, responders_of
 
 _FIELD = "spec.evictionResponders"
 _PLACES = {

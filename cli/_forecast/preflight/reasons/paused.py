@@ -24,7 +24,7 @@ from cli._forecast.preflight.check import (
 )
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM, responders_in_order
 from cli._forecast.preflight.waits import selecting_policies
-from rules._hold.responders import may_disrupt
+from rules._drain.hold.responders import may_disrupt
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

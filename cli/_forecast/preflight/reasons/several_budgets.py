@@ -19,7 +19,7 @@ from cli._forecast.preflight.check import (
     PreflightContext,
 )
 from cli._forecast.preflight.operators import pdb_owner
-from rules.pdbs import DisruptionBudget
+from rules._drain.disruption.pdbs import DisruptionBudget
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

@@ -20,10 +20,10 @@ from cli._forecast.preflight.check import (
     PreflightContext,
 )
 from cli._forecast.preflight.operators import remedy_for_pdb
-from rules._disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
-from rules._disruption.pdb_outlook import needs_always_allow
-from rules._hold.responders import may_disrupt
-from rules.pdbs import find_pdb_denial
+from rules._drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
+from rules._drain.disruption.pdb_outlook import needs_always_allow
+from rules._drain.disruption.pdbs import find_pdb_denial
+from rules._drain.hold.responders import may_disrupt
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

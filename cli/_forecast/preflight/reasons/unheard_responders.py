@@ -20,9 +20,9 @@ from cli._forecast.preflight.check import (
     PreflightCheck,
     PreflightContext,
 )
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from rules._text.times import format_duration
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.states import HEARTBEAT_DEADLINE
-from rules.times import format_duration
 
 _REMEDY: Final = "check their names and logs, and try one pod with 'usher evict'"
 _SURGE_REMEDY: Final = "set the chart value surge.enabled=true"

@@ -17,7 +17,7 @@ from cli._forecast.preflight.check import (
     PreflightCheck,
     PreflightContext,
 )
-from rules.responders import effective_responders_pod, responder_list_error
+from rules._admission.responders import effective_responders_pod, responder_list_error
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

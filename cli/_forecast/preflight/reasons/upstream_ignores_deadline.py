@@ -21,7 +21,7 @@ from cli._forecast.preflight.check import (
 )
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM, responders_in_order
 from cli._forecast.preflight.waits import predict_wait
-from rules.times import format_duration
+from rules._text.times import format_duration
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

@@ -1,0 +1,113 @@
+"""How ``wait.keepAvailable`` keeps a workload up. The controller and ``usher check`` share this."""
+
+from collections.abc import Collection, Mapping
+from datetime import timedelta
+from enum import StrEnum
+from math import ceil
+from typing import Final
+
+from rules._drain.disruption.pdbs import READY
+from rules._drain.disruption.virtual_clusters import parse_virtual_workload
+from rules.api import ApiType, EvictionResponder
+from rules.policies import SURGE_RESPONDER
+
+SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
+"""It has the lowest allowed priority. Surge removes the pod, so it must be the last responder."""
+
+SURGE_LABEL: Final = "usher.dev/surge"
+
+WORKERS_KIND: Final = "DeploymentWorkers"
+"""The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
+
+EVICTION_TIME: Final = timedelta(seconds=15)
+"""How long the API server may take to delete a pod that the gate has admitted. It also waits for
+other webhooks, whose default timeout is 10 seconds."""
+
+_COMPLETING_RESTART_POLICIES: Final = frozenset({"Never", "OnFailure"})
+_UNPROTECTED_KINDS: Final = frozenset({"", "Job", "DaemonSet"})
+_REPLICA_SET_KINDS: Final = frozenset(
+    {"Deployment", "Rollout", "workload", "ReplicaSet", "DeploymentConfig", "ReplicationController"}
+)
+_MAX_UNAVAILABLE: Final = 0.25
+
+
+class Protection(StrEnum):
+    """What keeps a workload available while one of its ready pods is evicted."""
+
+    TURNS = "Turns"
+    """Its pods take turns, as under a PDB."""
+    SURGE = "Surge"
+    """A replacement starts first."""
+    PDB = "PodDisruptionBudget"
+    NONE = "None"
+    """The workload will have no ready pod for a time, so its pod goes last on its node."""
+    LAST = "GoesLast"
+    """The pod can return only to its node, so it awaits its neighbors before its turn or PDB."""
+
+
+def is_service(workload: str, restart_policy: str = "") -> bool:
+    """Whether a pod is a replica of its workload, which is meant to have a ready pod at all times.
+
+    The workload is given as ``Kind/name``. A pod that the kubelet does not always restart runs to
+    completion, unless it is a worker that its manager replaces.
+    """
+    if _kind(workload) in _UNPROTECTED_KINDS:
+        return False
+    return restart_policy not in _COMPLETING_RESTART_POLICIES or _kind(workload) == WORKERS_KIND
+
+
+def replaces_early(workload: str) -> bool:
+    """Whether a pod's replacement may exist before the pod is gone. In a StatefulSet, it cannot."""
+    return _kind(workload) in _REPLICA_SET_KINDS
+
+
+def counts_as_replica(workload: str, *, is_terminating: bool, has_ended: bool) -> bool:
+    """Whether a pod counts toward the size of its workload, ready or not."""
+    return not replaces_early(workload) if is_terminating else not has_ended
+
+
+def has_pod_template(workload: str) -> bool:
+    """Whether its pods are known to be replicas. Other controllers can run several components."""
+    return replaces_early(workload) or _kind(workload) == "StatefulSet"
+
+
+def can_surge(workload: str) -> bool:
+    """Usher cannot scale a virtual cluster's Deployment."""
+    return workload.startswith("Deployment/")
+
+
+def opts_out_of_surge(labels: Mapping[str, str]) -> bool:
+    """Whether a pod's labels forbid starting its replacement while it still runs."""
+    return labels.get(SURGE_LABEL) == "false"
+
+
+def choose_protection(workload: str, size: int, *, has_pdb: bool, has_surge: bool) -> Protection:
+    """A PDB that also selects other workloads does not count: it can let all of this one go."""
+    if size > 1:
+        return Protection.PDB if has_pdb else Protection.TURNS
+    return Protection.SURGE if has_surge and can_surge(workload) else Protection.NONE
+
+
+def max_unavailable(size: int) -> int:
+    return ceil(size * _MAX_UNAVAILABLE)
+
+
+def free_places(size: int, ready: int) -> int:
+    """Count the pods that a workload of ``size`` can spare. It keeps its last ready pod."""
+    return min(max_unavailable(size) - max(size - ready, 0), ready - 1)
+
+
+def _kind(workload: str) -> str:
+    virtual = parse_virtual_workload(workload)
+    return virtual.kind if virtual else workload.partition("/")[0]
+
+
+class PodCondition(ApiType):
+    """Without its timestamps, which are slow to decode."""
+
+    type: str = ""
+    status: str = ""
+
+
+def is_ready(conditions: Collection[PodCondition]) -> bool:
+    return PodCondition(READY, "True") in conditions

@@ -1,0 +1,166 @@
+"""What ``wait.keepAvailable`` stores in a pod's record.
+
+The gate sees only one pod. The leader sees the whole workload, and answers in ``status.workload``.
+"""
+
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from rules._drain.disruption.availability import Protection
+from rules._drain.hold.clock import note_conditions, reset_clocks, without_clocks
+from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.phases import HoldInputs, decide_hold, note_inputs
+from rules._drain.hold.record import (
+    LAPSE_TIME,
+    MAX_TEXT,
+    ConditionKind,
+    EvictionHold,
+    LastPlace,
+    PolicyClock,
+    WorkloadStatus,
+    is_recent,
+)
+from rules._drain.wait.condition import NO_TURN
+from rules._text.texts import truncate
+
+_TURN_RENEWAL: Final = timedelta(seconds=4)
+"""The age at which a stored turn is written again."""
+_BRIEF_ROOM: Final = timedelta(seconds=15)
+"""A running drain fills a free place sooner. Recording that would cost two writes per held pod."""
+_FREE_REASON: Final = "keepAvailable lets the pod go at the next attempt"
+"""Only an attempt ends the phase Waiting, so commands show the pod as held until then."""
+
+
+def concerns_workload(hold: EvictionHold) -> bool:
+    """Whether the leader must follow the pod's workload for this record."""
+    workload = hold.status.workload
+    is_called = hold.is_open and (_has_clock(hold) or bool(workload.name))
+    return is_called or workload.awaits_replacement
+
+
+def _has_clock(hold: EvictionHold) -> bool:
+    return any(clock.is_availability for clock in hold.status.clocks.policies)
+
+
+def wants_turn(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> bool:
+    """Whether nothing but a turn keeps the pod from being evicted."""
+    stored, workload = hold.status.workload, WorkloadStatus()
+    if stored.takes_turns:  # a pod that goes last can still use a turn after its atMost
+        workload = WorkloadStatus(protection=Protection.TURNS, last=stored.last)
+    without_turn = hold.with_status(workload=workload)
+    return hold.is_open and decide_hold(without_turn, inputs, now).awaits_workload
+
+
+def availability_limit(inputs: HoldInputs) -> timedelta:
+    """Return the longest ``atMost`` of the pod's ``keepAvailable`` policies, within the cap."""
+    waits = policy_waits(inputs.pod.policies if inputs.pod else ())
+    limits = (wait.at_most for wait in waits if ConditionKind.AVAILABILITY in wait.kinds)
+    return min(max(limits, default=timedelta()), inputs.cap)
+
+
+class WorkloadAnswer(NamedTuple):
+    workload: str
+    protection: Protection
+    has_turn: bool = False
+    size: int = 0
+    """With a turn, the number of pods that the workload must have again after the eviction."""
+    problem: str = ""
+    """Why a pod that wants a turn has none."""
+    ready: int = 0
+    """The workload's ready pods. After a turn, the place is free when as many are ready again."""
+    room_since: datetime | None = None
+    """Since when the workload has had a free place, which another pod may get first."""
+    may_go_down: bool = False
+    """Whether the workload has no ready pod left if this wait ends without success."""
+    is_tied: bool = False
+    """Whether the pod is one of several, and can return only to its node."""
+    last: LastPlace | None = None
+    is_replaced: bool = False
+    """Whether surge has left the pod to its eviction, and has kept a replacement that is ready."""
+
+    @property
+    def may_go_last(self) -> bool:
+        return self.may_go_down or self.is_tied
+
+
+def needs_fresh_facts(hold: EvictionHold, answer: WorkloadAnswer, now: datetime) -> bool:
+    """Whether storing the answer would let the pod go, or go on letting it. No cache decides that.
+
+    A clock beside "left to the PDB" means that the gate has not found the PDB.
+    """
+    stored, now = hold.status.workload, now.replace(microsecond=0)
+    workload = _next_status(stored, answer, now)
+    is_disputed = stored.is_left_to_pdb and _has_clock(hold)
+    lets_pod_go = answer.has_turn or answer.is_replaced or workload.leaves_pod_alone(now)
+    return lets_pod_go and (workload != stored or is_disputed)
+
+
+def record_answer(
+    hold: EvictionHold, answer: WorkloadAnswer, inputs: HoldInputs, now: datetime
+) -> EvictionHold:
+    """Return the record with the leader's answer, or ``hold`` itself if it has that already."""
+    stored, now = hold.status.workload, now.replace(microsecond=0)
+    workload = _next_status(stored, answer, now)
+    is_recorded = workload == stored and _note_room(hold, answer, now) == hold
+    if is_recorded or not hold.is_open:
+        return hold
+    new = reset_clocks(hold, now).with_status(workload=workload)
+    # The time in which a pod only waited to go last must not count against a turn or a replacement.
+    has_gained_protection = stored.protection == Protection.NONE != workload.protection
+    if workload.leaves_pod_alone(now) or has_gained_protection:
+        new = without_clocks(new, lambda clock: clock.is_availability)
+    new = _note_room(note_inputs(new, inputs, now), answer, now)
+    decision = decide_hold(new, inputs, now)
+    if not new.is_waiting or new.status.deferred or decision.is_provisional:
+        return new
+    is_free = not (decision.reason or decision.surge_until)
+    reason = _FREE_REASON if is_free else truncate(decision.message, MAX_TEXT)
+    return new.with_status(reason=reason, limit_time=decision.recorded_limit)
+
+
+def _note_room(hold: EvictionHold, answer: WorkloadAnswer, now: datetime) -> EvictionHold:
+    """A pod that only waits for its turn has met its condition, so a silence resets its clock."""
+    if not (answer.problem or answer.protection is Protection.LAST):
+        return hold
+    since = answer.room_since
+    if since is not None and now - since < _BRIEF_ROOM:
+        return hold
+
+    def is_met(clock: PolicyClock) -> bool | None:
+        return since is not None if clock.is_availability else None
+
+    return note_conditions(hold, is_met, (since or now).replace(microsecond=0))
+
+
+def _next_status(stored: WorkloadStatus, answer: WorkloadAnswer, now: datetime) -> WorkloadStatus:
+    status = WorkloadStatus(
+        answer.workload, answer.protection.value, problem=answer.problem, last=answer.last
+    )
+    if stored.name != answer.workload:  # the stored counts may be those of a whole virtual cluster
+        size, ready = min(stored.size, answer.ready), min(stored.ready, answer.ready)
+        stored = replace(stored, size=size, ready=ready)
+    if answer.has_turn:
+        time = stored.turn_time if is_recent(_TURN_RENEWAL, stored.turn_time, now) else now
+        return replace(status, turn_time=time, size=answer.size, ready=answer.ready)
+    if status.takes_turns and is_recent(LAPSE_TIME, stored.turn_time, now):
+        # The pod may have been evicted on the turn that is withdrawn here, so the size must stay.
+        problem = answer.problem or NO_TURN
+        return replace(
+            status,
+            turn_time=stored.turn_time,
+            size=stored.size,
+            ready=stored.ready,
+            problem=problem,
+        )
+    if stored.takes_turns and not stored.ready:
+        return status  # an older release began this wait, and may have evicted pods since
+    return replace(status, ready=max(stored.ready, answer.ready))
+
+
+def record_replacement(hold: EvictionHold, *, is_ready: bool = True) -> EvictionHold:
+    """Record that an evicted pod's workload has its size again, and perhaps its ready pods."""
+    stored = hold.status.workload
+    workload = replace(stored, size=0, ready=0 if is_ready else stored.ready)
+    return hold if workload == stored else hold.with_status(workload=workload)

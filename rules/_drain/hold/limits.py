@@ -1,0 +1,250 @@
+"""Decide how long the ``wait`` of its policies holds a pod.
+
+No policy uses up another's time: a policy's clock for one :class:`ConditionKind` starts when no
+other policy holds the pod by an earlier kind. The administrator's cap bounds the total.
+"""
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from rules._drain.hold.conditions import PolicyWait, policy_waits
+from rules._drain.hold.record import CLOCK_ERROR, Clocks, ConditionKind, PolicyClock
+from rules._drain.hold.windows import next_close_time
+from rules._drain.wait.condition import Unmet, WaitingPod
+from rules._text.times import add_duration, format_duration, format_time
+from rules.policies import AnyPolicy, HttpGet
+
+DEFAULT_WAIT_LIMIT: Final = timedelta(hours=24)
+"""The default of the administrator's cap on ``atMost``."""
+
+
+class WaitDecision(NamedTuple):
+    """Whether to hold a pod, and the reason to show to users."""
+
+    message: str
+    until: datetime | None = None
+    """When the hold ends at the latest, as things stand; None releases the pod."""
+    limit: datetime | None = None
+    """When ``atMost`` ends the hold, or has ended it."""
+    reason: str = ""
+    """The unmet conditions, without the limit. A released pod may have some too."""
+    clocks: Clocks | None = None
+    """The clocks to store. None leaves them as they are."""
+    is_provisional: bool = False
+    """Whether the limit depends on a clock that starts now, and so moves unless it is stored."""
+    probes: tuple[HttpGet, ...] = ()
+    """The endpoints to ask, if no other condition holds the pod."""
+    is_lasting: bool = False
+    """Whether the pod is held until it ends, is old enough or a window opens."""
+    expired_clock: PolicyClock | None = None
+    """The clock that has released the pod."""
+    awaits_workload: bool = False
+    """Whether ``keepAvailable`` alone holds the pod, for a turn or a replacement."""
+    surge_until: datetime | None = None
+    """Until when the eviction of a released pod may wait for its replacement."""
+    goes_last: bool = False
+    """Whether the pod's own wait is over, and it stays only for the other pods of its node."""
+
+    @property
+    def holds(self) -> bool:
+        return self.until is not None
+
+    @property
+    def is_expired(self) -> bool:
+        """Whether the pod is released only because the limit has passed."""
+        return self.until is None and self.limit is not None
+
+    @property
+    def is_limit(self) -> bool:
+        """Whether ``until`` is only a limit, and not a time at which the conditions will be met."""
+        return self.holds and self.until == self.limit
+
+    @property
+    def recorded_limit(self) -> datetime | None:
+        return self.surge_until or self.limit
+
+    @property
+    def surge_limit_text(self) -> str:
+        """What to append to a message about the replacement, if ``atMost`` limits it."""
+        return (
+            f"; waiting until {format_time(self.surge_until)} at most" if self.surge_until else ""
+        )
+
+    def released(self, cause: str) -> "WaitDecision":
+        """Return the decision for a pod that goes for ``cause``, although a condition is unmet."""
+        return WaitDecision(f"{cause} ({self.reason})", reason=self.reason) if self.holds else self
+
+    def without_limit(self, cause: str) -> "WaitDecision":
+        """Return the decision to show if its clocks were not stored, for ``cause``."""
+        if not (self.is_provisional and self.is_limit):
+            return self
+        return self._replace(message=f"{self.reason}; no limit is running: {cause}")
+
+
+NOT_HELD: Final = WaitDecision("no policy holds the pod")
+
+
+class _Claim(NamedTuple):
+    """One unmet condition, with the time that it gets."""
+
+    policy: PolicyWait
+    kind: ConditionKind
+    unmet: Unmet
+    clock: PolicyClock
+    start: datetime
+    limit: datetime
+    is_capped: bool
+
+    @property
+    def end(self) -> datetime:
+        return min(self.unmet.ends or self.limit, self.limit)
+
+
+def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) -> WaitDecision:
+    """Hold the pod as long as any policy does, so that no policy can weaken another."""
+    if not (waits := [each for each in policy_waits(pod.policies) if each.kinds_for(pod)]):
+        return NOT_HELD
+    claims, clocks = _claims(waits, pod, stored, cap, now)
+    if not (holding := [each for each in claims if each.end > now]):
+        return _expired(claims, clocks, cap) if claims else NOT_HELD._replace(clocks=clocks)
+    until, later = _look_ahead(waits, pod, claims, clocks, cap, now)
+    reason = _reason(holding, cap, now)
+    is_availability = all(each.clock.is_availability for each in holding)
+    is_past_at_most = all(add_duration(each.start, each.policy.at_most) <= now for each in holding)
+    only_goes_last = pod.must_go_down or pod.awaits_neighbors
+    return WaitDecision(
+        f"{reason}; waiting until {format_time(until)} at most" if later else reason,
+        until,
+        until if later else max(until, *(each.limit for each in holding)),
+        reason,
+        clocks,
+        is_provisional=any(
+            each.clock.start_time == now and each.clock not in stored.policies
+            for each in (*holding, *later)
+        ),
+        probes=_probes(holding) if all(each.clock.ends_with_drain for each in holding) else (),
+        is_lasting=any(each.unmet.is_lasting for each in holding),
+        awaits_workload=is_availability and not only_goes_last,
+        goes_last=is_availability and (only_goes_last or is_past_at_most),
+    )
+
+
+def hold_to_limit(reason: str, start: datetime, limit: timedelta, now: datetime) -> WaitDecision:
+    """Hold the pod for ``reason``, unless the hold has already lasted for ``limit``."""
+    deadline = add_duration(start, limit)
+    if now >= deadline:
+        message = f"stopped waiting at the limit of {format_duration(limit)} ({reason})"
+        return WaitDecision(message, None, deadline, reason)
+    message = f"{reason}; waiting until {format_time(deadline)} at most"
+    return WaitDecision(message, deadline, deadline, reason, is_provisional=start == now)
+
+
+def longest_wait(policies: Iterable[AnyPolicy], cap: timedelta) -> timedelta:
+    """Return the longest hold that ``policies`` allow, whether or not a condition holds now."""
+    waits, ends = list(policy_waits(policies)), list[tuple[str, timedelta]]()
+    for kind in ConditionKind:
+        ahead = tuple(ends)
+        for wait in (each for each in waits if kind in each.kinds):
+            start = max((end for name, end in ahead if name != wait.name), default=timedelta())
+            ends.append((wait.name, start + min(wait.at_most, cap)))
+    return min(cap, max((end for _, end in ends), default=timedelta()))
+
+
+def _claims(
+    waits: Sequence[PolicyWait], pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime
+) -> tuple[list[_Claim], Clocks]:
+    """Return the unmet conditions at ``now``, earliest kind first, and the clocks that follow."""
+    start, attempt = _started(stored.start_time, now), _started(stored.attempt_time, now)
+    known = {(each.policy, each.condition): each for each in stored.policies}
+    claims: list[_Claim] = []
+    clocks: list[PolicyClock] = []
+    for kind in ConditionKind:
+        ahead = [each for each in claims if each.end > now]
+        for wait in (each for each in waits if kind in each.kinds_for(pod)):
+            clock = known.get((wait.name, kind), PolicyClock(wait.name, kind.value))
+            origin = attempt if clock.ends_with_drain else start
+            own = _started(clock.start_time, now) if known else origin
+            own = max((own, *(each.end for each in ahead if each.policy is not wait)))
+            clocks.append(replace(clock, start_time=own))
+            if unmet := wait.unmet(kind, pod, now):
+                wanted = _uncapped_limit(kind, pod, add_duration(own, wait.at_most))
+                limit = min(wanted, add_duration(origin, cap))
+                claims.append(_Claim(wait, kind, unmet, clocks[-1], own, limit, limit < wanted))
+    has_start = stored.start_time or not all(each.ends_with_drain for each in clocks)
+    clocks.sort(key=lambda each: each.policy)  # caches list policies in any order
+    return claims, Clocks(start if has_start else None, attempt, stored.started_by, tuple(clocks))
+
+
+def _uncapped_limit(kind: ConditionKind, pod: WaitingPod, at_most: datetime) -> datetime:
+    """The wait of a pod that goes last ends with that of its neighbors, even after ``atMost``."""
+    if kind is not ConditionKind.AVAILABILITY or pod.last is None:
+        return at_most
+    return pod.last.limit_time if pod.must_go_down else max(at_most, pod.last.limit_time)
+
+
+def _look_ahead(
+    waits: Sequence[PolicyWait],
+    pod: WaitingPod,
+    claims: list[_Claim],
+    clocks: Clocks,
+    cap: timedelta,
+    time: datetime,
+) -> tuple[datetime, list[_Claim]]:
+    """Return when nothing holds the pod if only time passes, and what is still unmet then.
+
+    A window that closes before another policy lets go defers that policy's clock again.
+    """
+    windows = [w for wait in waits if len(waits) > 1 and not wait.error for w in wait.spec.windows]
+    while (end := max((each.end for each in claims), default=time)) > time:
+        time = min((end, *(next_close_time(window, time) for window in windows)))
+        claims, clocks = _claims(waits, pod, clocks, cap, time)
+    return time, claims
+
+
+def _started(stored: datetime | None, now: datetime) -> datetime:
+    """Return when a clock that nothing defers has started: now, unless it was running."""
+    return stored if stored and stored <= now + CLOCK_ERROR else now
+
+
+def _expired(claims: Sequence[_Claim], clocks: Clocks, cap: timedelta) -> WaitDecision:
+    last = max(claims, key=lambda each: each.limit)
+    length, clock = last.policy.at_most, last.clock
+    if last.is_capped:
+        start = clocks.attempt_time if last.clock.ends_with_drain else clocks.start_time
+        length, clock = cap, PolicyClock(start_time=start, started_by=clocks.started_by)
+    reason = _describe(last, cap)
+    message = f"stopped waiting at the limit of {format_duration(length)} ({reason})"
+    probes = _probes(claims)  # a minute of yes still resets the clock
+    return WaitDecision(
+        message, None, last.limit, reason, clocks, probes=probes, expired_clock=clock
+    )
+
+
+def _reason(holding: Sequence[_Claim], cap: timedelta, now: datetime) -> str:
+    """Name the condition that holds the pod now, and another policy's that outlasts it."""
+
+    def rank(claim: _Claim) -> tuple[datetime, bool]:
+        return claim.end, claim.kind is ConditionKind.WORK
+
+    # The leader checks its conditions last, probes first. A deferred clock has not started.
+    current = [each for each in holding if each.start <= now and not each.clock.ends_with_drain]
+    current = current or [each for each in holding if each.clock.is_probe]
+    first, last = max(current or holding, key=rank), max(holding, key=rank)
+    shown = [first, last] if last.end > first.end and last.policy is not first.policy else [first]
+    return "; then ".join(_describe(each, cap) for each in shown)
+
+
+def _probes(claims: Sequence[_Claim]) -> tuple[HttpGet, ...]:
+    questions = filter(None, (each.policy.spec.until for each in claims if each.clock.is_probe))
+    return tuple(dict.fromkeys(filter(None, (each.http_get for each in questions))))
+
+
+def _describe(claim: _Claim, cap: timedelta) -> str:
+    if claim.is_capped and claim.end == claim.limit and not claim.policy.error:
+        return (
+            f"{claim.unmet.reason} (controller.waitLimit caps its atMost at {format_duration(cap)})"
+        )
+    return claim.unmet.reason

@@ -1,0 +1,131 @@
+"""What wait conditions see of a pod. The gate, the controller and the forecast all build it here.
+
+:func:`observe_pod` keeps what is worth caching, and :func:`waiting_pod` adds the policies.
+"""
+
+from collections.abc import Sequence
+from typing import Final, Protocol
+
+from rules._compat.extended_tuple import ExtendedTuple
+from rules._drain.disruption.availability import is_service
+from rules._drain.disruption.slots import workload_of
+from rules._drain.hold.conditions import ContainerSpec
+from rules._drain.wait.condition import WaitingPod
+from rules._text.times import ZERO
+from rules.api import (
+    MIRROR_ANNOTATION,
+    RESPONDERS_ANNOTATION,
+    TERMINAL_PHASES,
+    EvictionResponder,
+    ObjectMeta,
+    Pod,
+    PodSpec,
+    Time,
+)
+from rules.facts import EVICT_ONLY_ANNOTATION, LivePod, PodToEvict
+from rules.policies import AnyPolicy
+
+_MAX_ANNOTATION_LENGTH: Final = 256
+"""Longer values are cut, because thousands of pods are cached and one value can have 256 KiB."""
+
+
+class _Spec(Protocol):
+    @property
+    def node_name(self) -> str: ...
+    @property
+    def restart_policy(self) -> str: ...
+    @property
+    def init_containers(self) -> Sequence[ContainerSpec]: ...
+    @property
+    def eviction_responders(self) -> tuple[EvictionResponder, ...]: ...
+    @property
+    def scheduling_group(self) -> object: ...
+
+
+class _Status(Protocol):
+    @property
+    def phase(self) -> str: ...
+    @property
+    def start_time(self) -> Time | None: ...
+    @property
+    def is_ready(self) -> bool: ...
+    def is_initializing(self, init_containers: Sequence[ContainerSpec]) -> bool: ...
+
+
+class _DecodedPod(Protocol):
+    """What each decoder of pods must read."""
+
+    @property
+    def metadata(self) -> ObjectMeta: ...
+    @property
+    def spec(self) -> _Spec: ...
+    @property
+    def status(self) -> _Status: ...
+
+
+class ObservedPod(ExtendedTuple, PodToEvict):
+    """A pod to evict, with what else a policy's ``wait`` must know."""
+
+    is_initializing: bool = False
+    """Whether it is Pending, but has started its work."""
+    is_serving: bool = False
+    """Whether it is a ready pod of a workload that ``keepAvailable`` can protect."""
+
+
+def live_pod(pod: _DecodedPod) -> LivePod:
+    return LivePod(
+        uid=pod.metadata.uid,
+        is_terminal=pod.status.phase in TERMINAL_PHASES,
+        is_grouped=pod.spec.scheduling_group is not None,
+        is_mirror=MIRROR_ANNOTATION in pod.metadata.annotations,
+        is_daemon=any(
+            each.controller and each.kind == "DaemonSet" for each in pod.metadata.owner_references
+        ),
+    )
+
+
+def observe_pod(pod: _DecodedPod) -> PodToEvict:
+    metadata, spec, status = pod.metadata, pod.spec, pod.status
+    annotations = metadata.annotations
+    responders = annotations.get(RESPONDERS_ANNOTATION)
+    declared = {} if responders is None else {RESPONDERS_ANNOTATION: responders}
+    target = PodToEvict(
+        live_pod(pod),
+        Pod(
+            metadata=ObjectMeta(annotations=declared),
+            spec=PodSpec(eviction_responders=spec.eviction_responders),
+        ),
+        node=spec.node_name,
+        is_terminating=metadata.deletion_timestamp is not None,
+        is_pending=status.phase == "Pending",
+        is_evict_only=EVICT_ONLY_ANNOTATION in annotations,
+        labels=metadata.labels,
+        annotations={key: value[:_MAX_ANNOTATION_LENGTH] for key, value in annotations.items()},
+        created=metadata.creation_timestamp or ZERO,
+        start_time=status.start_time,
+    )
+    is_initializing = status.is_initializing(spec.init_containers)
+    workload = workload_of(metadata.owner_references, metadata.labels, annotations)
+    is_serving = is_service(workload, spec.restart_policy) and status.is_ready
+    return ObservedPod.extend(
+        target, is_initializing=is_initializing, is_serving=is_serving and not is_initializing
+    )
+
+
+def is_at_work(pod: PodToEvict) -> bool:
+    is_initializing = isinstance(pod, ObservedPod) and pod.is_initializing
+    return pod.is_running or (is_initializing and not pod.is_terminating)
+
+
+def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | None:
+    """Return the planner's view of a pod, or None if it has no work to protect."""
+    if not is_at_work(pod):
+        return None
+    return WaitingPod(
+        pod.created,
+        pod.labels,
+        policies,
+        annotations=pod.annotations,
+        start_time=pod.start_time,
+        workload="its workload" if isinstance(pod, ObservedPod) and pod.is_serving else "",
+    )

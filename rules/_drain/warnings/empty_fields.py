@@ -1,0 +1,40 @@
+"""Finds the fields that a policy's author left empty. A decoded policy shows them as absent."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from rules._model_parts.field_validation import fields_of
+from rules.api import ApiType
+from rules.decode import Encoded, decode, load
+from rules.field import Path
+from rules.policies import AnyPolicy, ClusterResponderPolicySpec
+
+_SPEC: Final = Path("spec")
+
+
+class StoredPolicy(NamedTuple):
+    policy: AnyPolicy
+    empty_fields: frozenset[Path]
+
+
+def read_stored_policy(model: type[AnyPolicy], document: Encoded) -> StoredPolicy:
+    """Decode a policy, which may be invalid. Raises DecodeError."""
+    policy: AnyPolicy = decode(model, document)
+    return StoredPolicy(policy, find_empty_fields(document))
+
+
+def find_empty_fields(policy: Encoded) -> frozenset[Path]:
+    """Return the fields of a policy's spec that are false, "", [] or {}. Raises DecodeError."""
+    document = policy if isinstance(policy, Mapping) else load(bytes(policy))
+    return frozenset(_walk(ClusterResponderPolicySpec, document.get("spec"), _SPEC))
+
+
+def _walk(model: type[ApiType] | None, value: Any, path: Path) -> Iterator[Path]:
+    if value is not None and not value:
+        yield path
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _walk(model, item, path.at(index))
+    elif model is not None and isinstance(value, Mapping):
+        for field in fields_of(model):
+            yield from _walk(field.model, value.get(field.name), path.child(field.name))

@@ -1,0 +1,1 @@
+"""Parts that several models share, and the code that walks any model's fields."""

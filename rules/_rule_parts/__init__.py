@@ -1,0 +1,1 @@
+"""What guards, mutations and their settings are built from, besides :mod:`rules.rule`."""

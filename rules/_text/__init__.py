@@ -1,0 +1,1 @@
+"""Names, timestamps, durations and text for display. Nothing here knows the API."""
