@@ -5,8 +5,8 @@ One key in ``keys`` names the controller's Lease. Several keys are only places t
 
 from collections.abc import Sequence
 
-from cli._lease.pause import pause_controllers, resume_controllers
-from cli._lease.search import search_leases
+from cli._running_controller.pause import pause_controllers, resume_controllers
+from cli._running_controller.search import search_leases
 from cli.status.leadership import Leadership
 from cluster.client import Cluster, Document
 from cluster.key import Key

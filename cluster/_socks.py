@@ -11,7 +11,7 @@ from aiohttp.connector import Connection
 from aiohttp.tracing import Trace
 from yarl import URL
 
-from cluster._proxy import SOCKS_SCHEMES
+from cluster._chosen_proxy import SOCKS_SCHEMES
 
 _DEFAULT_PORT: Final = 1080
 

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 import structlog
 
-from cluster._proxy import Proxy, choose_proxy
+from cluster._chosen_proxy import Proxy, choose_proxy
 from cluster.connections import TlsSettings, tls_context
 from cluster.kubeconfig import (
     IN_POD,

@@ -22,7 +22,7 @@ from cluster.resources import (
     Resource,
 )
 from cluster.server_time import ServerTime
-from rules._drain.disruption.availability import PodCondition, is_ready
+from rules._drain.disruption.workload_protection import PodCondition, is_ready
 from rules._drain.hold.conditions import ContainerSpec, StatusWithInitContainers
 from rules._drain.hold.pod_view import live_pod, observe_pod
 from rules._model_parts.pod_parts import ScheduledPodSpec

@@ -15,8 +15,8 @@ from cachetools import TTLCache
 
 from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HoldStore
-from rules._drain.disruption.availability import EVICTION_TIME
 from rules._drain.disruption.pdbs import READY
+from rules._drain.disruption.workload_protection import EVICTION_TIME
 from rules._drain.hold.record import Phase, is_recent
 from rules._drain.node import NodeDrainState
 from rules._lifecycle.states import condition_of

@@ -4,8 +4,8 @@ from typing import Final
 
 import click
 
-from cli._lease.choice import lease_name
-from cli._lease.leader import PATIENCE_SECONDS, wait_for_leader
+from cli._running_controller.choice import lease_name
+from cli._running_controller.leader import PATIENCE_SECONDS, wait_for_leader
 from cli.clients import ClusterOptions, connect, run
 from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseHolderOptions

@@ -4,9 +4,9 @@ from typing import Annotated, Final
 
 import click
 
-from cli._lease.choice import FoundLeases, lease_name
-from cli._lease.pause import LeaseChange, pause_controllers, wait_for_renewal
-from cli._lease.search import search_leases
+from cli._running_controller.choice import FoundLeases, lease_name
+from cli._running_controller.pause import LeaseChange, pause_controllers, wait_for_renewal
+from cli._running_controller.search import search_leases
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.clients import ClusterOptions, connect, run
 from cli.exits import CLEAN, VIOLATIONS

@@ -4,9 +4,9 @@ from typing import Final
 
 import click
 
-from cli._lease.choice import FoundLeases, lease_name
-from cli._lease.pause import LeaseChange, resume_controllers
-from cli._lease.search import search_leases
+from cli._running_controller.choice import FoundLeases, lease_name
+from cli._running_controller.pause import LeaseChange, resume_controllers
+from cli._running_controller.search import search_leases
 from cli.clients import ClusterOptions, connect, run
 from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseOptions

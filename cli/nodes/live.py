@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import click
 
-from cli._lease.search import search_leases
+from cli._running_controller.search import search_leases
 from cli.clients import connect, explain_failure, run
 from cli.exits import ClusterError, InputError
 from cli.nodes.reading import ClusterState, ClusterStateBuilder

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from prometheus_client import Counter
 
-from cli._lease.search import refresh_leases, search_leases
 from cli._missing_api import MISSING_API
+from cli._running_controller.search import refresh_leases, search_leases
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status._summary import HELD_PODS, with_unlisted
@@ -28,7 +28,7 @@ from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded, decode
 
 if TYPE_CHECKING:
-    from cli._lease.choice import FoundLeases
+    from cli._running_controller.choice import FoundLeases
     from cli.status.leadership import Leadership
 
 ValueT = TypeVar("ValueT")

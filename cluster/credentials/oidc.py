@@ -20,7 +20,7 @@ import aiohttp
 import structlog
 
 from cluster import clock
-from cluster._proxy import choose_proxy
+from cluster._chosen_proxy import choose_proxy
 from cluster.connections import TlsSettings, make_connector, tls_context
 from cluster.files.content import read_file
 from cluster.kubeconfig import ConfigurationError, Settings

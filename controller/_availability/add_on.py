@@ -47,10 +47,14 @@ from controller.wait._workloads import (
     template_of,
     workload_key,
 )
-from rules._drain.disruption.availability import Protection, opts_out_of_surge
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.virtual_clusters import host_owner_of
-from rules._drain.hold.availability import (
+from rules._drain.disruption.workload_protection import Protection, opts_out_of_surge
+from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
+from rules._drain.hold.phases import HoldInputs
+from rules._drain.hold.record import LAPSE_TIME, EvictionHold, is_recent
+from rules._drain.hold.responders import started_responders
+from rules._drain.hold.workload_answer import (
     WorkloadAnswer,
     availability_limit,
     concerns_workload,
@@ -58,10 +62,6 @@ from rules._drain.hold.availability import (
     record_replacement,
     wants_turn,
 )
-from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
-from rules._drain.hold.phases import HoldInputs
-from rules._drain.hold.record import LAPSE_TIME, EvictionHold, is_recent
-from rules._drain.hold.responders import started_responders
 from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER
 

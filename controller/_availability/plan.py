@@ -7,15 +7,15 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.wait._turns import WorkloadState, WorkloadTurn
-from rules._drain.disruption.availability import (
+from rules._drain.disruption.workload_protection import (
     Protection,
     choose_protection,
     free_places,
     max_unavailable,
     replaces_early,
 )
-from rules._drain.hold.availability import WorkloadAnswer
 from rules._drain.hold.record import CLOCK_ERROR
+from rules._drain.hold.workload_answer import WorkloadAnswer
 
 _PAIR: Final = 2
 _AWAITS_EVICTION: Final = "a replacement is ready, and the pod awaits its eviction"

@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 from cluster.key import Key
 from controller.wait._workloads import CachedPod
 from rules._drain.disruption.virtual_clusters import HOST_OWNER_KIND, parse_virtual_workload
-from rules._drain.hold.availability import record_replacement
 from rules._drain.hold.record import EvictionHold
+from rules._drain.hold.workload_answer import record_replacement
 from rules.api import TERMINAL_PHASES
 
 _KEPT_NAME_LENGTH: Final = 52

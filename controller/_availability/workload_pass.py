@@ -8,9 +8,9 @@ from controller._availability.plan import Workload
 from controller.wait._turns import WorkloadTurn
 from controller.wait._workloads import CachedPod
 from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.hold.availability import WorkloadAnswer, needs_fresh_facts
 from rules._drain.hold.phases import HoldInputs
 from rules._drain.hold.record import EvictionHold
+from rules._drain.hold.workload_answer import WorkloadAnswer, needs_fresh_facts
 
 
 class HeldPod(NamedTuple):

@@ -26,9 +26,9 @@ from controller.eviction.planning.snapshot import (
     TargetPodStatus,
 )
 from rules._compat.extended_tuple import ExtendedTuple
-from rules._drain.disruption.availability import PodCondition, is_ready, is_service
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.slots import workload_of
+from rules._drain.disruption.workload_protection import PodCondition, is_ready, is_service
 from rules._drain.hold.requests import has_old_hold
 from rules._lifecycle.request_metadata import CACHED_ANNOTATIONS, wants_eviction
 from rules._model_parts.pod_parts import BasePodMeta

@@ -11,10 +11,10 @@ from controller.gate.queue_inputs import cached_target_pod, to_eviction_candidat
 from controller.gate.queue_planning import GateRequestUpdate, QueueAction, QueueSnapshot
 from rules._drain.disruption.slots import find_blocker
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
-from rules._drain.hold.availability import concerns_workload
 from rules._drain.hold.record import EvictionHold, is_recent
 from rules._drain.hold.requests import awaits_responders
 from rules._drain.hold.responders import has_surge_ended
+from rules._drain.hold.workload_answer import concerns_workload
 from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     GATE_REQUESTER,

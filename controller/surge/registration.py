@@ -16,7 +16,7 @@ from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES
 from controller.eviction.ownership import MANAGER
-from rules._drain.disruption.availability import SURGE
+from rules._drain.disruption.workload_protection import SURGE
 from rules.policies import POLICY_API_VERSION
 
 NAME: Final = SURGE.name

@@ -9,7 +9,7 @@ from cachetools import TTLCache
 from cluster.key import Key
 from cluster.store import Entry, Store
 from controller.eviction.caches import PodCacheEntry
-from rules._drain.disruption.availability import counts_as_replica
+from rules._drain.disruption.workload_protection import counts_as_replica
 from rules.api import TERMINAL_PHASES
 
 CachedPod: TypeAlias = Entry[PodCacheEntry]

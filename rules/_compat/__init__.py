@@ -144,6 +144,7 @@ ALIASES: dict[str, str] = {
 
 # Private names in the pickles of released classes.
 ALIASES |= {
+    "rules._disruption.availability": "rules._drain.disruption.workload_protection",
     "rules._hold": "rules._drain.hold",
     "rules._wait": "rules._drain.wait",
     "rules._disruption": "rules._drain.disruption",

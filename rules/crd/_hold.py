@@ -14,7 +14,7 @@ from rules._drain.hold.record import (
     WorkloadStatus,
 )
 from rules.api import ApiType
-from rules.crd._column import AGE_COLUMN, column
+from rules.crd._column_builder import AGE_COLUMN, column
 
 HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
     EvictionHold: {

@@ -4,7 +4,7 @@ from typing import Final
 
 from rules._drain.warnings.policy_status import EFFECTIVE
 from rules.api import ConditionType, Intent, ResponderState
-from rules.crd._column import AGE_COLUMN, column
+from rules.crd._column_builder import AGE_COLUMN, column
 
 _FAILED: Final = f'.status.conditions[?(@.type=="{ConditionType.FAILED}")]'
 _REPORT: Final = ".status.responders[0]"

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cli._lease import pause
+from cli._running_controller import pause
 from cluster.controller_lease import PAUSED
 from cluster.key import Key
 from cluster.leader_election import format_micro_time

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._lease.choice import FoundLeases, is_controller_lease, registered_lease
-from cli._lease.search import refresh_leases, search_leases
+from cli._running_controller.choice import FoundLeases, is_controller_lease, registered_lease
+from cli._running_controller.search import refresh_leases, search_leases
 from cluster.client import Page
 from cluster.controller_lease import PAUSED
 from cluster.failures import NotFound, ServerFailure

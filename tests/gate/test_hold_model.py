@@ -22,8 +22,8 @@ from controller.surge import plan as surge_plan
 from controller.surge._karpenter import marker
 from controller.surge._removal import RemovalChecker
 from controller.surge.model import Deployment
-from rules._drain.hold import availability as product_availability
 from rules._drain.hold import clock as product_clock
+from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait
 from rules._drain.hold.node import NodeState
 from tests.gate import (

@@ -2,7 +2,8 @@
 
 import pytest
 
-from rules._drain.disruption.availability import (
+from rules._drain.disruption.slots import workload_of
+from rules._drain.disruption.workload_protection import (
     PodCondition,
     Protection,
     can_surge,
@@ -14,8 +15,12 @@ from rules._drain.disruption.availability import (
     max_unavailable,
     opts_out_of_surge,
 )
-from rules._drain.disruption.slots import workload_of
-from rules._drain.hold.availability import (
+from rules._drain.hold.node import DELETED_NODE
+from rules._drain.hold.phases import Attempt, Step, decide_hold, record_attempt, rests_on_pdb
+from rules._drain.hold.pod_view import ObservedPod, waiting_pod
+from rules._drain.hold.record import Phase, WorkloadStatus
+from rules._drain.hold.review import Observation, review_hold
+from rules._drain.hold.workload_answer import (
     WorkloadAnswer,
     availability_limit,
     concerns_workload,
@@ -24,11 +29,6 @@ from rules._drain.hold.availability import (
     record_replacement,
     wants_turn,
 )
-from rules._drain.hold.node import DELETED_NODE
-from rules._drain.hold.phases import Attempt, Step, decide_hold, record_attempt, rests_on_pdb
-from rules._drain.hold.pod_view import ObservedPod, waiting_pod
-from rules._drain.hold.record import Phase, WorkloadStatus
-from rules._drain.hold.review import Observation, review_hold
 from rules.api import OwnerReference, Pod
 from rules.decode import decode_model
 from rules.facts import LivePod, PodToEvict

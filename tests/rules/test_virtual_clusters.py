@@ -4,17 +4,17 @@ import json
 
 import pytest
 
-from rules._drain.disruption.availability import (
-    can_surge,
-    has_pod_template,
-    is_service,
-    replaces_early,
-)
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.virtual_clusters import (
     NAMESPACE_LABEL,
     OWNERS_ANNOTATION,
     host_owner_of,
+)
+from rules._drain.disruption.workload_protection import (
+    can_surge,
+    has_pod_template,
+    is_service,
+    replaces_early,
 )
 from rules.api import OwnerReference
 

@@ -7,7 +7,7 @@ import pytest
 from controller._availability.plan import Applicant, Replica, Workload, plan_answers
 from controller.eviction.planning._policy_responders import policy_responders
 from controller.wait._turns import WorkloadTurn
-from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.rules.test_availability import KEEP, WEB
 from tests.rules.test_holds import policy

@@ -28,7 +28,7 @@ from cluster.client import Cluster
 from cluster.facts import ClusterLookupError
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from rules._drain.disruption.availability import SURGE
+from rules._drain.disruption.workload_protection import SURGE
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.node import NodeState
 from rules._drain.hold.phases import HoldInputs, decide_hold, rests_on_pdb

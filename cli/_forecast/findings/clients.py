@@ -7,8 +7,8 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.objects.pods import Container, DrainedPod
 from cli._forecast.objects.services import Service, ServicePort
 from cli._forecast.prediction.forecast import Forecast
-from rules._drain.disruption.availability import is_service
 from rules._drain.disruption.selector_index import SelectorIndex
+from rules._drain.disruption.workload_protection import is_service
 from rules.policies import LabelSelector
 
 FINDINGS: Final = Findings()

@@ -9,7 +9,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.nodes import QueueTime, longest_drain, queue_times
 from cli._forecast.prediction.platform_drains import node_drains
 from cli._forecast.prediction.platforms import Platform
-from cli._forecast.preflight.availability import keeps_available
+from cli._forecast.preflight.predicted_protection import keeps_available
 from rules._drain.hold.limits import longest_wait
 from rules._text.times import format_duration
 

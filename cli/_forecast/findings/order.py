@@ -13,10 +13,10 @@ from cli._forecast.prediction.platform_drains import NodeDrain, node_drains
 from cli._forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli._forecast.prediction.replicas import node_bound_workloads
 from cli._forecast.prediction.volume_ties import find_unseen_ties
-from cli._forecast.preflight.availability import keeps_available, predict_protection
 from cli._forecast.preflight.order import GOES_LAST, describe_last_place, is_held_for_itself
+from cli._forecast.preflight.predicted_protection import keeps_available, predict_protection
 from cluster.key import Key
-from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.workload_protection import Protection
 from rules._text.times import format_duration
 
 _HELD_FIRST: Final = "cordon the node, and run 'usher evict' for the held pods before you drain it"

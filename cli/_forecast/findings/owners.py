@@ -7,8 +7,8 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
-from rules._drain.disruption.availability import has_pod_template
 from rules._drain.disruption.virtual_clusters import HOST_OWNER_KIND, OWNERS_ANNOTATION
+from rules._drain.disruption.workload_protection import has_pod_template
 
 FINDINGS: Final = Findings()
 

@@ -8,7 +8,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
 from cli._forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
-from rules._drain.disruption.availability import SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
 from rules.api import MAX_POD_RESPONDERS

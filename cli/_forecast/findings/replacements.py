@@ -10,9 +10,9 @@ from cli._forecast.prediction.nodes import longest_drain, pods_by_node
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.pods import PodForecast, subject_of
 from cli._forecast.prediction.switchovers import StuckSwitchover
-from cli._forecast.preflight.availability import keeps_available
 from cli._forecast.preflight.closed_pdbs import why_unscheduled
 from cli._forecast.preflight.operators import Operator, known_operator
+from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 from cli._forecast.scheduling.needs import NodeNeed
 from cli._forecast.scheduling.replacements import Shortage

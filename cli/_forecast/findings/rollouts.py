@@ -11,10 +11,10 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
-from cli._forecast.preflight.availability import keeps_available
+from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from cluster.key import Key
-from rules._drain.disruption.availability import EVICTION_TIME, replaces_early
+from rules._drain.disruption.workload_protection import EVICTION_TIME, replaces_early
 
 FINDINGS: Final = Findings()
 

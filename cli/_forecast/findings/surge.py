@@ -7,8 +7,8 @@ from typing import Final
 from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platforms import KARPENTER
-from rules._drain.disruption.availability import can_surge
 from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
+from rules._drain.disruption.workload_protection import can_surge
 from rules.policies import SURGE_RESPONDER
 
 _REMEDIES: Final = {

@@ -9,14 +9,14 @@ from collections.abc import Iterator, Sequence
 
 from cli._forecast.prediction.outcome import Outcome, worst_outcome
 from cli._forecast.prediction.pods import PodForecast
-from cli._forecast.preflight.availability import (
+from cli._forecast.preflight.predicted_protection import (
     keeps_available,
     predict_free_places,
     predict_protection,
 )
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.workload_protection import Protection
 
 
 def with_certain_delays(

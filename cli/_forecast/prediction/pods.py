@@ -12,13 +12,13 @@ from cli._forecast.objects.hold_storage import StorageFault
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.outcome import Outcome, Protection
 from cli._forecast.prediction.unready import Recoveries
-from cli._forecast.preflight.availability import keeps_available
 from cli._forecast.preflight.check import DrainEffect, PreflightContext
+from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.results import PreflightResult, check_pod
 from cli._forecast.preflight.waits import gets_surge, selecting_policies
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
 from cluster._registration.probe import Probe
-from rules._drain.disruption.availability import is_service
+from rules._drain.disruption.workload_protection import is_service
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy
 

@@ -14,7 +14,7 @@ from cli._forecast.prediction.strandings import Stranding
 from cli._forecast.state import ClusterState
 from cluster.key import Key
 from cluster.resources import Resource
-from rules._drain.disruption.availability import is_service
+from rules._drain.disruption.workload_protection import is_service
 from rules.api import ApiType, ObjectMeta
 
 ROLLOUTS: Final = Resource("argoproj.io", "v1alpha1", "rollouts")

@@ -22,7 +22,6 @@ from cli._forecast.scheduling.pools import ZONE_LABEL, Pool, upgrade_pool
 from cli._forecast.scheduling.replacements import Drain, Shortage
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._drain.disruption.availability import can_surge
 from rules._drain.disruption.pdb_outlook import is_healthy
 from rules._drain.disruption.pdbs import (
     BudgetStatus,
@@ -31,6 +30,7 @@ from rules._drain.disruption.pdbs import (
     pdbs_for_pod,
 )
 from rules._drain.disruption.selector_index import SelectorIndex
+from rules._drain.disruption.workload_protection import can_surge
 
 
 class Stranding(NamedTuple):

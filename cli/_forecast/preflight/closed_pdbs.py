@@ -8,8 +8,8 @@ from msgspec import structs
 
 from cli._forecast.objects.pdb_index import pdb_index, pdb_key, selecting_pdbs
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.availability import with_tied_pods, with_workload_sizes
 from cli._forecast.preflight.check import PreflightContext
+from cli._forecast.preflight.predicted_protection import with_tied_pods, with_workload_sizes
 from cli._forecast.preflight.workloads import WorkloadObjects, with_workloads
 from cluster.key import Key
 from rules._drain.disruption.pdb_outlook import is_healthy, is_primary, recount

@@ -4,18 +4,18 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
-from cli._forecast.preflight.availability import (
+from cli._forecast.preflight.check import DrainEffect, PreflightContext
+from cli._forecast.preflight.predicted_protection import (
     is_serving,
     keeps_available,
     predict_free_places,
     predict_protection,
 )
-from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.results import PreflightFinding, PreflightResult
 from cli._forecast.preflight.upstream import why_request_skips_wait
 from cli._forecast.preflight.waits import PodWait, selecting_policies
 from cluster.key import Key
-from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.order import HeldNeighbor, awaited_neighbors, extends_wait
 from rules._text.times import ZERO, format_duration
 from rules.policies import WAIT_RESPONDER

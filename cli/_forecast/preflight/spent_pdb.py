@@ -11,10 +11,10 @@ from cli._forecast.preflight.operators import (
     find_operator,
 )
 from cli._forecast.preflight.waits import gets_surge
-from rules._drain.disruption.availability import can_surge
 from rules._drain.disruption.pdb_counts import NO_HEALTHY_POD, describe_counts
 from rules._drain.disruption.pdbs import DisruptionBudget, find_pdb_denial
 from rules._drain.disruption.slots import EvictionCandidate, find_blocker
+from rules._drain.disruption.workload_protection import can_surge
 from rules.policies import SURGE_RESPONDER
 
 NEW_NODE_REMEDY: Final = "add a node that fits that pod, or uncordon one"

@@ -5,9 +5,9 @@ from datetime import timedelta
 from typing import NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.availability import keeps_available, predict_protection
 from cli._forecast.preflight.check import PreflightContext
-from rules._drain.disruption.availability import Protection
+from cli._forecast.preflight.predicted_protection import keeps_available, predict_protection
+from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.limits import WaitDecision, longest_wait
 from rules._drain.hold.node import NodeState

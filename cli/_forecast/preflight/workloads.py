@@ -23,7 +23,6 @@ from controller.surge.deployments import (
 )
 from controller.surge.model import Deployment, PodToReplace
 from controller.surge.plan import plan
-from rules._drain.disruption.availability import can_surge, opts_out_of_surge
 from rules._drain.disruption.surge import (
     DEFAULT_SURGE_TIMEOUT,
     Claim,
@@ -31,6 +30,7 @@ from rules._drain.disruption.surge import (
     find_surge_obstacle,
     is_exclusive,
 )
+from rules._drain.disruption.workload_protection import can_surge, opts_out_of_surge
 from rules.api import ObjectMeta
 from rules.decode import decode_model
 

@@ -15,8 +15,8 @@ from cli._forecast.prediction.replicas import (
     active_revisions,
     has_release_in_progress,
 )
-from cli._forecast.preflight.availability import keeps_available
 from cli._forecast.preflight.check import PreflightContext
+from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.results import responders_that_reported
 from cli._forecast.reading.preflight import list_holds, list_namespace_labels, list_policies
 from cli._forecast.reading.registration import read_missing_policies, read_registration
@@ -24,7 +24,7 @@ from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
-from cli._lease.search import search_leases
+from cli._running_controller.search import search_leases
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status.leadership import Leadership

@@ -9,9 +9,9 @@ from typing import Final, NamedTuple, Protocol, TypeVar
 
 from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.availability import is_serving, keeps_available
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.closed_pdbs import with_all_pods
+from cli._forecast.preflight.predicted_protection import is_serving, keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from cli._forecast.preflight.workloads import WorkloadObjects, volumes_by_claim
 from cli.drain.targets import list_pods

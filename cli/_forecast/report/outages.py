@@ -6,12 +6,12 @@ from typing import Final
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.pods import PodForecast, is_kept_by_pdb
-from cli._forecast.preflight.availability import keeps_available, predict_protection
+from cli._forecast.preflight.predicted_protection import keeps_available, predict_protection
 from cli._forecast.preflight.workloads import can_add_replica
 from cli._forecast.report.model import Outage, OutageRemedy
 from cluster.key import Key
-from rules._drain.disruption.availability import Protection, can_surge, opts_out_of_surge
 from rules._drain.disruption.surge import ObstacleReason
+from rules._drain.disruption.workload_protection import Protection, can_surge, opts_out_of_surge
 
 _LACKS_ROOM: Final = (ObstacleReason.QUOTA, ObstacleReason.PLACEMENT)
 

@@ -19,7 +19,7 @@ from cli._forecast.report.model import (
     Verdict,
     WorkloadReport,
 )
-from rules._drain.disruption.availability import SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._text.texts import pluralize, printable
 from rules._text.times import format_duration
 

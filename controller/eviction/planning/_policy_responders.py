@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
-from rules._drain.disruption.availability import SURGE, can_surge
+from rules._drain.disruption.workload_protection import SURGE, can_surge
 from rules._lifecycle.current_eviction import has_ended
 from rules._lifecycle.request_metadata import GATE_REQUESTER, wants_eviction
 from rules.api import MAX_POD_RESPONDERS, MAX_PRIORITY, EvictionResponder, PodReference

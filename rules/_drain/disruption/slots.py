@@ -20,7 +20,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
-from rules._drain.disruption.availability import WORKERS_KIND
 from rules._drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._drain.disruption.pdb_outlook import (
     UNBLOCK_ANNOTATION,
@@ -43,6 +42,7 @@ from rules._drain.disruption.virtual_clusters import (
     virtual_controller,
     virtual_labels,
 )
+from rules._drain.disruption.workload_protection import WORKERS_KIND
 from rules.api import OwnerReference
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 

@@ -244,7 +244,7 @@ def note_inputs(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Evicti
             return None if inputs.has_probes else False  # see rules._drain.hold.probes
         if (clock.policy, clock.condition) not in unmet:
             return True
-        # Only the leader knows whether the workload has room; see rules._drain.hold.availability.
+        # Only the leader knows whether the workload has room; see workload_answer.py.
         return None if clock.is_availability and hold.status.workload.takes_turns else False
 
     if inputs.node.is_known:

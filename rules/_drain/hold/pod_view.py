@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import Final, Protocol
 
 from rules._compat.extended_tuple import ExtendedTuple
-from rules._drain.disruption.availability import is_service
 from rules._drain.disruption.slots import workload_of
+from rules._drain.disruption.workload_protection import is_service
 from rules._drain.hold.conditions import ContainerSpec
 from rules._drain.wait.condition import WaitingPod
 from rules._text.times import ZERO

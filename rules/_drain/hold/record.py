@@ -10,7 +10,7 @@ from typing import Annotated, Any, Final
 
 from msgspec.structs import replace
 
-from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.workload_protection import Protection
 from rules._text.times import ZERO
 from rules.api import ApiType, Int32, ObjectMeta, PodReference, Time
 from rules.constraints import Immutable, Required
@@ -112,7 +112,7 @@ class LastPlace(ApiType):
 
 
 class WorkloadStatus(ApiType):
-    """The leader's answer for ``keepAvailable``. See :mod:`rules._drain.hold.availability`."""
+    """The leader's answer for ``keepAvailable``. See :mod:`rules._drain.hold.workload_answer`."""
 
     name: str = ""
     protection: str = ""

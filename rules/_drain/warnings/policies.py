@@ -8,7 +8,7 @@ from datetime import timedelta
 from difflib import get_close_matches
 from typing import Any, Final
 
-from rules._drain.disruption.availability import SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.windows import longest_gap
 from rules._drain.warnings.slips import find_slips
 from rules._lifecycle.states import sort_responders

@@ -6,8 +6,8 @@ import pytest
 
 from cli._forecast.objects.hold_storage import HoldStorage
 from cli._forecast.prediction.replicas import Rollout, active_revisions, has_release_in_progress
-from cli._forecast.preflight.availability import with_workload_sizes
 from cli._forecast.preflight.order import with_last_places
+from cli._forecast.preflight.predicted_protection import with_workload_sizes
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model

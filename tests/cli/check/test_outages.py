@@ -10,7 +10,7 @@ from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cluster._registration.probe import GateAnswer, Probe
 from cluster._upstream import UpstreamState
-from rules._drain.disruption.availability import SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.test_hangs import deployment
 from tests.cli.check.test_report import printed

@@ -5,7 +5,7 @@ import pytest
 from cli._forecast.objects.quotas import ResourceQuota, usage
 from cli._forecast.report.building import build_report
 from controller.surge.deployments import DeploymentObject
-from rules._drain.disruption.availability import SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
 from tests.cli.check.realistic import claim
 from tests.cli.check.test_hangs import disk

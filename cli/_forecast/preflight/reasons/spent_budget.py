@@ -37,10 +37,10 @@ from cli._forecast.preflight.spent_pdb import (
     is_always_closed,
 )
 from cli._forecast.preflight.workloads import can_add_replica
-from rules._drain.disruption.availability import is_service, opts_out_of_surge
 from rules._drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.workload_protection import is_service, opts_out_of_surge
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

@@ -6,7 +6,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
 
-from cli._lease.choice import FoundLeases, lease_name
+from cli._running_controller.choice import FoundLeases, lease_name
 from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
 from cluster._denials import is_from_other_rule

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._drain.disruption.availability import Protection
+from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.clock import note_conditions, reset_clocks, without_clocks
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.phases import HoldInputs, decide_hold, note_inputs

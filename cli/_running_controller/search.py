@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from cli._lease.choice import FoundLeases, is_controller_lease, registered_lease
+from cli._running_controller.choice import FoundLeases, is_controller_lease, registered_lease
 from cluster._reads import get_or_none, if_permitted
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Forbidden

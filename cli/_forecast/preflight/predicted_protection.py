@@ -9,7 +9,9 @@ from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
-from rules._drain.disruption.availability import (
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.ties import is_tied
+from rules._drain.disruption.workload_protection import (
     Protection,
     choose_protection,
     counts_as_replica,
@@ -17,8 +19,6 @@ from rules._drain.disruption.availability import (
     is_service,
     opts_out_of_surge,
 )
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.disruption.ties import is_tied
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.record import ConditionKind
 from rules.policies import AnyPolicy
