@@ -6,11 +6,10 @@ from typing import Final
 
 from cli._forecast.objects.autoscalers import NodeAutoscalers
 from cli._forecast.objects.hold_storage import HoldStorage
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.objects.services import Service
-from cli._forecast.objects.storage import Storage
+from cli._forecast.objects.storage import PersistentVolume, Storage
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.templates import Templates
 from cli._forecast.preflight.workloads import WorkloadObjects
@@ -21,6 +20,7 @@ from cluster._registration.probe import GateAnswer
 from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
+from rules._drain.node import Node
 from rules._rule_parts.installation import SYSTEM_NAMESPACES
 from rules.api import EvictionRequest
 from rules.field import Path
@@ -46,10 +46,10 @@ class ClusterState:
     """The missing permissions that only refine the report."""
     namespace: str = ""
     """The one to report, or "" for all. The pods of others can take a replacement's place."""
-    nodes: Sequence[ObjectWithSpec] = ()
+    nodes: Sequence[Node] = ()
     empty_fields: Mapping[str, frozenset[Path]] = field(default_factory=dict)
     """The fields that each policy's author left empty, by the policy's UID."""
-    volumes: Mapping[tuple[str, str], ObjectWithSpec] = field(default_factory=dict)
+    volumes: Mapping[tuple[str, str], PersistentVolume] = field(default_factory=dict)
     """The PersistentVolume of each claim, by the claim's namespace and name."""
     deployments: Sequence[DeploymentObject] = ()
     autoscalers: Sequence[AutoscalerObject] | None = None

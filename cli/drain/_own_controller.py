@@ -56,7 +56,7 @@ def _evicted_controller(leaving: Sequence[PreflightResult], forecast: Forecast) 
 
 def _leaves_no_node(forecast: Forecast) -> bool:
     """This holds even for a pod with constraints that the forecast does not evaluate."""
-    open_nodes = {n.metadata.name for n in forecast.state.nodes if not n.spec.get("unschedulable")}
+    open_nodes = {n.metadata.name for n in forecast.state.nodes if not n.spec.unschedulable}
     return open_nodes <= forecast.selection and not forecast.room.grown_pools
 
 

@@ -14,7 +14,8 @@ from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
 from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
-from rules._drain.node import NodeDrainState
+from rules._drain.node import Node, NodeDrainState
+from rules.decode import DecodeError, decode_model
 
 _CACHE_SECONDS: Final = 4.0
 """Less than kubectl's retry interval, because a reclaimed node may have only 30 seconds left."""
@@ -74,11 +75,14 @@ class NodeReader:
 
     async def _request(self, name: str) -> NodeState:
         try:
-            return node_state(await self._cluster.get(NODES, Key("", name)), self._reclaim_taints)
+            node = decode_model(Node, await self._cluster.get(NODES, Key("", name)))
         except NotFound:
             return DELETED_NODE
         except ClusterFailure as failure:
             return NodeState() if is_refusal_final(failure) else NodeState(read_error=str(failure))
+        except DecodeError as error:
+            return NodeState(read_error=str(error))
+        return node_state(node, self._reclaim_taints)
 
 
 def _shows_current_drain(read: _Read) -> bool:

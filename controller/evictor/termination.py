@@ -5,6 +5,8 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import NODES, PODS
+from rules._drain.node import Node
+from rules.decode import DecodeError, decode_model
 
 
 async def termination_cause(cluster: Cluster, key: Key) -> str:
@@ -13,7 +15,7 @@ async def termination_cause(cluster: Cluster, key: Key) -> str:
         pod = await cluster.get(PODS, key, is_cache_enough=True)
         node = pod["spec"].get("nodeName", "")
         causes = await _node_problems(cluster, node) if node else []
-    except ClusterFailure:
+    except (ClusterFailure, DecodeError):
         return ""  # the evictor's heartbeat must not depend on this diagnosis
     if finalizers := pod["metadata"].get("finalizers"):
         causes.append(f"it has the finalizer {', '.join(finalizers)}")
@@ -23,8 +25,6 @@ async def termination_cause(cluster: Cluster, key: Key) -> str:
 async def _node_problems(cluster: Cluster, name: str) -> list[str]:
     if (node := await get_or_none(cluster, NODES, Key("", name), is_cache_enough=True)) is None:
         return [f"node {name} no longer exists"]
-    return [
-        f"node {name} is {'not ready' if condition['status'] == 'False' else 'unreachable'}"
-        for condition in node.get("status", {}).get("conditions", ())
-        if condition["type"] == "Ready" and condition["status"] != "True"
-    ]
+    if (condition := decode_model(Node, node).not_ready) is None:
+        return []
+    return [f"node {name} is {'not ready' if condition.status == 'False' else 'unreachable'}"]

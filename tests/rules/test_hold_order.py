@@ -11,7 +11,7 @@ from rules._drain.hold.phases import decide_hold
 from rules._drain.hold.record import LastPlace, new_hold
 from rules._drain.hold.responders import has_surge_ended
 from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
-from rules._drain.node import NodeDrainState
+from rules._drain.node import Node, NodeDrainState
 from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules.api import Eviction, EvictionRequest, PodReference
 from rules.decode import decode_model
@@ -264,7 +264,7 @@ def test_pod_goes_last_if_its_node_cannot_be_read():
 )
 def test_pod_goes_last_under_a_taint_that_it_does_not_tolerate(taint, toleration, is_repelled):
     taint = {"key": "pool", "value": "old", "effect": "NoSchedule"} | taint
-    node = node_state({"spec": {"taints": [taint]}}, ())
+    node = node_state(decode_model(Node, {"spec": {"taints": [taint]}}), ())
     seen = serving(node=node, is_repelled=node.repels([toleration]))
     assert plan(ALONE, job(), seen=seen) == (AFTER_JOB if is_repelled else None)
     assert not called(seen).status.cordoned

@@ -22,7 +22,7 @@ from rules._drain.hold.probes import ProbeResult, needed_probes, record_probe
 from rules._drain.hold.record import RELEASE_ANNOTATION, Phase, is_recent, new_hold
 from rules._drain.hold.responders import has_disruption_started
 from rules._drain.hold.review import Observation, OpenRequests, review_hold
-from rules._drain.node import NodeDrainState
+from rules._drain.node import Node, NodeDrainState
 from rules._drain.wait.condition import WaitingPod
 from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction, Pod, PodReference
@@ -353,7 +353,7 @@ def node(taint="", status="True", **times):
     conditions = [{"type": "DiskPressure", "status": "False"}, {"type": "Ready", "status": status}]
     conditions[1] |= {name: format_time(at(minutes)) for name, minutes in times.items()}
     document = {"spec": {"taints": [{"key": taint}]}, "status": {"conditions": conditions}}
-    return node_state(document, RECLAIM_TAINTS)
+    return node_state(decode_model(Node, document), RECLAIM_TAINTS)
 
 
 @pytest.mark.parametrize(

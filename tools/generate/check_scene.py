@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pod_fields import decode_pod
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.services import Service
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.report.building import build_report
 from cli._forecast.report.model import Report
@@ -17,6 +17,7 @@ from cli.status.leadership import read_leader_status
 from cluster._registration.probe import GateAnswer, Probe
 from cluster._registration.webhooks import Webhook
 from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.node import Node
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
 from rules.policies import LabelRequirement, LabelSelector, ResponderPolicy
@@ -63,15 +64,15 @@ def pod(
     return decode_pod(document)
 
 
-def node(name: str, labels: dict[str, str] | None = None, **spec: Any) -> ObjectWithSpec:
+def node(name: str, labels: dict[str, str] | None = None, **spec: Any) -> Node:
     metadata = {"name": name, "labels": {HOSTNAME: name, **(labels or {})}}
-    return decode_model(ObjectWithSpec, {"metadata": metadata, "spec": spec})
+    return decode_model(Node, {"metadata": metadata, "spec": spec})
 
 
-def volume(zone: str) -> ObjectWithSpec:
+def volume(zone: str) -> PersistentVolume:
     """A PersistentVolume that only the nodes of ``zone`` can mount."""
     term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}
-    return ObjectWithSpec(spec={"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}})
+    return PersistentVolume(spec={"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}})
 
 
 def spread(app: str, key: str = HOSTNAME, **constraint: Any) -> dict[str, Any]:
@@ -127,7 +128,7 @@ def cluster(*objects: object, heard: Sequence[str] = (FAILOVER,), **changes: Any
     leadership = changes.pop("leadership", read_leader_status(LEASE, lease(), NOW))
     context = replace(context, settings=leadership.settings)
     state = ClusterState(context, pods, WEBHOOKS, GateAnswer(Probe.ANSWERED), leadership)
-    nodes = [each for each in objects if isinstance(each, ObjectWithSpec)]
+    nodes = [each for each in objects if isinstance(each, Node)]
     services = [each for each in objects if isinstance(each, Service)]
     return replace(state, nodes=nodes, services=services, **changes)
 

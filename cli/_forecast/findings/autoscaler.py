@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli._forecast.finding import Findings, Occurrence
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of
 from cli._forecast.prediction.pods import subject_of
@@ -15,11 +14,12 @@ from rules._drain.hold.autoscaler import (
     SCALE_DOWN_DISABLED,
     scale_down_remedy,
 )
+from rules._drain.node import Node
 
 FINDINGS: Final = Findings()
 
 
-def _unmanaged_nodes(forecast: Forecast) -> list[ObjectWithSpec]:
+def _unmanaged_nodes(forecast: Forecast) -> list[Node]:
     """Return the checked nodes, if it is known that no controller removes Usher's marks."""
     state, selection = forecast.state, forecast.selection
     if state.leadership is None:
@@ -59,7 +59,7 @@ def _leftover_taints(forecast: Forecast) -> Iterator[Occurrence]:
     Remedy: Run `kubectl taint node NAME usher.dev/scale-down-paused-`.
     """
     for node in _unmanaged_nodes(forecast):
-        if any(taint["key"] == PAUSE_TAINT_KEY for taint in node.spec.get("taints", ())):
+        if any(taint.key == PAUSE_TAINT_KEY for taint in node.spec.taints):
             yield Occurrence(
                 f"Node/{node.metadata.name}",
                 "is avoided by new pods, because no controller removes Usher's taint",

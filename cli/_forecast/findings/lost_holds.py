@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli._forecast.finding import Findings, Occurrence
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platform_drains import doubtful_holds
 from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of, find_skips
 from cli._forecast.prediction.pods import PodForecast
 from cli._forecast.scheduling.pools import EXPENDABLE_BELOW
+from rules._drain.node import Node
 
 _SPOT_LABELS: Final = {
     "karpenter.sh/capacity-type": "spot",
@@ -25,12 +25,12 @@ WITHOUT_USHER: Final = "app.kubernetes.io/part-of!=usher"
 FINDINGS: Final = Findings()
 
 
-def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, ObjectWithSpec]]:
+def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, Node]]:
     """Yield each pod that Usher can hold, with its node."""
     nodes = {node.metadata.name: node for node in forecast.state.nodes}
     for each in forecast.evictions:
         if each.result.total_timeout:
-            yield each, nodes.get(each.pod.spec.node_name, ObjectWithSpec())
+            yield each, nodes.get(each.pod.spec.node_name, Node())
 
 
 @FINDINGS.note("spot-node")

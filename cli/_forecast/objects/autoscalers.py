@@ -20,6 +20,7 @@ from cli._forecast.objects.fields import (
     find_gaps,
     no_bearing,
 )
+from rules._drain.node import Taint
 from rules._lifecycle.states import is_condition_true
 from rules.api import ApiType, Condition, ObjectMeta
 from rules.decode import decode_model
@@ -56,7 +57,7 @@ NODE_POOL_SPEC: Final[Table] = {
 
 
 class _NodeClaimSpec(ApiType):
-    taints: tuple[dict[str, Any], ...] = ()
+    taints: tuple[Taint, ...] = ()
     requirements: tuple[LabelRequirement, ...] = ()
 
 

@@ -1,9 +1,16 @@
-"""What decides whether a node can mount a pod's volumes, besides the PersistentVolumes."""
+"""What decides whether a node can mount a pod's volumes."""
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from rules._model_parts.pod_parts import StatusWithPhase
 from rules.api import ApiType, ObjectMeta
+
+
+class PersistentVolume(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    spec: dict[str, Any] = {}
+    status: StatusWithPhase = StatusWithPhase()
 
 
 class _Allocatable(ApiType):

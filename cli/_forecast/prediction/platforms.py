@@ -9,10 +9,10 @@ from datetime import timedelta
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.scheduling.constraints import tolerations_of
-from cli._forecast.scheduling.filters import Taint, is_tolerated
+from cli._forecast.scheduling.filters import is_tolerated
+from rules._drain.node import Node, Taint
 
 _KARPENTER_TAINT: Final = Taint("karpenter.sh/disrupted", "", "NoSchedule")
 _CRITICAL_CLASSES: Final = ("system-cluster-critical", "system-node-critical")
@@ -34,7 +34,7 @@ class Marker(NamedTuple):
     value: str = ""
     """The value that the label or annotation must have, if not any will do."""
 
-    def is_on(self, node: ObjectWithSpec) -> bool:
+    def is_on(self, node: Node) -> bool:
         if self.kind is MarkerKind.OS_IMAGE:
             return node.status.node_info.os_image.startswith(self.name)
         metadata = node.metadata
@@ -262,7 +262,7 @@ PLATFORMS: Final = (
 )
 
 
-def platforms_of(node: ObjectWithSpec) -> list[Platform]:
+def platforms_of(node: Node) -> list[Platform]:
     """Return all that can drain the node. Cluster API can manage a Talos node, for example."""
     found = [each for each in PLATFORMS if each.marker and each.marker.is_on(node)]
     if _EKS_AUTO_MODE in found:  # its nodes also have Karpenter's labels

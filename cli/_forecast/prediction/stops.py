@@ -32,10 +32,7 @@ def find_stops(state: ClusterState, pods: Sequence[DrainedPod]) -> Iterator[Stop
     for pod in (each for each in leaving if not each.has_ended):
         running[pod.spec.node_name].append(pod)
     not_ready = {
-        node.metadata.name: condition["status"]
-        for node in state.nodes
-        for condition in node.status.conditions
-        if condition["type"] == "Ready" and condition["status"] != "True"
+        node.metadata.name: node.not_ready.status for node in state.nodes if node.not_ready
     }
     for name in sorted(running.keys() & not_ready.keys()):
         # A kubelet that still reports may well finish deletions.

@@ -4,7 +4,6 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pdb_index import pdb_index, pdb_key, selecting_pdbs
 from cli._forecast.objects.pod_fields import DEFAULT_SCHEDULER
 from cli._forecast.objects.pods import DrainedPod
@@ -31,6 +30,7 @@ from rules._drain.disruption.pdbs import (
 )
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._drain.disruption.workload_protection import can_surge
+from rules._drain.node import Node
 
 
 class Stranding(NamedTuple):
@@ -111,9 +111,9 @@ def find_strandings(
     return found, RoomEstimate(victims, list(room.grown_pools), placement.pools.doubts, doubts)
 
 
-def _upgrades(nodes: Iterable[ObjectWithSpec], placement: Placement) -> dict[frozenset[str], Pool]:
+def _upgrades(nodes: Iterable[Node], placement: Placement) -> dict[frozenset[str], Pool]:
     """Return the node that a platform adds before it drains each of ``nodes`` alone."""
-    pools: defaultdict[tuple[Platform, str], list[ObjectWithSpec]] = defaultdict(list)
+    pools: defaultdict[tuple[Platform, str], list[Node]] = defaultdict(list)
     for node in nodes:
         match platforms_of(node):
             case [platform] if platform.surge_node and platform.marker:

@@ -30,7 +30,7 @@ def find_stuck_switchovers(
     members: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
     for pod in state.pods:
         members[pod.workload_key].append(pod)
-    cordoned = {node.metadata.name for node in state.nodes if node.spec.get("unschedulable")}
+    cordoned = {node.metadata.name for node in state.nodes if node.spec.unschedulable}
     found = {}
     for primary in (each for each in evictions if _waits_for_switchover(each, state)):
         others = (pod for pod in members[primary.pod.workload_key] if pod.key != primary.pod.key)

@@ -1,4 +1,4 @@
-"""Predict which pods go last on their node, by giving the controller's rules the predicted holds."""
+"""Predict which pods go last on their node, with the controller's own rules."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
 from rules._drain.disruption.pdbs import DisruptionBudget
@@ -48,7 +48,7 @@ def with_workload_sizes(context: PreflightContext, pods: Iterable[DrainedPod]) -
 def with_tied_pods(
     context: PreflightContext,
     pods: Iterable[DrainedPod],
-    volumes: Mapping[tuple[str, str], ObjectWithSpec],
+    volumes: Mapping[tuple[str, str], PersistentVolume],
 ) -> PreflightContext:
     """``volumes`` has the PersistentVolume of each claim, by the claim's namespace and name."""
     tied = set()

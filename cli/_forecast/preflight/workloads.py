@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from msgspec import to_builtins
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pdb_index import pdb_index, selecting_pdbs
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
 from controller.surge._claims import doubtful_claims
@@ -41,7 +41,7 @@ class WorkloadObjects(NamedTuple):
     deployments: Sequence[DeploymentObject] = ()
     autoscalers: Sequence[AutoscalerObject] | None = None
     """None if they are unknown."""
-    volumes: Mapping[tuple[str, str], ObjectWithSpec] = {}
+    volumes: Mapping[tuple[str, str], PersistentVolume] = {}
     """The PersistentVolume of each claim, by the claim's namespace and name."""
 
     def autoscalers_by_workload(self) -> dict[Key, AutoscalerObject]:
@@ -51,7 +51,9 @@ class WorkloadObjects(NamedTuple):
         }
 
 
-def volumes_by_claim(volumes: Iterable[ObjectWithSpec]) -> dict[tuple[str, str], ObjectWithSpec]:
+def volumes_by_claim(
+    volumes: Iterable[PersistentVolume],
+) -> dict[tuple[str, str], PersistentVolume]:
     """Several volumes can name one claim. The claim's ``volumeName`` is the one that is Bound."""
     found = {}
     for volume in sorted(volumes, key=lambda each: each.status.phase == "Bound"):
@@ -130,7 +132,7 @@ def _as_replica(pod: DrainedPod) -> ReplicaPod:
     return decode_model(ReplicaPod, to_builtins(document))
 
 
-def _as_claim(name: str, volume: ObjectWithSpec) -> Claim:
+def _as_claim(name: str, volume: PersistentVolume) -> Claim:
     return Claim(name, volume.spec.get("accessModes", ()), is_attached="nfs" not in volume.spec)
 
 

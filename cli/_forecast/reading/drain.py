@@ -8,7 +8,6 @@ from dataclasses import replace
 from itertools import chain
 from typing import Final, NamedTuple
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pdb_index import pdb_index, selecting_pdbs
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks
@@ -23,6 +22,7 @@ from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import NODES, PODS, VALIDATING_CONFIGURATIONS
+from rules._drain.node import Node
 from rules.decode import decode_model
 
 _SMALL_CLUSTER: Final = 3_000
@@ -108,5 +108,5 @@ async def _without_other_nodes(
 ) -> ClusterState:
     """Leave the PDBs to the preflight. Here, no replacement would seem to fit a node."""
     found = [await if_permitted(get_or_none(cluster, NODES, Key("", n)), denials) for n in names]
-    nodes = [decode_model(ObjectWithSpec, each) for each in found if each]
+    nodes = [decode_model(Node, each) for each in found if each]
     return replace(state, nodes=nodes, context=replace(state.context, budgets=()))

@@ -7,8 +7,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple, Protocol, TypeVar
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.closed_pdbs import with_all_pods
 from cli._forecast.preflight.predicted_protection import is_serving, keeps_available
@@ -35,8 +35,9 @@ from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.hold.decoding import decode_hold
 from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
 from rules._drain.hold.record import EvictionHold
+from rules._drain.node import Node
 from rules._drain.warnings.empty_fields import StoredPolicy, read_stored_policy
-from rules.decode import DecodeError
+from rules.decode import DecodeError, decode_model
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
@@ -155,7 +156,9 @@ async def _read_node(
         node = await if_permitted(cluster.get(NODES, Key("", name)), denials)
     except NotFound:
         return DELETED_NODE
-    return NodeState() if node is None else node_state(node, context.settings.reclaim_taints)
+    if node is None:
+        return NodeState()
+    return node_state(decode_model(Node, node), context.settings.reclaim_taints)
 
 
 def _may_go_last(pods: Collection[DrainedPod], context: PreflightContext) -> list[DrainedPod]:
@@ -202,8 +205,8 @@ async def list_workloads(
 
 async def list_volumes(
     cluster: Cluster, denials: list[Forbidden]
-) -> dict[tuple[str, str], ObjectWithSpec]:
-    volumes = await if_permitted(list_decoded(cluster, _VOLUMES, ObjectWithSpec), denials)
+) -> dict[tuple[str, str], PersistentVolume]:
+    volumes = await if_permitted(list_decoded(cluster, _VOLUMES, PersistentVolume), denials)
     return volumes_by_claim(volumes or ())
 
 

@@ -2,9 +2,8 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import Final
+from typing import Any, Final
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cluster._patch_limits import MissingPolicy, find_missing_policies
 from cluster._reads import if_permitted, list_decoded
 from cluster._registration.client import RegistrationClient
@@ -12,10 +11,15 @@ from cluster._registration.faults import Registration
 from cluster._registration.webhooks import ConfigurationKey, Webhook
 from cluster.failures import Forbidden
 from cluster.resources import DEPLOYMENTS, MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
+from rules.api import ApiType
 
 _FLAGS: Final = {"--validating": VALIDATING_CONFIGURATIONS, "--mutating": MUTATING_CONFIGURATIONS}
 _MAIN_WEBHOOK: Final = "validate.usher.dev"
 """The name of its configuration starts the names of all objects of the chart."""
+
+
+class _Deployment(ApiType):
+    spec: dict[str, Any] = {}
 
 
 async def read_registration(
@@ -33,7 +37,7 @@ async def read_registration(
     called = Registration(ours).called_services
     flags: list[tuple[str, str]] = []
     for namespace in sorted({own_namespace, *(each.namespace for each in called)} - {""}):
-        read = list_decoded(client, DEPLOYMENTS, ObjectWithSpec, namespace)
+        read = list_decoded(client, DEPLOYMENTS, _Deployment, namespace)
         flags += _agent_flags(await if_permitted(read, denials) or ())
     managed = list(
         dict.fromkeys(
@@ -61,7 +65,7 @@ async def read_missing_policies(
     return missing
 
 
-def _agent_flags(deployments: Iterable[ObjectWithSpec]) -> Iterator[tuple[str, str]]:
+def _agent_flags(deployments: Iterable[_Deployment]) -> Iterator[tuple[str, str]]:
     """Yield the flags of each ``usher certs agent``, as ``--flag=value`` or ``--flag value``."""
     for deployment in deployments:
         pod = deployment.spec["template"]["spec"]

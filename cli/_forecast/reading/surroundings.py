@@ -6,10 +6,7 @@ Each function adds the permissions that it lacks to ``denials``.
 from dataclasses import replace
 from typing import Final
 
-from msgspec import to_builtins
-
 from cli._forecast.objects.hold_storage import QUOTAS, HoldStorage, find_full_quotas
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.objects.services import Service
 from cli._forecast.prediction.webhooks import covers_namespace, required_pod_webhooks
@@ -26,6 +23,7 @@ from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES, Resource
 from rules._drain.hold.node import node_state
+from rules._drain.node import Node
 from rules.api import ApiType, ObjectMeta
 
 _STATEFUL_SETS: Final = Resource("apps", "v1", "statefulsets")
@@ -55,14 +53,14 @@ async def _with_room(
     cluster: Cluster, state: ClusterState, denials: list[Forbidden]
 ) -> ClusterState:
     """Add what decides whether replacements can start, and whether a node ends its holds."""
-    nodes = await if_permitted(list_decoded(cluster, NODES, ObjectWithSpec), denials)
+    nodes = await if_permitted(list_decoded(cluster, NODES, Node), denials)
     if nodes is None:
         state, nodes = replace(state, room_doubt=denials[-1].permission), ()
     else:
         state = replace(state, node_autoscalers=await read_node_autoscalers(cluster))
     volumes = await list_volumes(cluster, denials)
     taints = state.context.settings.reclaim_taints
-    states = {n.metadata.name: node_state(to_builtins(n), taints) for n in nodes}
+    states = {n.metadata.name: node_state(n, taints) for n in nodes}
     context = replace(state.context, node_states=states)
     return replace(state, context=context, nodes=nodes, volumes=volumes)
 

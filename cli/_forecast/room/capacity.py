@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Final, NamedTuple
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.requests import COMMON_RESOURCES, MILLI, in_thousandths
 from cli._forecast.scheduling.constraints import Constraints, NodeRules
@@ -17,6 +16,7 @@ from cli._forecast.scheduling.pools import NewNode
 from cli._forecast.scheduling.volumes import attached_claims, attachment_resource
 from cli._forecast.state import ClusterState
 from cluster.key import Key
+from rules._drain.node import Node
 
 _UNLIMITED: Final = 2**80
 _MEBIBYTE: Final = 2**20
@@ -77,7 +77,7 @@ class Capacity:
     def free_when_new(self, new: NewNode) -> Amounts:
         return self._free(new.model.metadata.name, new.daemons) if new.model else self.limits({})
 
-    def whole_size(self, node: ObjectWithSpec) -> Amounts:
+    def whole_size(self, node: Node) -> Amounts:
         """Return what a node counts toward the limits of a NodePool."""
         return self._amounts(in_thousandths(node.status.allocatable | node.status.capacity))
 
@@ -115,7 +115,7 @@ class Capacity:
     def _amounts(self, amounts: Mapping[str, int]) -> Amounts:
         return tuple([amounts.get(name, 0) for name in self.names])
 
-    def _size(self, node: ObjectWithSpec) -> Amounts:
+    def _size(self, node: Node) -> Amounts:
         drivers = self._drivers.get(node.metadata.name, {}).items()
         limits = {attachment_resource(name): n * MILLI for name, n in drivers if n is not None}
         return self.limits(in_thousandths(node.status.allocatable) | limits)

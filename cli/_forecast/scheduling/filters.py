@@ -8,7 +8,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.requests import in_thousandths
 from cli._forecast.scheduling.constraints import (
     NODE_NAME,
@@ -23,22 +22,19 @@ from cli._forecast.scheduling.constraints import (
     Toleration,
 )
 from rules._drain.disruption.tolerations import compare_integers, tolerates
+from rules._drain.node import Node, Taint
 from rules.policies import LabelRequirement, LabelSelector, selector_matches
 
 PER_NODE_KEYS: Final = (NODE_NAME, "kubernetes.io/hostname")
 """The topology keys whose domains are single nodes."""
 
 
-class Taint(NamedTuple):
-    key: str
-    value: str
-    effect: str
-
-
 CORDON: Final = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 
 
-class Node(NamedTuple):
+class NodeInfo(NamedTuple):
+    """What the filters know of a node that exists, or that an autoscaler could add."""
+
     name: str
     labels: Mapping[str, str]
     taints: tuple[Taint, ...] = ()
@@ -49,15 +45,11 @@ class Node(NamedTuple):
     """The labels whose values an autoscaler has yet to pick, each with what it must meet."""
 
 
-def read_taints(documents: Iterable[Mapping[str, str]]) -> tuple[Taint, ...]:
-    return tuple(Taint(each["key"], each.get("value", ""), each["effect"]) for each in documents)
-
-
-def read_node(node: ObjectWithSpec) -> Node:
-    name, taints = node.metadata.name, read_taints(node.spec.get("taints", ()))
+def read_node(node: Node) -> NodeInfo:
+    name = node.metadata.name
     labels = node.metadata.labels | {NODE_NAME: name}
     resources = frozenset(name for name, n in in_thousandths(node.status.allocatable).items() if n)
-    return Node(name, labels, taints, node.spec.get("unschedulable", False), resources)
+    return NodeInfo(name, labels, node.spec.taints, node.spec.unschedulable, resources)
 
 
 class Rejection(NamedTuple):
@@ -73,7 +65,7 @@ MarkedDomains = Counter[tuple[Mark, str]]
 """How many pods put each mark on each topology domain."""
 
 
-def marked_domains(marks: Iterable[Mark], node: Node) -> list[tuple[Mark, str]]:
+def marked_domains(marks: Iterable[Mark], node: NodeInfo) -> list[tuple[Mark, str]]:
     """A node without a mark's topology key is in no domain for it."""
     return [(m, node.labels[m.topology_key]) for m in marks if m.topology_key in node.labels]
 
@@ -112,13 +104,13 @@ class Occupancy:
         for spread, counts in self.spreads.items():
             self._by_selector.setdefault(spread.selector, []).append(counts)
 
-    def place(self, pod: Constraints, node: Node) -> None:
+    def place(self, pod: Constraints, node: NodeInfo) -> None:
         self.placed.update(marked_domains(pod.marks, node))
         for selector in pod.counted_by:
             for counts in self._by_selector.get(selector, ()):
                 counts.add(node.name)
 
-    def find_conflict(self, conflicts: Iterable[Mark], node: Node) -> Rejection | None:
+    def find_conflict(self, conflicts: Iterable[Mark], node: NodeInfo) -> Rejection | None:
         taken = [
             mark
             for mark, domain in marked_domains(conflicts, node)
@@ -127,19 +119,19 @@ class Occupancy:
         return Rejection(min(taken).constraint, min(taken).topology_key) if taken else None
 
 
-def node_affinity(rules: NodeRules, node: Node) -> Rejection | None:
+def node_affinity(rules: NodeRules, node: NodeInfo) -> Rejection | None:
     if all(matches_node(each, node) for each in rules.affinity):
         return None
     return Rejection("its node affinity")
 
 
-def volume_binding(rules: NodeRules, node: Node) -> Rejection | None:
+def volume_binding(rules: NodeRules, node: NodeInfo) -> Rejection | None:
     if all(matches_node(each, node) for each in rules.volume_affinity):
         return None
     return Rejection("its volume's node affinity")
 
 
-def volume_zone(rules: NodeRules, node: Node) -> Rejection | None:
+def volume_zone(rules: NodeRules, node: NodeInfo) -> Rejection | None:
     if not any(key in node.labels or key in node.choices for key in ZONE_LABELS):
         return None  # the cluster has a single zone
     for requirement in rules.volume_zones:
@@ -149,36 +141,36 @@ def volume_zone(rules: NodeRules, node: Node) -> Rejection | None:
     return None
 
 
-def node_resources(rules: NodeRules, node: Node) -> Rejection | None:
+def node_resources(rules: NodeRules, node: NodeInfo) -> Rejection | None:
     """Only whether the node offers each resource at all."""
     if node.resources is None or rules.resources <= node.resources:
         return None
     return Rejection("its resources")
 
 
-def node_unschedulable(tolerations: Sequence[Toleration], node: Node) -> Rejection | None:
+def node_unschedulable(tolerations: Sequence[Toleration], node: NodeInfo) -> Rejection | None:
     if node.is_cordoned and not is_tolerated(CORDON, tolerations):
         return Rejection("a cordon")
     return None
 
 
-def taint_toleration(tolerations: Sequence[Toleration], node: Node) -> Rejection | None:
+def taint_toleration(tolerations: Sequence[Toleration], node: NodeInfo) -> Rejection | None:
     for taint in node.taints:
         if taint.effect in ("NoSchedule", "NoExecute") and not is_tolerated(taint, tolerations):
             return Rejection(f"the taint {taint.key}")
     return None
 
 
-def node_ports(pod: Constraints, node: Node, occupancy: Occupancy) -> Rejection | None:
+def node_ports(pod: Constraints, node: NodeInfo, occupancy: Occupancy) -> Rejection | None:
     return occupancy.find_conflict(pod.port_conflicts, node)
 
 
-def inter_pod_affinity(pod: Constraints, node: Node, occupancy: Occupancy) -> Rejection | None:
+def inter_pod_affinity(pod: Constraints, node: NodeInfo, occupancy: Occupancy) -> Rejection | None:
     """Only anti-affinity: the pod's own, and that of the pods in the node's domains."""
     return occupancy.find_conflict(pod.affinity_conflicts, node)
 
 
-def pod_topology_spread(pod: Constraints, node: Node, occupancy: Occupancy) -> Rejection | None:
+def pod_topology_spread(pod: Constraints, node: NodeInfo, occupancy: Occupancy) -> Rejection | None:
     for spread in pod.spreads:
         key = spread.scope.topology_key
         if key not in node.labels:
@@ -192,7 +184,7 @@ def pod_topology_spread(pod: Constraints, node: Node, occupancy: Occupancy) -> R
     return None
 
 
-def filter_by_labels(rules: NodeRules, node: Node) -> Rejection | None:
+def filter_by_labels(rules: NodeRules, node: NodeInfo) -> Rejection | None:
     return (
         node_affinity(rules, node)
         or volume_binding(rules, node)
@@ -201,16 +193,16 @@ def filter_by_labels(rules: NodeRules, node: Node) -> Rejection | None:
     )
 
 
-def filter_by_taints(tolerations: Sequence[Toleration], node: Node) -> Rejection | None:
+def filter_by_taints(tolerations: Sequence[Toleration], node: NodeInfo) -> Rejection | None:
     return node_unschedulable(tolerations, node) or taint_toleration(tolerations, node)
 
 
-def is_open(rules: NodeRules, node: Node) -> bool:
+def is_open(rules: NodeRules, node: NodeInfo) -> bool:
     """Whether the node's labels and taints fit."""
     return not (filter_by_labels(rules, node) or filter_by_taints(rules.tolerations, node))
 
 
-def filter_by_pods(pod: Constraints, node: Node, occupancy: Occupancy) -> Rejection | None:
+def filter_by_pods(pod: Constraints, node: NodeInfo, occupancy: Occupancy) -> Rejection | None:
     return (
         node_ports(pod, node, occupancy)
         or inter_pod_affinity(pod, node, occupancy)
@@ -218,7 +210,7 @@ def filter_by_pods(pod: Constraints, node: Node, occupancy: Occupancy) -> Reject
     )
 
 
-def counts_as_domain(scope: SpreadScope, node: Node) -> bool:
+def counts_as_domain(scope: SpreadScope, node: NodeInfo) -> bool:
     """By default, a node counts for topology spread even if it is cordoned or tainted."""
     if not all(key in node.labels for key in scope.all_topology_keys):
         return False
@@ -234,12 +226,12 @@ def is_tolerated(taint: Taint, tolerations: Iterable[Toleration]) -> bool:
     )
 
 
-def matches_node(selector: NodeSelector, node: Node) -> bool:
+def matches_node(selector: NodeSelector, node: NodeInfo) -> bool:
     """An empty term matches no node."""
     return any(term and all(meets(each, node) for each in term) for term in selector)
 
 
-def meets(requirement: LabelRequirement, node: Node) -> bool:
+def meets(requirement: LabelRequirement, node: NodeInfo) -> bool:
     """For a label that an autoscaler has yet to pick, whether it may."""
     key = requirement.key
     if (allowed := node.choices.get(key)) is None:

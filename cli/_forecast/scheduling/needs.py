@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import Final, NamedTuple
 
 from cli._forecast.scheduling.constraints import NodeRules, NodeSelector
-from cli._forecast.scheduling.filters import PER_NODE_KEYS, Node, Occupancy, Rejection
+from cli._forecast.scheduling.filters import PER_NODE_KEYS, NodeInfo, Occupancy, Rejection
 from rules.policies import LabelRequirement, LabelSelector
 from rules.policy._selector_text import format_selector
 
@@ -36,8 +36,8 @@ def describe_need(
     rules: NodeRules,
     rejections: Collection[Rejection],
     occupancy: Occupancy,
-    old_nodes: Collection[Node],
-    open_nodes: Collection[Node],
+    old_nodes: Collection[NodeInfo],
+    open_nodes: Collection[NodeInfo],
 ) -> NodeNeed:
     if not rejections:
         if any(_names_node(each, old_nodes) for each in rules.volume_affinity):
@@ -62,7 +62,7 @@ def describe_need(
     )
 
 
-def _names_node(selector: NodeSelector, nodes: Iterable[Node]) -> bool:
+def _names_node(selector: NodeSelector, nodes: Iterable[NodeInfo]) -> bool:
     """Drivers of local volumes have labels of their own, whose value is the node's name."""
     names = {node.name for node in nodes}
 
@@ -81,8 +81,8 @@ def _volume_labels(rules: NodeRules) -> list[str]:
 def _missing_domains(
     rejection: Rejection,
     occupancy: Occupancy,
-    old_nodes: Iterable[Node],
-    open_nodes: Iterable[Node],
+    old_nodes: Iterable[NodeInfo],
+    open_nodes: Iterable[NodeInfo],
 ) -> Iterator[str]:
     """Name the zones, or similar domains, that have room for the pod but no remaining node."""
     key = rejection.topology_key

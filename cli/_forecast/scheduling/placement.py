@@ -21,7 +21,7 @@ from cli._forecast.scheduling.constraints import (
 )
 from cli._forecast.scheduling.filters import (
     MarkedDomains,
-    Node,
+    NodeInfo,
     counts_as_domain,
     filter_by_labels,
     filter_by_taints,
@@ -52,7 +52,7 @@ class Placement:
         # Mix the nodes: their names sort by zone and pool, which would make searches long.
         mixed = sorted(nodes, key=lambda node: crc32(node.name.encode()))
         self.nodes = {node.name: node for node in mixed}
-        self._with_label: defaultdict[tuple[str, str], list[Node]] = defaultdict(list)
+        self._with_label: defaultdict[tuple[str, str], list[NodeInfo]] = defaultdict(list)
         for node in mixed:
             for label in node.labels.items():
                 self._with_label[label].append(node)
@@ -77,10 +77,10 @@ class Placement:
         self.open_node_groups = cache(self._open_node_groups)
         self.domains = cache(self._domains)
 
-    def node_of(self, pod: DrainedPod) -> Node:
+    def node_of(self, pod: DrainedPod) -> NodeInfo:
         """A pod can outlast its node."""
         name = pod.spec.node_name
-        return self.nodes.get(name) or Node(name, {NODE_NAME: name})
+        return self.nodes.get(name) or NodeInfo(name, {NODE_NAME: name})
 
     def count_marks(self, pods: Iterable[DrainedPod]) -> MarkedDomains:
         marks: MarkedDomains = Counter()
@@ -88,7 +88,7 @@ class Placement:
             marks.update(marked_domains(self.constraints[pod.key].marks, self.node_of(pod)))
         return marks
 
-    def _labeled_nodes(self, rules: NodeRules) -> Sequence[Node]:
+    def _labeled_nodes(self, rules: NodeRules) -> Sequence[NodeInfo]:
         """Return the nodes that have the labels that a pod and its volumes require."""
         candidates = self._candidates((*rules.affinity, *rules.volume_affinity))
         return [node for node in candidates if not filter_by_labels(rules, node)]
@@ -107,9 +107,9 @@ class Placement:
             if is_open(rules, new.node)
         ]
 
-    def _open_node_groups(self, rules: NodeRules, keys: frozenset[str]) -> list[list[Node]]:
+    def _open_node_groups(self, rules: NodeRules, keys: frozenset[str]) -> list[list[NodeInfo]]:
         """Group the nodes whose labels and taints fit a pod, by their domains for ``keys``."""
-        groups: defaultdict[tuple[str | None, ...], list[Node]] = defaultdict(list)
+        groups: defaultdict[tuple[str | None, ...], list[NodeInfo]] = defaultdict(list)
         for node in self.labeled_nodes(rules):
             if not filter_by_taints(rules.tolerations, node):
                 groups[tuple(node.labels.get(key) for key in keys)].append(node)
@@ -120,7 +120,7 @@ class Placement:
         of_node = {node.name: node.labels[scope.topology_key] for node in nodes}
         return Domains(of_node, Counter(of_node.values()))
 
-    def _candidates(self, selectors: Iterable[NodeSelector]) -> Collection[Node]:
+    def _candidates(self, selectors: Iterable[NodeSelector]) -> Collection[NodeInfo]:
         """Narrow a search to the nodes with the rarest label that ``selectors`` require."""
         only_terms = (selector[0] for selector in selectors if len(selector) == 1)
         choices = [

@@ -10,17 +10,15 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from cli._forecast.objects.autoscalers import NodeAutoscalers, NodeGroup, NodePool
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.requests import MILLI, in_thousandths
 from cli._forecast.scheduling.filters import (
     PER_NODE_KEYS,
-    Node,
-    Taint,
+    NodeInfo,
     meets,
     read_node,
-    read_taints,
 )
+from rules._drain.node import Node, Taint
 from rules.policies import LabelRequirement
 
 _NODE_POOL_LABEL: Final = "karpenter.sh/nodepool"
@@ -53,8 +51,8 @@ Daemons = Mapping[str, Sequence[DrainedPod]]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class NewNode:
-    node: Node
-    model: ObjectWithSpec | None = None
+    node: NodeInfo
+    model: Node | None = None
     """The node that it is a copy of. Without one, its room is unknown."""
     daemons: Sequence[DrainedPod] = ()
 
@@ -84,9 +82,7 @@ class Pools(NamedTuple):
     """Why further pools might grow."""
 
 
-def find_pools(
-    autoscalers: NodeAutoscalers, nodes: Iterable[ObjectWithSpec], daemons: Daemons
-) -> Pools:
+def find_pools(autoscalers: NodeAutoscalers, nodes: Iterable[Node], daemons: Daemons) -> Pools:
     members: defaultdict[str, list[NewNode]] = defaultdict(list)
     for node in nodes:
         members[node.metadata.labels.get(_NODE_POOL_LABEL, "")].append(_copy(node, daemons))
@@ -97,7 +93,7 @@ def find_pools(
     )
 
 
-def upgrade_pool(name: str, drained: ObjectWithSpec, daemons: Daemons, *, keeps_zone: bool) -> Pool:
+def upgrade_pool(name: str, drained: Node, daemons: Daemons, *, keeps_zone: bool) -> Pool:
     """Return the one node that the platform ``name`` adds before it drains a node."""
     new = _copy(drained, daemons)
     if not keeps_zone:
@@ -134,7 +130,7 @@ def _admits_a_node(headroom: Mapping[str, int], copies: Sequence[NewNode]) -> bo
 def _karpenter_pool(pool: NodePool, copies: Sequence[NewNode], headroom: Mapping[str, int]) -> Pool:
     template = pool.settings.template
     own_labels = template.metadata.labels | {_NODE_POOL_LABEL: pool.metadata.name}
-    taints, requirements = read_taints(template.spec.taints), template.spec.requirements
+    taints, requirements = template.spec.taints, template.spec.requirements
     choices = _choices(requirements, own_labels)
     gaps, models, others = pool.gaps, [], []
     for copy in copies or [NewNode(_new_node({"kubernetes.io/os": "linux"}, ()))]:
@@ -194,7 +190,7 @@ def _short_name(group: NodeGroup) -> str:
     return group.name.rpartition("/")[2]
 
 
-def _is_named_after(node: ObjectWithSpec, group: NodeGroup) -> bool:
+def _is_named_after(node: Node, group: NodeGroup) -> bool:
     """Nodes start with their group's name on Google Cloud and Azure. EKS labels them."""
     name = _short_name(group)
     if node_group := node.metadata.labels.get(_EKS_LABEL):
@@ -223,7 +219,7 @@ def _size(new: NewNode) -> Mapping[str, int]:
     return in_thousandths(new.model.status.allocatable) if new.model else {}
 
 
-def _copy(member: ObjectWithSpec, daemons: Daemons) -> NewNode:
+def _copy(member: Node, daemons: Daemons) -> NewNode:
     """Return a new node like ``member``, without the labels that tie a local volume to it."""
     node = read_node(member)
     labels = {key: value for key, value in node.labels.items() if value != node.name}
@@ -232,5 +228,5 @@ def _copy(member: ObjectWithSpec, daemons: Daemons) -> NewNode:
     return NewNode(new, member, daemons.get(node.name, ()))
 
 
-def _new_node(labels: Mapping[str, str], taints: Iterable[Taint]) -> Node:
-    return Node(_NEW_NAME, {**labels, **dict.fromkeys(PER_NODE_KEYS, _NEW_NAME)}, tuple(taints))
+def _new_node(labels: Mapping[str, str], taints: Iterable[Taint]) -> NodeInfo:
+    return NodeInfo(_NEW_NAME, {**labels, **dict.fromkeys(PER_NODE_KEYS, _NEW_NAME)}, tuple(taints))

@@ -22,7 +22,7 @@ from cli._forecast.scheduling.filters import (
     CORDON,
     PER_NODE_KEYS,
     MarkedDomains,
-    Node,
+    NodeInfo,
     Occupancy,
     Rejection,
     SpreadCounts,
@@ -120,7 +120,7 @@ class Drain:
         keys = _topology_keys(self._constraints(pod))
         return is_served and all(key in new.node.labels or key in new.node.choices for key in keys)
 
-    def _keeps_domains(self, pod: DrainedPod, new: Node) -> bool:
+    def _keeps_domains(self, pod: DrainedPod, new: NodeInfo) -> bool:
         """Under anti-affinity or spread, only the zone that the pod leaves is sure to admit it."""
         old = self._placement.node_of(pod).labels
         keys = _topology_keys(self._constraints(pod)).difference(PER_NODE_KEYS)
@@ -296,11 +296,11 @@ class Drain:
         own, node = self._constraints(pod), self._placement.node_of(pod)
         return not own.spreads and _tolerates_cordon(own) and is_open(own.node_rules, node)
 
-    def _remaining(self, own: Constraints, nodes: Iterable[Node]) -> Iterator[Node]:
+    def _remaining(self, own: Constraints, nodes: Iterable[NodeInfo]) -> Iterator[NodeInfo]:
         drained = () if _tolerates_cordon(own) else self.nodes
         return (node for node in nodes if node.name not in drained)
 
-    def _open_nodes(self, own: Constraints) -> Iterator[Node]:
+    def _open_nodes(self, own: Constraints) -> Iterator[NodeInfo]:
         """Yield the remaining nodes whose labels and taints fit.
 
         Nodes that share all of the pod's topology domains are interchangeable, so one is enough.
@@ -311,7 +311,7 @@ class Drain:
     def _open_domains(self, own: Constraints, key: str) -> set[str]:
         return {node.labels[key] for node in self._open_nodes(own) if key in node.labels}
 
-    def places(self, own: Constraints, occupancy: Occupancy) -> Iterator[Node]:
+    def places(self, own: Constraints, occupancy: Occupancy) -> Iterator[NodeInfo]:
         """Yield the nodes that pass all filters."""
         return (node for node in self._open_nodes(own) if not filter_by_pods(own, node, occupancy))
 
@@ -334,7 +334,7 @@ class Drain:
         return self._placement.constraints[pod.key]
 
 
-def _has_separate_places(places: Iterable[Node], marks: Collection[Mark], wanted: int) -> bool:
+def _has_separate_places(places: Iterable[NodeInfo], marks: Collection[Mark], wanted: int) -> bool:
     """Whether ``wanted`` of the places share no topology domain of ``marks``."""
     used: MarkedDomains = Counter()
     for node in places:

@@ -5,14 +5,14 @@ Source: pkg/scheduler/framework/plugins/nodevolumelimits of Kubernetes 1.37.2.
 
 from typing import Final
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.state import ClusterState
 
 _MIGRATED_TO: Final = "pv.kubernetes.io/migrated-to"
 
 
-def driver_of(volume: ObjectWithSpec) -> str:
+def driver_of(volume: PersistentVolume) -> str:
     """Return "" if no CSI driver serves the PersistentVolume."""
     driver: str = volume.spec.get("csi", {}).get("driver", "")
     return driver or volume.metadata.annotations.get(_MIGRATED_TO, "")

@@ -1,12 +1,12 @@
 """What a pod's node means for its hold."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from datetime import datetime, timedelta
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from rules._drain.disruption.tolerations import Toleration, tolerates
-from rules._drain.node import NodeDrainState, node_drain_state
-from rules._text.times import ZERO, format_duration, parse_time
+from rules._drain.node import Node, NodeDrainState
+from rules._text.times import ZERO, format_duration
 
 RECLAIM_TAINTS: Final = (
     "aws-node-termination-handler/spot-itn",
@@ -58,17 +58,13 @@ class NodeState(NamedTuple):
 DELETED_NODE: Final = NodeState(NodeDrainState.CORDONED, lost="its node no longer exists")
 
 
-def node_state(node: Mapping[str, Any], reclaim_taints: Collection[str]) -> NodeState:
-    taints = node.get("spec", {}).get("taints", ())
-    taint = next((each["key"] for each in taints if each["key"] in reclaim_taints), "")
-    since = None
-    for each in node.get("status", {}).get("conditions", ()):
-        if each["type"] == "Ready" and each["status"] != "True":
-            since = parse_time(time) if (time := each.get("lastTransitionTime")) else ZERO
+def node_state(node: Node, reclaim_taints: Collection[str]) -> NodeState:
+    taint = next((each.key for each in node.spec.taints if each.key in reclaim_taints), "")
     lost = f"its node is about to be reclaimed (taint {taint})" if taint else ""
+    since = (node.not_ready.last_transition_time or ZERO) if node.not_ready else None
     no_schedule = tuple(
-        (each["key"], each.get("value", ""))
-        for each in taints
-        if each.get("effect") == _NO_SCHEDULE and each["key"] != _CORDON_TAINT
+        (each.key, each.value)
+        for each in node.spec.taints
+        if each.effect == _NO_SCHEDULE and each.key != _CORDON_TAINT
     )
-    return NodeState(node_drain_state(node), since, lost, taints=no_schedule)
+    return NodeState(node.drain_state, since, lost, taints=no_schedule)

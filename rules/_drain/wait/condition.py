@@ -17,8 +17,8 @@ NO_TURN: Final = "Usher's controller has not given the pod a turn"
 class WaitingPod(NamedTuple):
     """A pod that has started and not ended, with the policies that select it.
 
-    ``rules/_drain/hold/pod_view.py`` builds it, and ``rules/_drain/hold/phases.py`` adds the leader's
-    answers.
+    ``rules/_drain/hold/pod_view.py`` builds it, and ``rules/_drain/hold/phases.py`` adds the
+    leader's answers.
     """
 
     created: datetime

@@ -2,12 +2,13 @@
 
 import pytest
 
-from cli._forecast.objects.loose import ObjectWithSpec
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.report.building import build_report
 from cli.status._remaining import remaining_pods
 from cluster._registration.webhooks import Webhook
 from controller.surge.deployments import AutoscalerObject, DeploymentObject
+from rules._drain.node import Node
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.realistic import claim
@@ -149,7 +150,7 @@ def test_pdb_may_block_an_unready_pod_after_the_last_ready_one_is_evicted(nodes,
 
 def offering(name, allocatable):
     document = {"metadata": {"name": name}, "status": {"allocatable": allocatable}}
-    return decode_model(ObjectWithSpec, document)
+    return decode_model(Node, document)
 
 
 @pytest.mark.parametrize("containers", ["containers", "initContainers"])
@@ -190,7 +191,7 @@ def autoscaler(maximum):
 
 
 def disk(mode, **source):
-    return {"volumes": {("shop", "data"): ObjectWithSpec(spec={"accessModes": [mode], **source})}}
+    return {"volumes": {("shop", "data"): PersistentVolume(spec={"accessModes": [mode], **source})}}
 
 
 QUOTA = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}

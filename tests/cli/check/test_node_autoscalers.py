@@ -11,7 +11,7 @@ from cli._forecast.objects.autoscalers import (
     NodePool,
     parse_node_groups,
 )
-from cli._forecast.objects.loose import ObjectWithSpec
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
 from controller.surge.deployments import DeploymentObject
 from rules.decode import decode_model
@@ -101,7 +101,7 @@ def test_node_pool_without_nodes_takes_the_pods_that_its_template_fits():
 
 
 def test_new_node_fits_a_pod_with_a_zonal_volume_but_not_with_a_local_one():
-    local = ObjectWithSpec(
+    local = PersistentVolume(
         spec={"nodeAffinity": {"required": node_terms(HOSTNAME, "In", "node-1")}}
     )
     database = "shop/StatefulSet/db"

@@ -4,12 +4,12 @@ import pytest
 import yaml
 from msgspec import structs
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
 from cli.status._remaining import remaining_pods
 from cluster._registration.webhooks import Webhook, WebhookRule
+from rules._drain.node import Node
 from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector, ResponderPolicy
@@ -355,7 +355,7 @@ def test_pod_that_is_overdue_in_terminating_blocks_its_node(workload, metadata, 
 def test_node_that_is_not_ready_blocks_if_it_has_pods_to_evict(workload, status, outcome):
     conditions = [{"type": "Ready", "status": status}]
     document = {"metadata": {"name": "node-1"}, "status": {"conditions": conditions}}
-    state = cluster(decode_model(ObjectWithSpec, document), node("node-2"), pod(workload))
+    state = cluster(decode_model(Node, document), node("node-2"), pod(workload))
     report = build_report(state, ["node-1"])
     assert report.nodes[0].outcome == outcome
     assert [each.name for each in report.problems] == ["node-not-ready"] * (outcome != "evicted")

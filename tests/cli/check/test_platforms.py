@@ -6,12 +6,12 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
 from cli.status.leadership import read_leader_status
 from rules._drain.hold.record import EvictionHold, HoldStatus, Phase
+from rules._drain.node import Node
 from rules.decode import decode_model
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.platforms import current_tables, with_table
@@ -36,7 +36,7 @@ OPENSHIFT = {"annotations": {"machineconfiguration.openshift.io/currentConfig": 
 
 def node(name="node-1", os_image="Debian GNU/Linux 13 (trixie)", **metadata):
     status = {"nodeInfo": {"osImage": os_image}}
-    return decode_model(ObjectWithSpec, {"metadata": {"name": name, **metadata}, "status": status})
+    return decode_model(Node, {"metadata": {"name": name, **metadata}, "status": status})
 
 
 def holds(workload, at_most):

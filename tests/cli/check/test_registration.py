@@ -2,8 +2,7 @@
 
 import pytest
 
-from cli._forecast.objects.loose import ObjectWithSpec
-from cli._forecast.reading.registration import _agent_flags, _host_names
+from cli._forecast.reading.registration import _agent_flags, _Deployment, _host_names
 from cli._forecast.report.building import build_report
 from cluster._registration.faults import Cause, Registration, Service, find_faults
 from cluster._registration.probe import GateAnswer
@@ -42,7 +41,7 @@ def test_certificate_agents_flags_are_read_with_or_without_an_equals_sign():
     }
     other = {"args": ["--name=other", "--validating=other"]}
     deployment = {"spec": {"template": {"spec": {"containers": [other, agent]}}}}
-    flags = list(_agent_flags([decode(ObjectWithSpec, deployment)]))
+    flags = list(_agent_flags([decode(_Deployment, deployment)]))
     assert list(_host_names(flags)) == ["usher.platform.svc", "localhost"]
     assert {"--validating", "--mutating"}.isdisjoint(flag for flag, _ in flags)
 

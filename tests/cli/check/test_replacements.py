@@ -3,7 +3,7 @@
 import pytest
 from msgspec import structs
 
-from cli._forecast.objects.loose import ObjectWithSpec
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.workloads import volumes_by_claim
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model
@@ -314,7 +314,7 @@ def test_problem_names_the_missing_zone_and_only_its_cause(spec, causes):
 @pytest.mark.parametrize("key", [HOSTNAME, "topology.topolvm.io/node"])
 def test_pods_with_local_volumes_share_one_finding(key):
     volumes = {
-        ("shop", name): ObjectWithSpec(
+        ("shop", name): PersistentVolume(
             spec={"nodeAffinity": {"required": terms((key, "In", name))}}
         )
         for name in OLD_POOL
@@ -336,7 +336,7 @@ def test_surge_counts_the_old_pod_for_topology_spread():
 def stored_volume(phase, zone="", labels=None):
     spec = {"claimRef": {"namespace": "shop", "name": "data"}} | (volume(zone).spec if zone else {})
     document = {"metadata": {"labels": labels or {}}, "spec": spec, "status": {"phase": phase}}
-    return decode_model(ObjectWithSpec, document)
+    return decode_model(PersistentVolume, document)
 
 
 @pytest.mark.parametrize(

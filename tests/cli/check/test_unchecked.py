@@ -3,9 +3,8 @@
 import pytest
 from msgspec import structs
 
-from cli._forecast.objects.loose import ObjectWithSpec
 from cli._forecast.objects.pod_fields import decode_pod
-from cli._forecast.objects.storage import Storage
+from cli._forecast.objects.storage import PersistentVolume, Storage
 from cli._forecast.preflight.templates import PodOwner, Templates
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
@@ -110,7 +109,7 @@ def test_pod_may_land_on_a_node_whose_kubelet_rejects_it(selector, is_named):
 
 
 def disk(mode="ReadWriteOnce"):
-    return ObjectWithSpec(spec={"csi": {"driver": DRIVER}, "accessModes": [mode]})
+    return PersistentVolume(spec={"csi": {"driver": DRIVER}, "accessModes": [mode]})
 
 
 def with_disks(*pods, limit=None, mode="ReadWriteOnce", **storage):

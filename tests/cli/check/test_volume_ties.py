@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec import to_builtins
 
-from cli._forecast.objects.loose import ObjectWithSpec
+from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
 from controller._availability.ties import TiedPods
 from controller.eviction.caches import PodCacheEntry, PodHealth
@@ -26,7 +26,7 @@ SCENES = {
 def scene(key, other_value, further_nodes):
     """``db-0`` has a volume that needs the value "a" of node-1, and a held neighbor."""
     term = {"matchExpressions": [{"key": key, "operator": "In", "values": ["a"]}]}
-    volume = ObjectWithSpec(spec={"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}})
+    volume = PersistentVolume(spec={"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}})
     return cluster(
         node("node-1", {key: "a"}),
         node("node-2", {key: other_value}),
