@@ -19,7 +19,7 @@ from rules._drain.hold.node import NodeState
 from rules._drain.hold.phases import HoldInputs
 from rules._drain.hold.record import EvictionHold, Phase
 from rules._drain.hold.requests import awaits_responders, has_old_hold, is_open
-from rules._drain.hold.review import Observation, OpenRequests, review_hold
+from rules._drain.hold.review import Observation, OpenRequests, may_have_missed_cordon, review_hold
 from rules._drain.node import NodeDrainState
 from rules._lifecycle import old_hold_format
 from rules._lifecycle.request_metadata import GATE_REQUESTER, last_eviction_call_time
@@ -148,10 +148,12 @@ class HoldReconciler:
         return (await self._waits.inputs(key, pod, node))._replace(node=node)
 
     async def _read_node(self, hold: EvictionHold) -> NodeState:
-        nodes = self._waits.nodes
-        node = await nodes.get(hold.spec.node, self._core.cluster.time.now())
+        nodes, now = self._waits.nodes, self._core.cluster.time.now()
+        node = await nodes.get(hold.spec.node, now)
         if _ends_with_uncordon(hold) and node.drain is NodeDrainState.NONE:
             return await nodes.read(hold.spec.node)  # the cached node may predate the cordon
+        if may_have_missed_cordon(hold, now) and node.is_drained:
+            return await nodes.read(hold.spec.node)  # or an uncordon
         return node
 
     async def _remove(self, hold: EvictionHold) -> None:

@@ -219,6 +219,13 @@ def test_hold_keeps_waiting_when_the_autoscaler_uncordons_the_node_between_attem
     assert review(hold, 3, inputs("busy", node=OPEN)).status.phase == "Waiting"
 
 
+@pytest.mark.parametrize(("minutes", "phase"), [(0, "Abandoned"), (1, "Waiting")])
+def test_cordon_that_the_gate_could_not_read_counts_if_it_is_seen_soon_after(minutes, phase):
+    hold = call(NEW, inputs("busy", node=NodeState(read_error="timed out")))
+    hold = review(hold, minutes, inputs("busy"))
+    assert review(hold, 3, inputs("busy", node=OPEN)).status.phase == phase
+
+
 def test_reopened_hold_clears_its_cordoned_and_autoscaler_flags():
     hold = call(NEW, inputs("busy", node=NodeState(NodeDrainState.AUTOSCALER)))
     hold = call(review(hold, GIVEN_UP, inputs("busy", node=OPEN)), inputs("busy", node=OPEN), 30)

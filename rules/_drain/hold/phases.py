@@ -225,7 +225,7 @@ def record_attempt(hold: EvictionHold, attempt: Attempt, now: datetime) -> Evict
     new = _with_decision(new, attempt, decision)
     new = note_inputs(new, attempt.inputs, now)
     if attempt.source is Source.CALL:
-        new = _with_drain(new, attempt.inputs.node)
+        new = with_drain(new, attempt.inputs.node)
     reason = _reason(new.status, decision)
     if hold.is_stored and new == hold and not _is_write_due(hold.status, attempt, reason, now):
         return hold
@@ -275,7 +275,7 @@ def _with_decision(hold: EvictionHold, attempt: Attempt, decision: WaitDecision)
     )
 
 
-def _with_drain(hold: EvictionHold, node: NodeState) -> EvictionHold:
+def with_drain(hold: EvictionHold, node: NodeState) -> EvictionHold:
     """Record who was draining the node at a call."""
     if not node.is_drained:
         return hold

@@ -23,6 +23,7 @@ from rules._drain.hold.phases import (
     note_inputs,
     record_interval,
     take_step,
+    with_drain,
 )
 from rules._drain.hold.record import (
     MAX_TEXT,
@@ -38,6 +39,8 @@ from rules._text.times import ZERO
 
 _REQUEST_DELAY: Final = timedelta(seconds=15)
 """How long after a call the gate's request may still be missing from the controller's cache."""
+_CORDON_DELAY: Final = timedelta(seconds=15)
+"""A cordon that the controller sees this soon after a call counts as that caller's."""
 _FINISHED_REASON: Final = "the pod no longer waits for responders"
 
 
@@ -93,6 +96,12 @@ def review_hold(
     return Review(hold if _is_needed(hold, seen, now) else None, given_up)
 
 
+def may_have_missed_cordon(hold: EvictionHold, now: datetime) -> bool:
+    """The gate records no cordon if it cannot read the node. An uncordon would then end nothing."""
+    is_called = any(is_recent(_CORDON_DELAY, time, now) for time in hold.status.callers.values())
+    return hold.is_waiting and is_called and not hold.status.cordoned
+
+
 def _is_needed(hold: EvictionHold, seen: Observation, now: datetime) -> bool:
     """A record exists while its drain runs or a clock is left. Otherwise it is deleted."""
     status = hold.status
@@ -138,6 +147,8 @@ def _follow_calls(hold: EvictionHold, seen: Observation, now: datetime) -> Evict
     hold = reset_clocks(hold, now)
     if hold.status.requested:  # the request was a call until now
         hold = hold.with_status(requested=False, last_call_time=now)
+    if may_have_missed_cordon(hold, now):
+        hold = with_drain(hold, seen.inputs.node)
     may_get_request = is_recent(_REQUEST_DELAY, hold.status.last_call_time, now)
     if hold.status.phase == Phase.RESPONDING and not may_get_request:
         if seen.is_withdrawn:
