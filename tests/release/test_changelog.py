@@ -3,8 +3,11 @@
 import re
 from itertools import pairwise
 
+import yaml
+
 from cluster.release import VERSION
 from tests.examples.shell import ROOT
+from tools.release.chart import prepare
 from tools.release.sources import notes
 
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
@@ -24,3 +27,13 @@ def test_changelog_names_each_upgrade_note_that_changes_an_exit_code():
     section = CHANGES.partition("**Exit codes change**")[2].partition("\n| ")[0]
     entries = re.findall(r"- \*\*.*?\*\* (.*?)\.(?= - |$)", " ".join(section.split()))
     assert {row for entry in entries for row in entry.split("; ")} == set(rows)
+
+
+def test_published_chart_lists_the_changed_results_as_changes(tmp_path):
+    chart = prepare(tmp_path, VERSION, notes(CHANGELOG, "0.9.0")[0])
+    annotations = yaml.safe_load((chart / "Chart.yaml").read_bytes())["annotations"]
+    changes = yaml.safe_load(annotations["artifacthub.io/changes"])
+    assert {each["kind"] for each in changes} == {"added", "changed", "fixed"}
+    areas = {each["description"].partition(":")[0] for each in changes if each["kind"] == "changed"}
+    assert "Deleted Lease" in areas
+    assert "Area" not in areas
