@@ -5,12 +5,12 @@ import json
 import pytest
 
 from tests.autoscaler.pool import CANDIDATE, DISABLED, OWNER, PAUSED, TO_BE_DELETED, Pool
-from tests.chart.rendering import NAMESPACE, render
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import running_cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
+from tools.generate.rendering import NAMESPACE, render
 
 pytestmark = pytest.mark.e2e
 

@@ -15,9 +15,9 @@ from tests.autoscaler.imitation import Autoscaler
 from tests.autoscaler.pool import DISABLED, Pool
 from tests.bench.contenders import peak_megabytes
 from tests.controller.program import running
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 from tests.gate.scene import gated
+from tools.controlplane import Mode
 
 _HELD = [f"held-{number}" for number in range(12)]
 

@@ -22,9 +22,9 @@ from cluster.client import _NODE_PAGE_SIZE, PAGE_SIZE
 from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
 from rules.api import RESPONDERS_ANNOTATION
-from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.times import ago
+from tools.controlplane import Mode
 from tools.generate.check_scene import HOSTNAME, apart, spread
 
 TARGET = 15

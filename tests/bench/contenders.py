@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from tests.controlplane import binary_path
-from tests.controlplane.ports import HOST
-from tests.controlplane.process import ChildProcess
+from tools.controlplane import binary_path
 from tools.controlplane.commands import EVICTION_CONTROLLERS, EVICTION_FEATURE_GATE
+from tools.controlplane.ports import HOST
+from tools.controlplane.process import ChildProcess
 
 CONTROLLER_MANAGER: Final = "kube-controller-manager-1.38"
 _TICKS: Final = os.sysconf("SC_CLK_TCK")

@@ -34,9 +34,9 @@ from tests.bench.contenders import (
     started,
 )
 from tests.controller.program import NODE, Users, is_evicted
-from tests.controlplane import ControlPlane, Mode, binary_path
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
+from tools.controlplane import ControlPlane, Mode, binary_path
 
 OUTPUT: Final = Path("build/bench-controller.json")
 SIZES: Final = (250, 1000, 4000)

@@ -9,10 +9,10 @@ import sys
 import time
 
 from tests.controller.program import Users
-from tests.controlplane import Mode
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.cluster import Cluster
 from tests.gate.scene import controlled, gated
+from tools.controlplane import Mode
+from tools.controlplane.fake_kubelet import START_SECONDS
 
 TARGET = 1.1
 

@@ -31,15 +31,15 @@ from rules.policies import POLICY_API_VERSION
 from tests.bench.contenders import processor_seconds
 from tests.bench.gate import Drain
 from tests.chart.registration import grant
-from tests.chart.rendering import Rendered, render
 from tests.controller.program import DRAINER, Users
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
-from tests.controlplane.process import ChildProcess
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import Usher, running_usher
 from tests.e2e.waiting import eventually, eventually_reach
+from tools.controlplane import Mode
+from tools.controlplane.process import ChildProcess
+from tools.generate.rendering import Rendered, render
 
 _PODS_PER_NODE: Final = 100
 _PACED_PODS: Final = 250

@@ -16,17 +16,17 @@ from typing import NamedTuple
 from rich.console import Console
 from rich.table import Table
 
-from tests.chart.rendering import render
 from tests.cli.check.bed import REGISTRATION, VALUES, installed
 from tests.cli.check.pools import Pool
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually_reach
 from tests.outage.history import recording
 from tests.outage.pool import OldPool
 from tests.surge.bed import is_ready
+from tools.controlplane import ControlPlane, Mode
 from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
+from tools.generate.rendering import render
 
 MAX_REQUESTS_PER_POD = 45
 MAX_CPU_RATIO = 3

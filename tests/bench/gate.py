@@ -30,12 +30,12 @@ from tests.bench.contenders import processor_seconds
 from tests.chart.registration import registered
 from tests.controller.program import DRAINER, Users, running, states
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode, binary_path
 from tests.e2e import rbac
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import Usher, running_usher
 from tests.e2e.waiting import eventually, eventually_reach
+from tools.controlplane import Mode, binary_path
 
 OUTPUT: Final = Path("build/bench-gate.json")
 _PERIOD_SECONDS: Final = 5

@@ -17,10 +17,10 @@ from typing import Final, NamedTuple
 from tests.bench.contenders import USHER, peak_megabytes, started
 from tests.controller.eviction_admission import eviction_admission
 from tests.controller.program import NODE, Users, is_evicted
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode
 
 SLOW: Final = 250
 SLOW_SECONDS: Final = 3.0

@@ -16,11 +16,11 @@ from unittest.mock import patch
 
 from rules.policies import POLICY_API_VERSION
 from tests.controller.program import Users
-from tests.controlplane import Mode
-from tests.controlplane.process import ChildProcess
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import Usher, running_usher
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
+from tools.controlplane.process import ChildProcess
 
 _POLICIES = 200
 _PODS = 250

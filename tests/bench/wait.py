@@ -19,11 +19,11 @@ from tests.bench.contenders import peak_megabytes, processor_seconds
 from tests.chart.registration import registered, request_for
 from tests.controller.program import Users, running
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import running_usher
 from tests.gate.scene import CONFIGURATIONS
+from tools.controlplane import Mode
 
 _HEARTBEAT_CYCLE_SECONDS: Final = 630
 _PODS_PER_NODE: Final = 100

@@ -13,10 +13,10 @@ from typing import Any, Final
 import yaml
 
 from certs.contents import Holdings, decode, decode_bundle
-from tests.controlplane import ControlPlane
-from tests.controlplane.process import ProcessError
 from tests.e2e.forked import UsherProcess
 from tests.e2e.waiting import eventually, repeatedly
+from tools.controlplane import ControlPlane
+from tools.controlplane.process import ProcessError
 
 ROOT: Final = Path(__file__).parents[2]
 HOST: Final = "127.0.0.1"

@@ -21,9 +21,9 @@ from certs.store import DirectoryStore
 from cluster.failures import Unreachable
 from tests.certs.programs import Program
 from tests.certs.world import NAMES, START, Replica, World, settle
-from tests.controlplane.ports import free_port
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
+from tools.controlplane.ports import free_port
 
 _PREFIX: Final = "usher_certs_"
 

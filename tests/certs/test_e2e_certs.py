@@ -21,11 +21,11 @@ from certs.contents import CA_KEY, CERTIFICATE, KEY, decode, is_issuer_of, issue
 from certs.issue import issue_authority, issue_serving
 from cli.main import main
 from tests.certs.programs import CONFIGURATIONS, IDENTITY, PLACE, ROOT, SECRET, Program, Site
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.ports import free_port
 from tests.e2e.waiting import eventually, repeatedly
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
+from tools.controlplane.ports import free_port
 
 pytestmark = pytest.mark.e2e
 

@@ -16,10 +16,10 @@ from typing import Any, Final, NamedTuple
 import yaml
 
 from tests.chart.sandbox import ROOT, why_not
-from tests.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.process import ChildProcess
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
+from tools.controlplane.process import ChildProcess
 
 CHART: Final = ROOT / "charts" / "usher"
 NAMESPACE: Final = "usher-system"

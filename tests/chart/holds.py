@@ -8,10 +8,10 @@ from rules.policies import POLICY_API_VERSION
 from tests.chart.cluster import Cluster
 from tests.chart.release import MERGE_PATCH
 from tests.chart.scene import RESPONDER
-from tests.controlplane import Mode
 from tests.e2e.objects import RESTRICTED
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 STILL_HELD: Final = "is still held, and Usher did not answer"
 """Part of the message with which the API server denies a call that the gate did not admit."""

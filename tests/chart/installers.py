@@ -7,8 +7,8 @@ from tempfile import mkdtemp
 
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE
 from tests.chart.release import Release, flags
-from tests.chart.rendering import REGISTRY
 from tests.chart.shared_release import SMALL
+from tools.generate.rendering import REGISTRY
 
 SERVER_SIDE = ("--server-side", "--force-conflicts")
 

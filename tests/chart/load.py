@@ -10,10 +10,10 @@ from contextlib import contextmanager
 from http.client import HTTPException, HTTPSConnection
 from typing import Final
 
-from tests.controlplane import ControlPlane
-from tests.controlplane.ports import HOST
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane
+from tools.controlplane.ports import HOST
 
 _ENOUGH_WRITES: Final = 100
 """Enough writes to reach every replica."""

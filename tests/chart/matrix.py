@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from certs.issue import issue_authority
-from tests.chart.values import Values
+from tools.generate.chart_values import Values
 
 _SELECTOR: Final = {"matchLabels": {"acme.io/tier": "one"}}
 _CONDITIONS: Final = [

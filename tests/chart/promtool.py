@@ -10,9 +10,9 @@ from tempfile import TemporaryDirectory
 from certs.issue import AUTHORITY_LIFETIME, CLOCK_SLACK, LEAF_LIFETIME
 from certs.renewal import RENEW_AT
 from tests.chart.queries import bounds, exported
-from tests.chart.rendering import NAMESPACE, render
 from tests.patience import PATIENCE
 from tools.binaries import binary_path
+from tools.generate.rendering import NAMESPACE, render
 
 DAY = 86400
 FAULT_MINUTE = 15

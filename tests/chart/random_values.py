@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from tests.chart.matrix import MATRIX
-from tests.chart.values import CHART, DEFAULTS, VALUES, Values, leaves
+from tools.generate.chart_values import CHART, DEFAULTS, VALUES, Values, leaves
 
 _SCHEMA: Final[dict[str, Any]] = json.loads(
     (CHART / "values.schema.json").read_text(encoding="utf-8")

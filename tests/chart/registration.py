@@ -7,8 +7,6 @@ from contextlib import contextmanager
 from typing import Final
 
 from rules.api import RESPONDERS_ANNOTATION
-from tests.chart.rendering import NAMESPACE, render
-from tests.chart.values import Values
 from tests.controller.program import Users
 from tests.controller.rights import CONTROLLER, ONCALL
 from tests.e2e.api import Object
@@ -16,6 +14,8 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.objects import pod
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
+from tools.generate.chart_values import Values
+from tools.generate.rendering import NAMESPACE, render
 
 WEBHOOK_USER: Final = "viewer"
 UNREADABLE: Final = {RESPONDERS_ANNOTATION: "unreadable"}

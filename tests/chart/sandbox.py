@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
-from tests.controlplane.process import die_with_parent
+from tools.controlplane.process import die_with_parent
 
 ROOT: Final = Path(__file__).parents[2]
 IMAGE_USER: Final = 65532

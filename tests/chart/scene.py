@@ -5,9 +5,9 @@ from typing import Any, Final
 
 from rules.api import API_VERSION, RESPONDERS_ANNOTATION
 from tests.chart.cluster import Cluster
-from tests.controlplane import Mode
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 RESPONDER: Final = "db.acme.io/failover"
 REQUESTER: Final = "nodes.acme.io/drain"

@@ -15,7 +15,7 @@ import jsonschema_rs
 import yaml
 
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.binaries import TESTS
+from tools.binaries.go_programs import TESTS
 
 Object = dict[str, Any]
 

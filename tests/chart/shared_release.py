@@ -7,7 +7,7 @@ import pytest
 
 from tests.chart.cluster import HELM_VERSIONS, Cluster, running_cluster
 from tests.chart.release import QUICK, Release
-from tests.controlplane import Mode
+from tools.controlplane import Mode
 
 SMALL: Final = {
     **QUICK,

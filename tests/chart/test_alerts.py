@@ -20,8 +20,8 @@ from tests.chart.promtool import (
     rules,
     target,
 )
-from tests.chart.rendering import render
 from tests.examples.shell import page
+from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
 

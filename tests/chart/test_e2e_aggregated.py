@@ -11,12 +11,12 @@ from tests.chart.cluster import RELEASE, Cluster
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
 from tests.chart.released import FOURTH
-from tests.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.process import ChildProcess
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
 from tools.controlplane.ports import free_port
+from tools.controlplane.process import ChildProcess
 
 pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 

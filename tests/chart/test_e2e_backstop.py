@@ -11,10 +11,10 @@ from tests.chart.cluster import Cluster
 from tests.chart.holds import NO_DIALING, STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, Release
 from tests.chart.scene import DRAINER
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
 pytestmark = pytest.mark.e2e
 

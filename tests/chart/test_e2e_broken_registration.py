@@ -19,9 +19,9 @@ from tests.chart.cluster import NAMESPACE, running_cluster
 from tests.chart.drain import Drain
 from tests.chart.holds import NO_DIALING
 from tests.chart.installers import helm_4
-from tests.controlplane import Mode
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -7,11 +7,11 @@ from typing import Any, Final
 
 import pytest
 
-from tests.chart.rendering import NAMESPACE, RELEASE, Object, Rendered, render
 from tests.chart.schemas import RELEASES, fields
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
+from tools.generate.rendering import NAMESPACE, RELEASE, Object, Rendered, render
 
 pytestmark = pytest.mark.e2e
 

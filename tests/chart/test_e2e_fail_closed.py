@@ -9,9 +9,9 @@ from rules.api import RESPONDERS_ANNOTATION
 from tests.chart.cluster import Cluster
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import MERGE_PATCH, Release
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
 pytestmark = pytest.mark.e2e
 

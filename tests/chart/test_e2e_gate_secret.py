@@ -13,8 +13,8 @@ from tests.chart.holds import Pods
 from tests.chart.release import MERGE_PATCH, SECRET, Release, flags
 from tests.chart.scene import ROLES, Scene
 from tests.chart.shared_release import SMALL
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -22,10 +22,10 @@ from tests.chart.released import EIGHTH, FIFTH, FOURTH, NINTH, SEVENTH, SIXTH, T
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.shared_release import SMALL
-from tests.controlplane import Mode
-from tests.controlplane.process import ChildProcess
 from tests.e2e.waiting import eventually, repeatedly
 from tests.fewer import IS_FEWER
+from tools.controlplane import Mode
+from tools.controlplane.process import ChildProcess
 
 pytestmark = pytest.mark.e2e
 

@@ -10,8 +10,8 @@ from tests.chart.holds import NO_DIALING
 from tests.chart.installers import argo_cd, client_side, helm_3, helm_4, kustomize, server_side
 from tests.chart.release import Release
 from tests.chart.released import SEVENTH
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

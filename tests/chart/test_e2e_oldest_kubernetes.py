@@ -7,8 +7,8 @@ import pytest
 from tests.chart.cluster import Cluster, running_cluster
 from tests.chart.release import QUICK, Release
 from tests.chart.scene import ROLES, Scene
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 

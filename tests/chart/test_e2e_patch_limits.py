@@ -13,11 +13,11 @@ from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
 from tests.chart.released import EIGHTH
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
 pytestmark = pytest.mark.e2e
 

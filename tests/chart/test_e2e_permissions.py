@@ -13,9 +13,9 @@ from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running
 from tests.chart.holds import Pods
 from tests.chart.release import QUICK, Release
 from tests.chart.scene import DRAINER, ROLES, Scene
-from tests.controlplane import Mode
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 from tools.controlplane.identities import SUPERUSER
 
 pytestmark = pytest.mark.e2e

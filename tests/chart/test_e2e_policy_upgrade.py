@@ -9,8 +9,8 @@ from tests.chart.cluster import RELEASE, Cluster
 from tests.chart.holds import NO_DIALING, Pods
 from tests.chart.release import Release, flags
 from tests.chart.released import FOURTH
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 

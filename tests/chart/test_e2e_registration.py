@@ -20,10 +20,8 @@ from tests.chart.registration import (
     request_for,
     wait_until_in_effect,
 )
-from tests.chart.rendering import NAMESPACE
 from tests.controller.program import NODE, Program, Users, reasons, running, states
 from tests.controller.rights import ONCALL
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Answer, Object
@@ -34,7 +32,9 @@ from tests.e2e.waiting import eventually
 from tests.gate.cloudnative_pg import OPERATOR, PATCH_PODS
 from tests.gate.scene import Webhook
 from tests.skips import native_only
+from tools.controlplane import Mode, NoToolchainError
 from tools.controlplane.identities import SUPERUSER
+from tools.generate.rendering import NAMESPACE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 

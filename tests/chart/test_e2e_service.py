@@ -14,8 +14,8 @@ from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running
 from tests.chart.load import load
 from tests.chart.release import SECRET, Release
 from tests.chart.scene import ROLES, Scene
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.needs_go]
 

@@ -10,9 +10,10 @@ import pytest
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster, documents
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
-from tests.chart.released import FIRST, SECOND, default_values
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
+from tests.chart.released import FIRST, SECOND
 from tests.controlplane.availability import skip_or_fail
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
+from tools.generate.chart_values import default_values
 
 pytestmark = pytest.mark.e2e
 

@@ -16,9 +16,9 @@ from rules.mutate import MUTATIONS
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import PARAMETERS
 from tests.chart.queries import exported, problems
-from tests.chart.released import FIRST, default_values
-from tests.chart.values import CHART, DEFAULTS, VALUES, Values, leaves
+from tests.chart.released import FIRST
 from tools.generate.chart import files
+from tools.generate.chart_values import CHART, DEFAULTS, VALUES, Values, default_values, leaves
 
 SCHEMA: Final[dict[str, Any]] = json.loads(
     (CHART / "values.schema.json").read_text(encoding="utf-8")

@@ -9,7 +9,7 @@ from cluster.transport import HttpRequest
 from rules.decode import decode
 from rules.policies import LabelSelector, selector_matches
 from tests.chart.parameters import parsed
-from tests.chart.rendering import RELEASE, render
+from tools.generate.rendering import RELEASE, render
 
 pytestmark = pytest.mark.e2e
 

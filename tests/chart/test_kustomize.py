@@ -15,12 +15,12 @@ import yaml
 from cluster.release import VERSION
 from rules.crd import definitions
 from tests.chart.holds import NO_DIALING
-from tests.chart.rendering import NAMESPACE, REGISTRY, Object, render
-from tests.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks
+from tools.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
 from tools.generate.kustomize import BASE, FOLDER, OVERLAYS, files
+from tools.generate.rendering import NAMESPACE, REGISTRY, Object, render
 
 pytestmark = pytest.mark.e2e
 

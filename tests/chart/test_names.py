@@ -9,7 +9,7 @@ import pytest
 
 from cluster.release import VERSION
 from tests.chart.cluster import CHART, documents
-from tests.chart.rendering import helm_path
+from tools.generate.rendering import helm_path
 
 pytestmark = pytest.mark.e2e
 

@@ -15,10 +15,10 @@ import yaml
 
 from tests.chart.parameters import LISTS, PARAMETERS, parsed
 from tests.chart.random_values import draw_values
-from tests.chart.rendering import HELM_SECONDS, Loader, Object, containers, helm_path
 from tests.chart.sandbox import expand
-from tests.chart.values import CHART, DEFAULTS, Values
 from tests.fewer import count
+from tools.generate.chart_values import CHART, DEFAULTS, Values
+from tools.generate.rendering import HELM_SECONDS, Loader, Object, containers, helm_path
 
 pytestmark = pytest.mark.e2e
 

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from tests.chart.parameters import parsed
-from tests.chart.released import FIRST, RELEASED, default_values
-from tests.chart.rendering import REGISTRY, containers, render
-from tests.chart.values import Values
+from tests.chart.released import FIRST, RELEASED
+from tools.generate.chart_values import Values, default_values
+from tools.generate.rendering import REGISTRY, containers, render
 
 pytestmark = pytest.mark.e2e
 

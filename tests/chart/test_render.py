@@ -18,7 +18,10 @@ from rules.evaluate import validates_deletion
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import parsed
 from tests.chart.queries import problems
-from tests.chart.rendering import (
+from tests.examples.shell import page
+from tools.generate import rbac
+from tools.generate.chart_values import CHART, DEFAULTS, Values, leaves
+from tools.generate.rendering import (
     HELM_SECONDS,
     NAMESPACE,
     RELEASE,
@@ -30,9 +33,6 @@ from tests.chart.rendering import (
     pod_specs,
     render,
 )
-from tests.chart.values import CHART, DEFAULTS, Values, leaves
-from tests.examples.shell import page
-from tools.generate import rbac
 from webhook._lookup_queue import lookup_seconds
 from webhook.review import resource_plural
 

@@ -2,8 +2,8 @@
 
 import yaml
 
-from tests.chart.rendering import RELEASE, render
 from tests.examples.shell import role_example
+from tools.generate.rendering import RELEASE, render
 
 
 def test_report_cron_job_is_disabled_by_default() -> None:

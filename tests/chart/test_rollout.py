@@ -10,10 +10,10 @@ import yaml
 from cli.validation.options import PolicyOptions
 from rules.catalog import GUARDS
 from tests.chart.promtool import STALE, WEBHOOK, Metrics, becomes, target
-from tests.chart.rendering import NAMESPACE, render
-from tests.chart.values import CHART
 from tests.docs.rollout import FILES, PAGE, TENANTS
 from tests.examples.shell import blocks
+from tools.generate.chart_values import CHART
+from tools.generate.rendering import NAMESPACE, render
 
 pytestmark = pytest.mark.e2e
 

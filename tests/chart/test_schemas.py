@@ -11,12 +11,12 @@ import pytest
 
 from tests.chart.matrix import MATRIX
 from tests.chart.random_values import draw_values
-from tests.chart.rendering import NAMESPACE, Object, Rendered, render
 from tests.chart.schemas import RELEASES, foreign_definitions, problems
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.api import APPLY, Answer, Api
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
+from tools.generate.rendering import NAMESPACE, Object, Rendered, render
 
 pytestmark = pytest.mark.e2e
 

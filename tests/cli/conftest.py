@@ -11,8 +11,8 @@ import pytest
 from click.testing import CliRunner
 
 from cli.main import main
-from tests.controlplane import NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
+from tools.controlplane import NoToolchainError, binary_path
 
 NOW = "2026-07-01T12:00:00Z"
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.corpus import Case, cases, judged
-from tests.controlplane.build import binary_path
+from tools.binaries import binary_path
 
 ALL = tuple(cases())
 

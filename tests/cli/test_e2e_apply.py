@@ -7,8 +7,8 @@ import pytest
 from cli.patching.manifest import schema_of
 from cli.patching.server_side_apply import apply
 from tests.chart.registration import request_for
-from tests.controlplane import Mode
 from tests.e2e.cluster import path_of, running_cluster
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

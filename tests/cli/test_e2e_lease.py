@@ -14,12 +14,12 @@ from cluster.key import Key
 from cluster.leader_election import format_micro_time
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
 from rules.api import RESPONDERS_ANNOTATION
-from tests.chart.rendering import render
 from tests.controller.program import running
-from tests.controlplane import Mode
 from tests.e2e import rbac
 from tests.e2e.cluster import running_cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
+from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
 

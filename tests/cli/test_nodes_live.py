@@ -14,11 +14,11 @@ from tests.cli.conftest import Run, Usher
 from tests.controller.node_bed import REGION, Bed, running_bed
 from tests.controller.program import running
 from tests.controller.rights import CONTROLLER, NODE_HEALTH, PERMISSIONS, STRANGER
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, role_example, run_shell
+from tools.controlplane import ControlPlane, Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -7,10 +7,10 @@ from functools import reduce
 import pytest
 
 from tests.chart.matrix import MATRIX
-from tests.chart.rendering import render
 from tests.cli.gitops.runs import FLAG, write
 from tests.cli.gitops.wrappers import ANNOTATION
 from tools import ROOT
+from tools.generate.rendering import render
 
 pytestmark = pytest.mark.slow
 

@@ -24,7 +24,7 @@ from rules._lifecycle.progress import (
     STUCK_TERMINATING_PREFIX,
 )
 from rules.api import EVICTOR, Condition, EvictionStatus
-from tests.cli.status_scene import (
+from tools.generate.status_scene import (
     EVICTIONS,
     FAILOVER,
     LEASE,

@@ -10,7 +10,7 @@ import yaml
 from cluster.files.documents import read_documents
 from tests.cli.gitops.runs import FLAG, POLICY, RESPONDERS, validate, with_reserved_priority, write
 from tests.cli.gitops.wrappers import ANNOTATION
-from tests.controlplane import binary_path
+from tools.controlplane import binary_path
 
 READABLE = [
     *[

@@ -22,8 +22,8 @@ from cluster.resources import NAMESPACES, Resource
 from cluster.store import decode_metadata
 from tests.cluster.authority import Signed
 from tests.cluster.socks import socks_proxy
-from tests.controlplane import ControlPlane, Mode
 from tools.binaries.cache import CACHE_VARIABLE, cache_folder
+from tools.controlplane import ControlPlane, Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -28,13 +28,13 @@ from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.objects import pod
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
 pytestmark = pytest.mark.e2e
 

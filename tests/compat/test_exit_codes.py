@@ -32,8 +32,8 @@ from tests.compat.exit_codes import (
     expected,
     is_announced,
 )
-from tests.controlplane import NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
+from tools.controlplane import NoToolchainError, binary_path
 
 pytestmark = pytest.mark.slow
 

@@ -17,11 +17,11 @@ from controller.node_health.planning.plan import REQUESTER
 from controller.node_health.planning.zones import REGION_LABEL, ZONE_LABEL, Health
 from rules.api import API_VERSION, RESPONDERS_ANNOTATION
 from tests.controller.program import now_timestamp
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.api import MERGE_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode, NoToolchainError
 
 REGION: Final = "eu-1"
 ZONES: Final = ("a", "b", "c")

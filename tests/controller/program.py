@@ -27,9 +27,7 @@ from tests.controller.rights import (
     grant_controller,
     grant_users,
 )
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.process import ProcessError
 from tests.e2e.api import MERGE_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.forked import UsherProcess
@@ -37,6 +35,8 @@ from tests.e2e.guarded import NAME, guarded
 from tests.e2e.usher import registration_labels
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
+from tools.controlplane import Mode, NoToolchainError
+from tools.controlplane.process import ProcessError
 
 _HOST: Final = "127.0.0.1"
 NODE: Final = "node-0"

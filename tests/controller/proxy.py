@@ -14,8 +14,8 @@ from typing import Final, NamedTuple, Self
 import aiohttp
 from aiohttp import web
 
-from tests.controlplane import ControlPlane
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane
 
 _HOST: Final = "127.0.0.1"
 _HOP_BY_HOP: Final = ("host", "connection", "content-length", "transfer-encoding")

@@ -35,10 +35,10 @@ from tests.controller.program import (
 )
 from tests.controller.proxy import Proxy, SeenRequest
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
+from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 

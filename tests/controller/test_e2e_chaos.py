@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from tests.controller.program import Program, Users, is_evicted, prepared_cluster, running
-from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually, eventually_reach
+from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
 

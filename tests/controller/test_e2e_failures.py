@@ -17,10 +17,10 @@ from tests.controller.program import (
     states,
 )
 from tests.controller.rights import DELETE, PERMISSIONS, STRANGER
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -21,7 +21,6 @@ from tests.controller.rights import (
     PERMISSIONS,
     STRANGER,
 )
-from tests.controlplane import Mode, binary_path
 from tests.e2e import rbac
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
@@ -31,6 +30,7 @@ from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
 from tests.skips import native_only
 from tests.upstream.stand_in import answering_the_probe, remove_role
+from tools.controlplane import Mode, binary_path
 
 pytestmark = pytest.mark.e2e
 

@@ -18,9 +18,9 @@ from controller.node_health.planning.zones import Health
 from tests.controller.node_bed import SILENT_RESPONDER, Bed, CreatedRequest, running_bed, turns
 from tests.controller.program import Program, running
 from tests.controller.rights import CONTROLLER, NODE_HEALTH, PERMISSIONS
-from tests.controlplane import Mode
 from tests.e2e import rbac
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.exhaustive]
 

@@ -10,17 +10,17 @@ import yaml
 from cluster.files.documents import read_document
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from tests.chart.registration import grant, registered, wait_until_in_effect
-from tests.chart.rendering import render
 from tests.cli.typed_policies import CASES
 from tests.controller.program import Users
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.cluster import running_cluster
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
 from tests.examples.test_policies import EXAMPLES
 from tests.gate.scene import controlled
+from tools.controlplane import Mode, NoToolchainError
+from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
 

@@ -9,9 +9,10 @@ from collections.abc import Iterator
 import pytest
 
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.build import NoToolchainError, binary_path
-from tests.controlplane.mode import Mode
-from tests.controlplane.plane import ControlPlane
+from tools.binaries import binary_path
+from tools.binaries.cache import NoToolchainError
+from tools.controlplane.mode import Mode
+from tools.controlplane.plane import ControlPlane
 
 pytest_plugins = ("tests.controlplane.availability",)
 

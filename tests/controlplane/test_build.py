@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.controlplane import BINARIES, BuildError, NoToolchainError, binary_path
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.build import ASSETS_VARIABLE, CACHE_VARIABLE
+from tools.binaries.cache import ASSETS_VARIABLE, CACHE_VARIABLE
+from tools.controlplane import BINARIES, BuildError, NoToolchainError, binary_path
 
 _FAKE_GO = """#!/bin/sh
 if [ "$1" = env ]; then echo "$GO_TEST_VERSION $GOTOOLCHAIN"; exit 0; fi
@@ -82,7 +82,7 @@ def test_support_files_of_a_tool_are_copied_beside_its_binary(
 
 
 def test_two_runs_at_once_build_once(calls: Path) -> None:
-    command = [sys.executable, "-m", "tests.controlplane", "path", "etcd"]
+    command = [sys.executable, "-m", "tools.controlplane", "path", "etcd"]
     root = Path(__file__).parents[2]
     runs = [subprocess.Popen(command, cwd=root) for _ in range(2)]
     assert [run.wait() for run in runs] == [0, 0]

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
-from tests.controlplane import IDENTITIES, ControlPlane, Mode, ProcessError
-from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 from tests.controlplane.fixtures import only_native
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
+from tools.controlplane import IDENTITIES, ControlPlane, Mode, ProcessError
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 
 pytest_plugins = ("tests.controlplane.fixtures",)
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]

@@ -6,8 +6,8 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from tests.chart.cluster import Cluster
-from tests.controlplane import binary_path
 from tests.examples.shell import ROOT, page, run_shell
+from tools.controlplane import binary_path
 
 
 class Answer:

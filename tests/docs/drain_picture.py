@@ -15,13 +15,13 @@ from rules.api import RESPONDERS_ANNOTATION
 from tests.bench.drain import deploy
 from tests.cli.drain.terminal import Terminal
 from tests.controller.program import now_timestamp
-from tests.controlplane import Mode
-from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 from tests.e2e.cluster import Cluster
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
 from tests.gate.scene import FIRST, Node, controlled, gated
+from tools.controlplane import Mode
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 
 _COLUMNS = 84
 _ERASE_LINE = "\x1b[2K"

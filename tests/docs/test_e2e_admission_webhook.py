@@ -8,9 +8,9 @@ import pytest
 from tests.chart.cluster import running_cluster
 from tests.chart.release import flags
 from tests.chart.shared_release import SMALL
-from tests.controlplane import Mode
 from tests.docs.webhook_guide import follow_guide
 from tests.nodes.terminal import Terminal
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

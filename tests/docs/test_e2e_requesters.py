@@ -7,10 +7,10 @@ from typing import Final
 import pytest
 
 from tests.controller.program import Users, controller, prepared_cluster, states, users
-from tests.controlplane import Mode, binary_path
 from tests.e2e.api import Object
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
+from tools.controlplane import Mode, binary_path
 
 __all__ = ["controller", "users"]
 pytestmark = pytest.mark.e2e

@@ -10,13 +10,13 @@ from typing import Any, Final
 import pytest
 
 from certs.issue import issue_authority
-from tests.controlplane import ControlPlane, Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.cluster import running_cluster
 from tests.e2e.times import now
 from tests.e2e.usher import HOST, WEBHOOK, Usher
 from tests.e2e.waiting import eventually
 from tests.examples.shell import page
+from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
 pytestmark = pytest.mark.e2e
 

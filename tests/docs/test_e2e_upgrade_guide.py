@@ -4,7 +4,6 @@ import pytest
 
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool, is_ready
-from tests.controlplane.fake_kubelet import RUN_SECONDS, STOP_SECONDS
 from tests.docs.answer import Answer
 from tests.docs.upgrade_guide import (
     APPLY_POLICY,
@@ -20,6 +19,7 @@ from tests.docs.upgrade_guide import (
 )
 from tests.e2e.waiting import eventually, repeatedly
 from tests.outage.history import recording
+from tools.controlplane.fake_kubelet import RUN_SECONDS, STOP_SECONDS
 from tools.generate.check_scene import HOSTNAME
 
 pytestmark = pytest.mark.e2e

@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from cli.commands.export import command as export
-from tests.chart.rendering import render
 from tests.examples.shell import ROOT, blocks, page
+from tools.generate.rendering import render
 
 PAGE: Final = page("install.md")
 OBJECTS: Final[dict[str, Any]] = {

@@ -13,10 +13,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from tests.controlplane import ControlPlane
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT, blocks, page
+from tools.controlplane import ControlPlane
 
 _PAGE = page("node-pool-upgrade.md")
 (

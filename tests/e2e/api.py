@@ -7,9 +7,9 @@ import ssl
 from dataclasses import dataclass
 from typing import Any, Final
 
-from tests.controlplane import ControlPlane
 from tests.e2e.pool import Pool
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane
 
 JSON: Final = "application/json"
 JSON_PATCH: Final = "application/json-patch+json"

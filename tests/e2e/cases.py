@@ -12,11 +12,11 @@ from typing import Final
 from rules._text.times import format_time, parse_time
 from rules.catalog import GUARDS
 from tests.cases import NOW, Case, Wanted
-from tests.controlplane import Mode
 from tests.e2e.api import Answer, Cause, Object
 from tests.e2e.cluster import Cluster, is_namespaced, path_of, resource_of
 from tests.e2e.times import now, shifted
 from tests.e2e.usher import WEBHOOK
+from tools.controlplane import Mode
 
 _UID: Final = "5d0b8a3e-0c57-4d3c-9a51-7a3f8f6f2c01"
 _POLICIES: Final = ("ResponderPolicy", "ClusterResponderPolicy")

@@ -11,10 +11,10 @@ from typing import Final
 from rules.api import API_VERSION
 from rules.crd import definitions, policy_definitions
 from rules.policies import POLICY_API_VERSION
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import Answer, Api, Object
 from tests.e2e.etcd import Etcd
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode
 
 _CRDS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 _RESOURCES: Final = {

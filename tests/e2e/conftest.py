@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import Registration, Usher, registered, running_usher
+from tools.controlplane import Mode, NoToolchainError
 
 
 # Not for the session: the next file begins with another mode, and an API server that nobody uses

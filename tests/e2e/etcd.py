@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from rules.api import GROUP
 from rules.policies import POLICY_GROUP
-from tests.controlplane import ControlPlane
 from tests.e2e.pool import Pool
 from tests.patience import PATIENCE
+from tools.controlplane import ControlPlane
 
 _CUSTOM: Final = {"evictions": GROUP, "evictionrequests": GROUP}
 """Resource → its group, which is a part of the keys of custom resources; natively it is not."""

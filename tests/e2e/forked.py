@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from tests.controlplane.process import ChildProcess, Process, ending_with_parent
+from tools.controlplane.process import ChildProcess, Process, ending_with_parent
 
 _PROGRAM: Final = (sys.executable, "-m", "cli.main")
 """The prefix of the command lines that can be forked."""

@@ -15,7 +15,7 @@ import sys
 from typing import Any, Final, TextIO
 
 from cli.main import main
-from tests.controlplane.process import die_with_parent
+from tools.controlplane.process import die_with_parent
 
 _COMMANDS: Final = ("serve", "controller", "certs")
 """The long-running commands. Their modules are imported before the first fork."""

@@ -8,11 +8,11 @@ import pytest
 from cli.patching import server_side_apply
 from cli.patching.manifest import schema_of
 from rules.api import API_VERSION
-from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.objects import FIRST, SECOND, eviction, initial_status, pod
 from tests.e2e.times import ago
+from tools.controlplane import Mode
 
 pytestmark = [
     pytest.mark.e2e,

@@ -14,7 +14,6 @@ from typing import Any, Final
 import pytest
 
 from rules.api import API_VERSION
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.differential.generator import Generator
 from tests.e2e.api import Answer, Object
@@ -22,6 +21,7 @@ from tests.e2e.cluster import Cluster, resource_of, running_cluster
 from tests.fewer import count
 from tests.oracle import Oracle
 from tests.vectors import admission_vectors
+from tools.controlplane import Mode, NoToolchainError
 
 pytest_plugins = ("tests.oracle.fixtures",)
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]

@@ -9,9 +9,9 @@ from typing import Final
 
 import pytest
 
-from tests.controlplane.process import ProcessError
 from tests.e2e.forked import UsherProcess
 from tests.e2e.waiting import eventually
+from tools.controlplane.process import ProcessError
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.controlplane import Mode
 from tests.e2e.api import STRATEGIC_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, path_of
 from tests.e2e.objects import eviction, initial_status, request
+from tools.controlplane import Mode
 
 pytestmark = [
     pytest.mark.e2e,

@@ -15,13 +15,13 @@ from typing import Any, Final
 
 from certs.issue import Authority, issue_authority, issue_serving
 from rules.api import RESPONDERS_ANNOTATION
-from tests.controlplane.process import ProcessError
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.forked import UsherProcess
 from tests.e2e.objects import RESTRICTED
 from tests.e2e.times import now
 from tests.e2e.waiting import eventually
+from tools.controlplane.process import ProcessError
 
 HOST: Final = "127.0.0.1"
 WEBHOOK: Final = "validate.usher.dev"

@@ -7,9 +7,9 @@ import pytest
 
 from tests.cli.conftest import usher
 from tests.controller.program import Program, controller, prepared_cluster
-from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.examples.responding import Database
+from tools.controlplane import Mode
 
 __all__ = ["controller", "usher"]
 

@@ -6,8 +6,8 @@ import sys
 import uuid
 from contextlib import contextmanager
 
-from tests.controlplane.process import ChildProcess
 from tests.examples.responding import EXAMPLES, documents
+from tools.controlplane.process import ChildProcess
 
 # Stands in for the volume mount: the token and the CA are read from the test's folder.
 _LAUNCHER = """

@@ -13,12 +13,12 @@ from typing import Final
 import yaml
 
 from tests.controller.program import Users
-from tests.controlplane.identities import Identity
-from tests.controlplane.kubeconfig import render_kubeconfig
-from tests.controlplane.process import ChildProcess, ProcessError
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.objects import RESTRICTED
+from tools.controlplane.identities import Identity
+from tools.controlplane.kubeconfig import render_kubeconfig
+from tools.controlplane.process import ChildProcess, ProcessError
 
 EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 PROGRAM: Final = EXAMPLES / "responder.py"

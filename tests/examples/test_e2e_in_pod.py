@@ -10,12 +10,12 @@ from http.client import HTTPConnection
 import pytest
 
 from tests.controller.program import prepared_cluster, states
-from tests.controlplane import Mode
-from tests.controlplane.ports import free_port
 from tests.e2e.waiting import eventually
 from tests.examples.in_pod import in_pod
 from tests.examples.responding import EXAMPLES, NAME, responding
 from tests.patience import PATIENCE
+from tools.controlplane import Mode
+from tools.controlplane.ports import free_port
 
 pytestmark = pytest.mark.e2e
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.controlplane.process import ending_with_parent
 from tests.patience import PATIENCE
+from tools.controlplane.process import ending_with_parent
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 

@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from rules._drain.hold.annotations import KARPENTER_MARK
 from tests.controller.program import Users
-from tests.controlplane import binary_path
-from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
-from tests.controlplane.process import ChildProcess
 from tests.e2e.waiting import eventually
+from tools.controlplane import binary_path
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
+from tools.controlplane.process import ChildProcess
 
 POOL_LABEL = "karpenter.sh/nodepool"
 ALL_SIZES = (1, 2, 4, 8, 16)

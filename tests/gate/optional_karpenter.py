@@ -4,7 +4,6 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually, eventually_reach
 from tests.gate.karpenter import (
     ALL_SIZES,
@@ -19,6 +18,7 @@ from tests.gate.karpenter import (
 )
 from tests.gate.scene import controlled, gated
 from tests.wait.scene import apply, policy_for
+from tools.controlplane import Mode
 
 CHEAPEST = Outcome(nodes_launched=1, pods_created=POD_COUNT, outages={DATABASE: 1})
 QUIET_SECONDS = 60

@@ -11,17 +11,17 @@ import pytest
 
 from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from tests.chart.registration import grant, registered, wait_until_in_effect
-from tests.chart.rendering import NAMESPACE
-from tests.chart.values import Values
 from tests.controller.program import Program, Users, now_timestamp, reasons, running, states
 from tests.controller.rights import CONTROLLER, RESPONDERS
-from tests.controlplane import Mode, NoToolchainError
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.api import Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.times import ago
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode, NoToolchainError
+from tools.generate.chart_values import Values
+from tools.generate.rendering import NAMESPACE
 
 FIRST, SECOND = RESPONDERS
 """The responders, in the order of their turns."""

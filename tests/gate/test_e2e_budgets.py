@@ -12,12 +12,12 @@ import pytest
 from controller.surge.registration import NAME as SURGE
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
 from rules._lifecycle.progress import DEFERRED_MESSAGE
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain, usher
 from tests.gate.workload import LABELS, compare
 from tests.wait.scene import hold_start
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

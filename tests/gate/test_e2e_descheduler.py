@@ -4,12 +4,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.controlplane import Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.descheduler import run_descheduler
 from tests.gate.replicas import WITH_RESPONDER, Replicas
 from tests.gate.scene import controlled, gated
+from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 

@@ -14,11 +14,11 @@ from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION
 from rules.api import EVICTOR
 from tests.controller.program import now_timestamp, reasons
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually, repeatedly
 from tests.gate.scene import CONFIGURATIONS, FIRST, cluster, controller, gated, webhook
 from tests.gate.tools import KubectlDrain, usher
 from tests.gate.workload import Workload, compare, run_both
+from tools.controlplane import Mode
 
 __all__ = ["cluster", "controller", "webhook"]
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("controller")]

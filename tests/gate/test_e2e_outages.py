@@ -9,13 +9,13 @@ from uuid import uuid4
 import pytest
 
 from rules._lifecycle.controller_failure import FAILURE_CONDITION
-from tests.chart.rendering import NAMESPACE
 from tests.controller.program import Program, now_timestamp, reasons, states
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND, Node, Webhook, bed, cluster, controlled, webhook
 from tests.gate.tools import KubectlDrain, UsherDrain, usher
+from tools.generate.rendering import NAMESPACE
 
 __all__ = ["bed", "cluster", "webhook"]
 pytestmark = pytest.mark.e2e

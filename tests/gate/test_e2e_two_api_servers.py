@@ -8,9 +8,7 @@ from http.client import HTTPException
 import pytest
 
 from tests.chart.registration import grant
-from tests.chart.rendering import render
 from tests.cli.check.bed import VALUES, started
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.balanced import two_api_servers
 from tests.e2e.cluster import Cluster
@@ -18,6 +16,8 @@ from tests.e2e.waiting import eventually, repeatedly
 from tests.gate.scene import FIRST, Node
 from tests.patience import PATIENCE
 from tests.wait.scene import BUSY, apply, cordon, hold_status, is_marked, is_running, policy_for
+from tools.controlplane import ControlPlane, Mode
+from tools.generate.rendering import render
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 

@@ -10,11 +10,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from tests.controlplane.process import ending_with_parent
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node
 from tests.patience import PATIENCE
+from tools.controlplane.process import ending_with_parent
 
 _GONE: Final = 404
 _OTHER_POD: Final = 409

@@ -8,11 +8,11 @@ from typing import TypeVar
 
 from rules.api import RESPONDERS_ANNOTATION
 from tests.controller.program import reasons, states
-from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, Node
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 
 T = TypeVar("T")
 LABELS = {"app": "db"}

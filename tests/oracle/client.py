@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from types import TracebackType
 from typing import IO, Any, Self
 
-from tests.controlplane.build import binary_path
+from tools.binaries import binary_path
 
 Case = Mapping[str, Any]
 """``now``, ``kind``, ``operation``, ``subresource``, ``object``, ``oldObject``; more is ignored."""

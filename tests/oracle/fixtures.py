@@ -8,8 +8,9 @@ from collections.abc import Iterator
 import pytest
 
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.build import NoToolchainError, binary_path
 from tests.oracle.client import BINARY, Oracle
+from tools.binaries import binary_path
+from tools.binaries.cache import NoToolchainError
 
 pytest_plugins = ("tests.controlplane.availability",)
 

@@ -12,13 +12,13 @@ from contextlib import contextmanager
 
 from tests.cli.check.bed import REGISTRATION
 from tests.cli.check.pools import Pool
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually, repeatedly
 from tests.gate.tools import KubectlDrain
 from tests.outage.history import recording
 from tests.outage.node_bound import evict, protect
+from tools.controlplane.fake_kubelet import START_SECONDS
 
 _TIMEOUT_SECONDS = 10
 """The default of a webhook."""

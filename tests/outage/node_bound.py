@@ -1,8 +1,8 @@
 """A node with a database that can run nowhere else, and a Job that a policy may hold."""
 
 from tests.cli.check.pools import Pool, is_ready
-from tests.controlplane.fake_kubelet import RUN_SECONDS, START_SECONDS
 from tests.e2e.waiting import eventually
+from tools.controlplane.fake_kubelet import RUN_SECONDS, START_SECONDS
 from tools.generate.check_scene import HOSTNAME
 
 DATABASES = ("db", "files")

@@ -16,12 +16,12 @@ from controller.surge.registration import NAME, PRIORITY
 from rules.api import RESPONDERS_ANNOTATION
 from tests.cli.check.pools import Pool
 from tests.controller.program import now_timestamp
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.tools import KubectlDrain, UsherDrain
 from tests.surge.bed import is_ready
 from tools import ROOT
+from tools.controlplane.fake_kubelet import START_SECONDS
 
 EXAMPLE_POLICY = ROOT / "examples/policies/keep-available.yaml"
 _DRAIN_SECONDS = 480

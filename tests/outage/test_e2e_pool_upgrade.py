@@ -13,7 +13,6 @@ from typing import NamedTuple
 import pytest
 
 from tests.chart.registration import grant
-from tests.chart.rendering import NAMESPACE
 from tests.cli.check.bed import VALUES, Bed, serving, without_usher
 from tests.controller.program import running
 from tests.controller.rights import CONTROLLER
@@ -21,6 +20,7 @@ from tests.e2e.service import running_service
 from tests.e2e.waiting import eventually
 from tests.outage.history import app_of, recording
 from tests.outage.pool import BROKEN, HEALTHY, OldPool
+from tools.generate.rendering import NAMESPACE
 
 pytestmark = pytest.mark.e2e
 

@@ -11,7 +11,6 @@ import pytest
 from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Bed, serving, without_usher
 from tests.cli.check.pools import Pool, is_ready
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled
@@ -19,6 +18,7 @@ from tests.gate.tools import KubectlDrain, UsherDrain, usher
 from tests.outage import late_readiness
 from tests.outage.history import recording
 from tests.outage.node_bound import DATABASES, NodeBoundPool, evict, protect
+from tools.controlplane.fake_kubelet import START_SECONDS
 
 pytestmark = pytest.mark.e2e
 

@@ -5,9 +5,9 @@ from contextlib import closing
 
 import pytest
 
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.cluster import Cluster
 from tests.recipes.tree import ROOT, Tree
+from tools.controlplane import ControlPlane, Mode
 
 pytestmark = pytest.mark.slow
 

@@ -10,11 +10,11 @@ import yaml
 from click.testing import CliRunner
 
 from cli.main import usher
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, gated
 from tests.recipes.tree import ROOT
 from tests.wait.scene import apply, is_running, policy_for
+from tools.controlplane import Mode
 
 KEY = "example.com/busy"
 WAIT = {"atMost": "4h", "whileAnnotation": KEY}

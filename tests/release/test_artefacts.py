@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from cluster.release import VERSION
-from tests.chart.rendering import helm_path
+from tools.generate.rendering import helm_path
 from tools.release.artefacts import CHECKSUMS, PYTHON, build, files
 from tools.release.checks import CheckError, check
 from tools.release.publishing import Targets, publish, sign

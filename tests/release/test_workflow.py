@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.controlplane import binary_path
+from tools.controlplane import binary_path
 from tools.release.artefacts import CHECKSUMS, NOTES, PYTHON
 from tools.release.sources import ROOT
 

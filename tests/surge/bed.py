@@ -12,12 +12,12 @@ from typing import Any, Final, NamedTuple
 from controller.surge.model import FIRST_TO_GO
 from controller.surge.registration import NAME, PRIORITY
 from rules.api import RESPONDERS_ANNOTATION
-from tests.chart.rendering import NAMESPACE
-from tests.controlplane import Mode
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, gated
+from tools.controlplane import Mode
+from tools.generate.rendering import NAMESPACE
 
 VALUES: Final = {"surge": {"enabled": True}, "registration": {"pods": {"policies": True}}}
 MEMORY: Final = f"/api/v1/namespaces/{NAMESPACE}/configmaps/usher-controller-surge"

@@ -32,7 +32,6 @@ from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.surge.registration import NAME
 from rules.api import EVICTOR
 from rules.decode import decode
-from tests.chart.rendering import NAMESPACE
 from tests.controller.program import Program, running, states
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
@@ -41,6 +40,7 @@ from tests.examples.shell import blocks, page, run_shell
 from tests.gate.scene import controlled
 from tests.surge.autoscaling import autoscale
 from tests.surge.bed import MEMORY, Shop, surging
+from tools.generate.rendering import NAMESPACE
 
 pytestmark = pytest.mark.e2e
 MANY = 20

@@ -12,7 +12,6 @@ import pytest
 from controller.surge.deployments import DELETION_COST
 from controller.surge.registration import NAME
 from tests.controller.program import reasons, states
-from tests.controlplane import Mode
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled, gated
@@ -20,6 +19,7 @@ from tests.gate.tools import ClusterAutoscaler, KubectlDrain, UsherDrain
 from tests.surge.autoscaling import autoscale, report_memory, serve_metrics
 from tests.surge.bed import VALUES
 from tests.surge.test_e2e_scheduler import NEVER_AVAILABLE, Zones
+from tools.controlplane import Mode
 from tools.controlplane.fake_kubelet import START_SECONDS
 
 pytestmark = pytest.mark.e2e

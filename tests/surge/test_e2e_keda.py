@@ -6,7 +6,6 @@ import pytest
 
 from tests.controller.program import Program, Users, reasons, running
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.e2e.api import APPLY, MERGE_PATCH
 from tests.e2e.waiting import eventually, repeatedly
 from tests.gate.scene import controlled, gated
@@ -15,6 +14,7 @@ from tests.surge.autoscaling import QUICK_SCALE_DOWN, autoscale, report_memory, 
 from tests.surge.bed import VALUES
 from tests.surge.test_e2e_failures import NO_LEADER_ELECTION
 from tests.surge.test_e2e_handover import UNSCHEDULED, Scene
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

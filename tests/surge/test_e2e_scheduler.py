@@ -8,12 +8,12 @@ import pytest
 
 from controller.surge.registration import NAME, PRIORITY
 from rules.api import RESPONDERS_ANNOTATION
-from tests.controlplane import Mode, binary_path
 from tests.e2e.api import APPLY
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled, gated
 from tests.gate.tools import KubectlDrain
 from tests.surge.bed import VALUES, Shop
+from tools.controlplane import Mode, binary_path
 
 pytestmark = pytest.mark.e2e
 

@@ -3,10 +3,7 @@
 import pytest
 
 from controller.surge._scale_up_delay import SCALE_UP_DELAY
-from tests.chart.rendering import containers, render
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.api import APPLY, MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import controlled, gated
@@ -14,6 +11,9 @@ from tests.gate.tools import KubectlDrain, UsherDrain
 from tests.surge import bans
 from tests.surge.bed import Scheduler, Shop
 from tests.wait.scene import apply, policy_for
+from tools.controlplane import Mode
+from tools.controlplane.fake_kubelet import START_SECONDS
+from tools.generate.rendering import containers, render
 
 pytestmark = pytest.mark.e2e
 

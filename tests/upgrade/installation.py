@@ -4,13 +4,13 @@ import base64
 import json
 from contextlib import ExitStack, contextmanager
 
-from tests.chart.rendering import NAMESPACE, render
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.e2e.cluster import running_cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 from tools.controlplane.credentials import Credentials
 from tools.controlplane.ports import HOST, free_port
+from tools.generate.rendering import NAMESPACE, render
 from tools.playground.install import start_module
 
 VALUES = {

@@ -11,10 +11,8 @@ import sys
 
 import pytest
 
-from tests.chart.rendering import NAMESPACE
 from tests.controller.program import Program, states
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
 from tests.examples.shell import page
 from tests.gate.scene import FIRST, Node, controlled, gated
@@ -22,7 +20,9 @@ from tests.upstream.scene import POD, PROBE, Subject, play, usher, wait_for_stat
 from tests.upstream.switches import miss_deadlines, outlast_webhook_outage
 from tests.upstream.table import TABLE
 from tests.wait.scene import hold_status, is_running, set_busy
+from tools.controlplane import Mode
 from tools.controlplane.commands import EVICTION_CONTROLLERS, EVICTION_FEATURE_GATE
+from tools.generate.rendering import NAMESPACE
 
 pytestmark = pytest.mark.e2e
 

@@ -10,7 +10,6 @@ from contextlib import contextmanager
 
 from cluster._upstream import LEASE_KEY
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
-from tests.chart.rendering import NAMESPACE
 from tests.cli.check.bed import ranked
 from tests.controller.program import states
 from tests.controller.rights import CONTROLLER
@@ -20,6 +19,7 @@ from tests.gate.scene import FIRST, Node
 from tests.upstream.stand_in import probe_path
 from tests.upstream.table import BUSY, TABLE, Fate
 from tests.wait.scene import hold_status, is_running, policy_for, set_busy
+from tools.generate.rendering import NAMESPACE
 
 LEASE = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/usher-controller"
 PROBE = probe_path(NAMESPACE)

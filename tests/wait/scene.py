@@ -5,11 +5,11 @@ from datetime import timedelta
 import yaml
 
 from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
-from tests.controlplane.fake_kubelet import RUN_SECONDS
 from tests.e2e.times import shifted
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
 from tests.gate.scene import Node
+from tools.controlplane.fake_kubelet import RUN_SECONDS
 
 JOB_POLICY = yaml.safe_load(blocks(page("policies.md"), "yaml")[0])
 BUSY = {"atMost": "4h", "while": {"matchLabels": {"busy": "true"}}}

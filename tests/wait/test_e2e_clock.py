@@ -20,10 +20,7 @@ from rules._lifecycle.old_hold_format import (
 from rules._text.times import parse_time
 from rules.api import PodReference
 from tests.chart.registration import request_for
-from tests.chart.rendering import NAMESPACE
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.times import ago, now
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, Node, controlled, gated
@@ -48,6 +45,9 @@ from tests.wait.scene import (
     wait_for_denial,
     warnings,
 )
+from tools.controlplane import Mode
+from tools.controlplane.fake_kubelet import START_SECONDS
+from tools.generate.rendering import NAMESPACE
 from webhook.gate._recording.request_plan import request_document
 from webhook.gate.progress import call_time_annotation
 

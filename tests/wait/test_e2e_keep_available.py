@@ -20,7 +20,6 @@ from tests.chart.released import SIXTH
 from tests.controller.program import now_timestamp
 from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import Mode
 from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled, gated, set_ready
@@ -29,6 +28,7 @@ from tests.surge.bed import VALUES, Scheduler, Shop
 from tests.wait import velero
 from tests.wait.scene import BUSY, apply, hold_path, policy_for
 from tools import ROOT
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

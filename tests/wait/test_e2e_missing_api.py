@@ -6,11 +6,11 @@ import subprocess
 import pytest
 
 from cli._missing_api import MISSING_API
-from tests.controlplane import Mode
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, gated
 from tests.wait.scene import BUSY, age_hold, busy_runner, hold_start, is_running, set_busy
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -19,7 +19,6 @@ from controller.settings import Settings
 from controller.wait import _http_probe, _prober
 from controller.wait.add_on import WaitSettings
 from tests.chart.registration import request_for
-from tests.controlplane import Mode
 from tests.e2e.times import now
 from tests.e2e.waiting import eventually, eventually_reach
 from tests.gate.scene import Node, gated
@@ -36,6 +35,7 @@ from tests.wait.scene import (
     policy_for,
     wait_for_denial,
 )
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -8,7 +8,6 @@ from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from rules.api import EVICTOR
 from rules.policies import WAIT_RESPONDER
 from tests.controller.program import states
-from tests.controlplane import Mode
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, Node, controlled, gated
@@ -33,6 +32,7 @@ from tests.wait.scene import (
     wait_report,
     warnings,
 )
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

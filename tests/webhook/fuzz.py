@@ -22,10 +22,10 @@ import uvloop
 from rich.console import Console
 from rich.progress import Progress
 
-from tests.controlplane.ports import free_port
 from tests.webhook.mutation import Mutator
 from tests.webhook.running import HOST, JSON, head
 from tests.webhook.served import Served, served
+from tools.controlplane.ports import free_port
 
 ALLOWED: Final = (200, 400, 413)
 DEPTH: Final = 8

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from certs.issue import issue_authority, issue_serving
-from tests.controlplane.process import ending_with_parent
 from tests.patience import PATIENCE
 from tests.webhook.running import (
     HOST,
@@ -22,6 +21,7 @@ from tests.webhook.running import (
     trusting,
     write_pair,
 )
+from tools.controlplane.process import ending_with_parent
 
 
 @dataclass

@@ -13,15 +13,16 @@ from typing import Any
 
 import pytest
 
-from tests.controlplane import ControlPlane
 from tests.controlplane.availability import skip_or_fail
-from tests.controlplane.build import NoToolchainError, binary_path
-from tests.controlplane.client import ApiClient
-from tests.controlplane.credentials import Credentials, issue_credentials
 from tests.controlplane.fixtures import only_crd
-from tests.controlplane.ports import HOST, free_port
-from tests.controlplane.process import ChildProcess
 from tests.patience import PATIENCE
+from tools.binaries import binary_path
+from tools.binaries.cache import NoToolchainError
+from tools.controlplane import ControlPlane
+from tools.controlplane.client import ApiClient
+from tools.controlplane.credentials import Credentials, issue_credentials
+from tools.controlplane.ports import HOST, free_port
+from tools.controlplane.process import ChildProcess
 
 pytest_plugins = ("tests.controlplane.availability", "tests.controlplane.fixtures")
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]

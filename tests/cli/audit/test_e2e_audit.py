@@ -14,7 +14,6 @@ from rules.decode import KIND_SCHEMAS
 from tests.cli.audit.definitions import KINDS, report_definitions
 from tests.cli.conftest import Run, Usher
 from tests.cli.drain.terminal import Terminal
-from tests.controlplane import Mode
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import Cluster, path_of, running_cluster
@@ -22,6 +21,7 @@ from tests.e2e.objects import condition, eviction, initial_status, pod, request
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.examples.shell import role_example
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -9,15 +9,15 @@ import pytest
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
 from tests.chart.registration import grant
-from tests.chart.rendering import NAMESPACE, render
 from tests.controller.program import now_timestamp, reasons, states
 from tests.controller.rights import CONTROLLER
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import Cluster
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, controlled, set_ready
+from tools.controlplane import ControlPlane, Mode
+from tools.generate.rendering import NAMESPACE, render
 
 SECRET = "s3cret" * 6
 LABELS = {"app": "web"}

@@ -11,7 +11,6 @@ import pytest
 
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER
-from tests.chart.rendering import render
 from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
 from tests.controller.program import reasons
 from tests.controller.rights import ONCALL, STRANGER
@@ -20,6 +19,7 @@ from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND
 from tests.gate.tools import KubectlDrain
+from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
 

@@ -8,7 +8,7 @@ import yaml
 from cli._forecast.objects.autoscalers import NODE_POOL_SPEC
 from cli._forecast.objects.fields import EVALUATED, Only
 from cli._forecast.objects.pod_fields import POD_SPEC
-from tests.controlplane import ControlPlane, Mode, binary_path
+from tools.controlplane import ControlPlane, Mode, binary_path
 
 pytestmark = pytest.mark.e2e
 

@@ -9,13 +9,13 @@ import pytest
 import yaml
 
 from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER
-from tests.chart.rendering import render
 from tests.cli.check.bed import Workload, installed, without_usher
 from tests.cli.check.pools import Pool, node_terms
 from tests.cli.check.test_node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
 from tests.e2e import rbac
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST
+from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
 

@@ -31,9 +31,9 @@ from tests.cli.check.random_fields import (
     container,
     merge,
 )
-from tests.controlplane import ControlPlane, Mode
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tools.controlplane import ControlPlane, Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 

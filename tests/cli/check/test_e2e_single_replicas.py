@@ -20,10 +20,10 @@ import pytest
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.operators import owner
 from tests.cli.check.pools import ZONE, Pool, is_healthy, node_affinity, node_terms
-from tests.controlplane.fake_kubelet import START_SECONDS
 from tests.e2e.waiting import eventually
 from tests.fewer import count
 from tests.gate.tools import KubectlDrain
+from tools.controlplane.fake_kubelet import START_SECONDS
 from tools.generate.check_scene import HOSTNAME, apart, spread
 
 pytestmark = pytest.mark.e2e

@@ -4,9 +4,9 @@ import pytest
 
 from cli._forecast.findings.lost_holds import WITHOUT_USHER
 from cli._forecast.report.building import build_report
-from tests.chart.rendering import render
 from tests.examples.shell import page
 from tools.generate.check_scene import cluster, node, pod, policy
+from tools.generate.rendering import render
 from tools.generate.status_scene import FAILOVER
 
 JOB = "ci/Job/train"

@@ -21,14 +21,14 @@ from tests.cli.conformance.faulty_responders import WATCHING
 from tests.cli.conftest import Run
 from tests.controller.program import prepared_cluster, running
 from tests.controller.rights import STRANGER
-from tests.controlplane import Mode
-from tests.controlplane.process import ChildProcess
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.examples.responding import NAME, Database, responding
 from tests.examples.shell import blocks, page, role_example
+from tools.controlplane import Mode
+from tools.controlplane.process import ChildProcess
 
 pytestmark = pytest.mark.e2e
 

@@ -10,10 +10,10 @@ import pytest
 from rules.api import MIRROR_ANNOTATION
 from tests.cli.drain.bed import Bed
 from tests.cli.drain.terminal import Terminal
-from tests.controlplane import Mode
-from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled, gated
+from tools.controlplane import Mode
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 
 pytestmark = pytest.mark.e2e
 

@@ -12,12 +12,12 @@ import yaml
 from rules.policies import POLICY_API_VERSION
 from tests.cli.drain.bed import Bed
 from tests.controller.program import prepared_cluster, running
-from tests.controlplane import Mode
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

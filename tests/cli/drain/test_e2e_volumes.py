@@ -8,8 +8,8 @@ from tests.cli.drain.bed import Bed
 from tests.cli.drain.terminal import Terminal
 from tests.cli.drain.test_e2e_permissions import FOR_VOLUMES, RULES, _account
 from tests.controller.program import prepared_cluster, running
-from tests.controlplane import Mode
 from tests.e2e.waiting import eventually
+from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 

@@ -14,11 +14,11 @@ from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 
-from tests.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
-from tests.controlplane.ports import free_port
-from tests.controlplane.process import ending_with_parent
 from tests.examples.responding import Database
 from tests.patience import PATIENCE
+from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
+from tools.controlplane.ports import free_port
+from tools.controlplane.process import ending_with_parent
 
 ADDRESSES = {f"db-{number}": f"127.0.0.{11 + number}" for number in range(3)}
 LABELS = {"app": "db", "cluster-name": "db"}

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from examples.patroni_responder import NAME
-from tests.controlplane import Mode
 from tests.examples.in_pod import in_pod
 from tests.examples.patroni.database import LOGIN, Patroni
 from tests.examples.patroni.install import install
 from tests.gate.scene import controlled, gated
+from tools.controlplane import Mode
 
 pytestmark = [
     pytest.mark.e2e,

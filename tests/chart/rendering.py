@@ -1,3 +1,0 @@
-"""Re-exports ``tools.generate.rendering`` for the tests."""
-
-from tools.generate.rendering import *  # noqa: F403
