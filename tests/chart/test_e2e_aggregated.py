@@ -10,7 +10,7 @@ import pytest
 from tests.chart.cluster import RELEASE, Cluster
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
-from tests.chart.released import FOURTH
+from tests.chart.released import CHART_05C503A4
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
 from tests.patience import PATIENCE
@@ -101,7 +101,7 @@ def test_aggregated_api_server_is_ready_with_this_chart_but_not_with_an_earlier_
         assert server.readyz() == "ok"
 
         release.uninstall()
-        release.helm("install", RELEASE, str(FOURTH), *flags(values))
+        release.helm("install", RELEASE, str(CHART_05C503A4), *flags(values))
         server.wait_for_denied_list("evictionrequests.lifecycle.k8s.io")
         eventually(lambda: "[-]informer-sync" in server.readyz(), "the control is unready")
 

@@ -10,7 +10,7 @@ import pytest
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import Pods
 from tests.chart.release import Release, flags
-from tests.chart.released import FOURTH, NINTH, THIRD
+from tests.chart.released import CHART_05C503A4, CHART_9C0103E5, CHART_72D18A9
 from tests.chart.scene import ROLES, Scene
 from tests.chart.shared_release import SMALL
 from tests.patience import PATIENCE
@@ -19,7 +19,9 @@ from tools.controlplane import Mode
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 
-@pytest.mark.parametrize("chart", [THIRD, FOURTH, NINTH], ids=lambda chart: chart.stem)
+@pytest.mark.parametrize(
+    "chart", [CHART_72D18A9, CHART_05C503A4, CHART_9C0103E5], ids=lambda chart: chart.stem
+)
 def test_drain_waits_for_a_responder_and_ends(chart, tmp_path):
     with running_cluster(Mode.CRD_1_30, tmp_path) as cluster, ThreadPoolExecutor(1) as thread:
         values = flags({**ROLES, **SMALL})

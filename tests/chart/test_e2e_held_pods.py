@@ -18,7 +18,16 @@ from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
-from tests.chart.released import EIGHTH, FIFTH, FOURTH, NINTH, SEVENTH, SIXTH, TENTH, THIRD
+from tests.chart.released import (
+    CHART_05C503A4,
+    CHART_9C0103E5,
+    CHART_72D18A9,
+    CHART_472F305A,
+    CHART_760A0B45,
+    CHART_773FA55D,
+    CHART_29065D37,
+    CHART_A20CA2D8,
+)
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.shared_release import SMALL
@@ -213,7 +222,7 @@ def released_source(chart):
 
 def _from_last_release_and(*older):
     """Run a test with each of these charts. The default run takes only the last release."""
-    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), TENTH]
+    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), CHART_29065D37]
     return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
 
 
@@ -225,7 +234,7 @@ def _install_released(release, chart, source, values):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("chart", [THIRD], ids=["72d18a9"])
+@pytest.mark.parametrize("chart", [CHART_72D18A9], ids=["72d18a9"])
 def test_pods_stay_held_through_an_upgrade_and_a_rollback(
     cluster, release, values, chart, released_source
 ):
@@ -319,7 +328,9 @@ class _BusyRunner(Pods):
             raise AssertionError(f"{error}\n{eviction}\n{self._drain.tail()}") from None
 
 
-@_from_last_release_and(FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH)
+@_from_last_release_and(
+    CHART_05C503A4, CHART_472F305A, CHART_760A0B45, CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5
+)
 def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
 ):
@@ -442,7 +453,7 @@ class _Replicas(Pods):
         }
 
 
-@_from_last_release_and(SEVENTH, EIGHTH, NINTH)
+@_from_last_release_and(CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5)
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source
 ):

@@ -9,7 +9,7 @@ from tests.chart.drain import Drain
 from tests.chart.holds import NO_DIALING
 from tests.chart.installers import argo_cd, client_side, helm_3, helm_4, kustomize, server_side
 from tests.chart.release import Release
-from tests.chart.released import SEVENTH
+from tests.chart.released import CHART_A20CA2D8
 from tests.e2e.waiting import eventually
 from tools.controlplane import Mode
 
@@ -92,7 +92,7 @@ def test_switching_the_install_tool_keeps_holds_without_the_certificate_agent(cl
 def test_upgrade_repairs_the_mismatched_gate_secrets_left_by_version_0_6(cluster, installers):
     drain = Drain(cluster)
     for installer in installers:
-        installer(cluster, {}, SEVENTH)
+        installer(cluster, {}, CHART_A20CA2D8)
         cluster.await_rollout()
     eventually(drain.has_wrong_secret, "the takeover leaves two secrets")
     installers[-1](cluster, {})

@@ -12,7 +12,7 @@ from controller._patch_limits import PatchLimitMonitor
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
-from tests.chart.released import EIGHTH
+from tests.chart.released import CHART_773FA55D
 from tests.controlplane.availability import skip_or_fail
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually
@@ -141,7 +141,7 @@ def test_ineffective_admission_policy_is_reported_until_an_upgrade_restores_it(r
 @pytest.mark.exhaustive
 def test_check_reports_a_deleted_admission_policy_of_a_version_0_7_installation(release, tmp_path):
     """As after a failed rollback. That chart grants the patch in Usher's main role."""
-    release.helm("install", RELEASE, str(EIGHTH), *flags(ALL_PATCHES))
+    release.helm("install", RELEASE, str(CHART_773FA55D), *flags(ALL_PATCHES))
     release.cluster.plane.kubectl("delete", "validatingadmissionpolicy/usher-nodes", check=True)
     assert named_by_check(release.cluster, tmp_path).keys() == {"usher-nodes"}
 
@@ -150,7 +150,7 @@ def test_team_can_manage_its_responder_policies_only_after_it_gets_a_role_bindin
     release, tmp_path
 ):
     cluster, kubectl = release.cluster, release.cluster.plane.kubectl
-    release.helm("install", RELEASE, str(EIGHTH), *flags({}))
+    release.helm("install", RELEASE, str(CHART_773FA55D), *flags({}))
     release.upgrade({})
     kubectl("create", "namespace", "shop", check=True)
     labels = kubectl("get", "clusterrole/usher-policy-editor", "--show-labels", check=True).stdout

@@ -8,7 +8,7 @@ from rules.api import API_VERSION
 from tests.chart.cluster import RELEASE, Cluster
 from tests.chart.holds import NO_DIALING, Pods
 from tests.chart.release import Release, flags
-from tests.chart.released import FOURTH
+from tests.chart.released import CHART_05C503A4
 from tests.controlplane.availability import skip_or_fail
 from tools.controlplane import ControlPlane, Mode, NoToolchainError
 
@@ -45,7 +45,7 @@ def old_hold(pods, name):
 
 def install_and_hold(release):
     pods = Pods(release.cluster, "shop")
-    release.helm("install", RELEASE, str(FOURTH), "--create-namespace", *flags(VALUES))
+    release.helm("install", RELEASE, str(CHART_05C503A4), "--create-namespace", *flags(VALUES))
     old_hold(pods, "old")
     pods.wait_for("old", 403)
     return pods

@@ -10,7 +10,7 @@ import pytest
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster, documents
 from tests.chart.holds import NO_DIALING
 from tests.chart.release import Release, flags
-from tests.chart.released import FIRST, SECOND
+from tests.chart.released import CHART_8649B1B, CHART_364830D
 from tests.controlplane.availability import skip_or_fail
 from tools.controlplane import ControlPlane, Mode, NoToolchainError
 from tools.generate.chart_values import default_values
@@ -44,9 +44,9 @@ def release(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Releas
 @pytest.mark.parametrize(
     ("release", "chart"),
     [
-        ("helm", FIRST),
-        pytest.param("helm", SECOND, marks=pytest.mark.exhaustive),
-        pytest.param("helm-3", FIRST, marks=pytest.mark.exhaustive),
+        ("helm", CHART_364830D),
+        pytest.param("helm", CHART_8649B1B, marks=pytest.mark.exhaustive),
+        pytest.param("helm-3", CHART_364830D, marks=pytest.mark.exhaustive),
     ],
     indirect=["release"],
     ids=lambda each: Path(each).stem,
@@ -62,7 +62,7 @@ def test_upgrade_with_reuse_values_renders_like_the_unchanged_values_file(
     release.upgrade(values)
     reused = documents(release.helm("get", "manifest", RELEASE).output)
     assert release.webhooks().keys() >= before
-    assert ("pods.mutate.usher.dev" in release.webhooks()) == (chart == FIRST)
+    assert ("pods.mutate.usher.dev" in release.webhooks()) == (chart == CHART_364830D)
     services = {name: hook["clientConfig"]["service"] for name, hook in release.webhooks().items()}
     assert services["gate.usher.dev"]["path"] == "/gate", "the only path that old pods serve"
     assert re.fullmatch("/gate/[a-z0-9]{40}", services["start.gate.usher.dev"]["path"])
@@ -72,13 +72,13 @@ def test_upgrade_with_reuse_values_renders_like_the_unchanged_values_file(
     file.write_text(json.dumps(default_values(chart)))
     notes = release.helm("upgrade", RELEASE, str(CHART), "-f", str(file), *flags(values)).output
     assert documents(release.helm("get", "manifest", RELEASE).output) == reused
-    assert notes.count("Deprecated: webhook.workers") == (chart == FIRST)
+    assert notes.count("Deprecated: webhook.workers") == (chart == CHART_364830D)
 
 
 def test_upgrade_succeeds_after_aks_edited_the_webhooks(release: Release) -> None:
-    release.helm("install", RELEASE, str(SECOND), *flags({}))
+    release.helm("install", RELEASE, str(CHART_8649B1B), *flags({}))
     assert _enforce_like_aks(release) > 0
-    control = release.helm("upgrade", RELEASE, str(SECOND), "--reuse-values", check=False)
+    control = release.helm("upgrade", RELEASE, str(CHART_8649B1B), "--reuse-values", check=False)
     assert "admissionsenforcer" in control.errors
     for _ in range(2):
         release.upgrade({})

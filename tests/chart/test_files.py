@@ -16,7 +16,7 @@ from rules.mutate import MUTATIONS
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import PARAMETERS
 from tests.chart.queries import exported, problems
-from tests.chart.released import FIRST
+from tests.chart.released import CHART_364830D
 from tools.generate.chart import files
 from tools.generate.chart_values import CHART, DEFAULTS, VALUES, Values, default_values, leaves
 
@@ -156,7 +156,7 @@ def test_null_is_accepted_only_for_optional_values(path: tuple[str, ...]) -> Non
     assert errors == ([] if may_be_empty else [f'"{path[-1]}" is a required property'])
 
 
-_OLDEST: Final = default_values(FIRST)
+_OLDEST: Final = default_values(CHART_364830D)
 _OPTIONAL: Final = {
     tuple(path.split("."))
     for path in (

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.chart.parameters import parsed
-from tests.chart.released import FIRST, RELEASED
+from tests.chart.released import CHART_364830D, RELEASED
 from tools.generate.chart_values import Values, default_values
 from tools.generate.rendering import REGISTRY, containers, render
 
@@ -19,7 +19,7 @@ def test_a_released_values_file_is_accepted_whole(chart: Path) -> None:
     found = containers(render(values).all("Deployment"))
     settings = {each["name"]: parsed(each["args"])[1] for each in found}
     assert settings.keys() == {"certs", "webhook", "controller"}
-    assert bool(settings["controller"]["request_ttl"]) == (chart != FIRST)
+    assert bool(settings["controller"]["request_ttl"]) == (chart != CHART_364830D)
 
 
 def test_deprecated_workers_value_is_ignored() -> None:

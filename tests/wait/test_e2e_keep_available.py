@@ -16,7 +16,7 @@ from rules._lifecycle.states import CANCELED
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import POLICY_API_VERSION
 from tests.chart.registration import registered
-from tests.chart.released import SIXTH
+from tests.chart.released import CHART_760A0B45
 from tests.controller.program import now_timestamp
 from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER
@@ -332,7 +332,7 @@ def test_manual_finds_the_policies_before_a_rollback_and_an_old_crd_before_an_up
     assert shop.namespace not in listed
     assert run_step(cluster, "kubectl explain").returncode == 0
 
-    with tarfile.open(SIXTH) as chart:
+    with tarfile.open(CHART_760A0B45) as chart:
         old = chart.extractfile(f"usher/files/crds/{CLUSTER_POLICIES}.yaml").read()
     path = f"/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{CLUSTER_POLICIES}"
     shop.call("PUT", path, shop.call("GET", path).body | {"spec": yaml.safe_load(old)["spec"]})

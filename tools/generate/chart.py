@@ -14,8 +14,8 @@ from click.testing import CliRunner
 from cli.commands.crds import command as crds
 from tools.generate.chart_values import (
     CHART,
+    CHART_364830D,
     DEFAULTS,
-    FIRST,
     VALUES,
     Section,
     Value,
@@ -58,7 +58,7 @@ def schema() -> str:
     for each in values():
         if isinstance(each, Value) and each.text:
             _describe(found, each)
-    _require(found, DEFAULTS, default_values(FIRST))
+    _require(found, DEFAULTS, default_values(CHART_364830D))
     return json.dumps(found, indent=2, ensure_ascii=False) + "\n"
 
 
@@ -101,7 +101,7 @@ def _require(found: dict[str, Any], defaults: Values, oldest: Values) -> None:
 
 def added_defaults() -> str:
     """files/defaults.json: the values added since the first release, for templates/_values.tpl."""
-    rows, first = [], default_values(FIRST)
+    rows, first = [], default_values(CHART_364830D)
     for each in VALUES:
         *parents, name = each.path
         now, then = DEFAULTS, first

@@ -12,7 +12,7 @@ import yaml
 from tools import ROOT
 
 CHART: Final = ROOT / "charts" / "usher"
-FIRST: Final = ROOT / "tests/chart/released/364830d.tgz"
+CHART_364830D: Final = ROOT / "tests/chart/released/364830d.tgz"
 """The first released chart. `helm upgrade --reuse-values` from it lacks all newer values."""
 Values = dict[str, Any]
 

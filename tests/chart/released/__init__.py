@@ -7,17 +7,28 @@ the dashboard.
 from pathlib import Path
 from typing import Final
 
-from tools.generate.chart_values import FIRST, default_values
+_FOLDER: Final = Path(__file__).parent
 
-__all__ = ["FIRST", "RELEASED", "SECOND", "default_values"]
-
-SECOND: Final = Path(__file__).parent / "8649b1b.tgz"
-THIRD: Final = Path(__file__).parent / "72d18a9.tgz"
-FOURTH: Final = Path(__file__).parent / "05c503a4.tgz"
-FIFTH: Final = Path(__file__).parent / "472f305a.tgz"
-SIXTH: Final = Path(__file__).parent / "760a0b45.tgz"
-SEVENTH: Final = Path(__file__).parent / "a20ca2d8.tgz"
-EIGHTH: Final = Path(__file__).parent / "773fa55d.tgz"
-NINTH: Final = Path(__file__).parent / "9c0103e5.tgz"
-TENTH: Final = Path(__file__).parent / "29065d37.tgz"
-RELEASED: Final = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH)
+CHART_364830D: Final = _FOLDER / "364830d.tgz"
+CHART_8649B1B: Final = _FOLDER / "8649b1b.tgz"
+CHART_72D18A9: Final = _FOLDER / "72d18a9.tgz"
+CHART_05C503A4: Final = _FOLDER / "05c503a4.tgz"
+CHART_472F305A: Final = _FOLDER / "472f305a.tgz"
+CHART_760A0B45: Final = _FOLDER / "760a0b45.tgz"
+CHART_A20CA2D8: Final = _FOLDER / "a20ca2d8.tgz"
+CHART_773FA55D: Final = _FOLDER / "773fa55d.tgz"
+CHART_9C0103E5: Final = _FOLDER / "9c0103e5.tgz"
+CHART_29065D37: Final = _FOLDER / "29065d37.tgz"
+RELEASED: Final = (
+    CHART_364830D,
+    CHART_8649B1B,
+    CHART_72D18A9,
+    CHART_05C503A4,
+    CHART_472F305A,
+    CHART_760A0B45,
+    CHART_A20CA2D8,
+    CHART_773FA55D,
+    CHART_9C0103E5,
+    CHART_29065D37,
+)
+"""Oldest first."""
