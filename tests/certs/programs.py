@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import yaml
 
-from certs.contents import Holdings, decode, decode_bundle
+from certs.contents import StoreContents, decode, decode_bundle
 from tests.e2e.forked import UsherProcess
 from tests.e2e.waiting import eventually, repeatedly
 from tools.controlplane import ControlPlane
@@ -136,7 +136,7 @@ class Site:
             program.kill()
         self._programs.clear()
 
-    def held(self) -> Holdings:
+    def held(self) -> StoreContents:
         """What the Secret holds."""
         status, secret = self.plane.request("GET", SECRET)
         data = secret.get("data") or {} if status == 200 else {}

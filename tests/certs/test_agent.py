@@ -11,7 +11,7 @@ from typing import Any, Final
 import pytest
 from cryptography import x509
 
-from certs.agent import POLL_SECONDS, STUCK_SECONDS, Agent, Settings
+from certs.agent import POLL_SECONDS, STUCK_SECONDS, Agent, AgentSettings
 from certs.contents import ServingKeyPair, StoreContents, encode
 from certs.handshake import Address
 from certs.injection import CaBundleClient
@@ -133,7 +133,7 @@ class _Unreachable:
 
 async def test_store_failure_is_counted_and_makes_the_agent_not_ready() -> None:
     store: Any = _Unreachable()
-    agent = Agent(store, CaBundleClient(None, ()), Settings(NAMES), lambda: START)
+    agent = Agent(store, CaBundleClient(None, ()), AgentSettings(NAMES), lambda: START)
     running = asyncio.create_task(agent.run())
     await asyncio.sleep(0)
     assert value(agent, "failures_total", work="look", kind="Unreachable") == 1
@@ -148,7 +148,7 @@ def test_an_agent_that_hangs_is_not_live(tmp_path: Path) -> None:
     present = 0.0
     store = DirectoryStore(tmp_path)
     agent = Agent(
-        store, CaBundleClient(None, ()), Settings(NAMES), lambda: START, steady=lambda: present
+        store, CaBundleClient(None, ()), AgentSettings(NAMES), lambda: START, steady=lambda: present
     )
     assert agent.not_live() == []
     present = STUCK_SECONDS + 1
@@ -207,6 +207,6 @@ async def test_stored_certificate_without_alt_names_does_not_crash_the_agent(tmp
     store = DirectoryStore(tmp_path)
     nameless = ServingKeyPair(old.pem_key_pair, old.certificate)
     store.put(encode(StoreContents((new.certificate, old.certificate), new.key, nameless)))
-    settings = Settings(NAMES, served=Address("127.0.0.1", free_port()))
+    settings = AgentSettings(NAMES, served=Address("127.0.0.1", free_port()))
     decision = await Agent(store, CaBundleClient(None, ()), settings, lambda: START).reconcile()
     assert "waiting for API servers" in decision.reason

@@ -14,7 +14,7 @@ from typing import Any, Final
 import click
 import pytest
 
-from certs.contents import Holdings, decode
+from certs.contents import StoreContents, decode
 from cli.commands.certs import command as group
 from tests.certs.world import START
 from tests.cli.conftest import Usher, usher
@@ -25,7 +25,7 @@ COMMANDS: Final = ("agent", "inspect", "issue", "rotate")
 _ISSUE: Final = ("certs", "issue", "--dir", "d", "--name", "localhost")
 
 
-def _held(folder: str = "d") -> Holdings:
+def _held(folder: str = "d") -> StoreContents:
     return decode({path.name: path.read_bytes() for path in Path(folder).glob("[a-z]*.*")})
 
 
@@ -51,7 +51,7 @@ def test_issue_inspect_and_rotate_work_on_a_directory(usher: Usher) -> None:
     second = _held()
     assert (second.authorities[1:], second.serving) == (first.authorities, first.serving)
     assert usher("certs", "rotate", "--dir", "d", "--leaf").exit_code == 0
-    assert _held().issuer == second.newest
+    assert _held().issuer == second.newest_ca
     *_, older, verdict = usher("certs", "inspect", "--dir", "d").stdout.splitlines()
     assert older.startswith("1 older CA still trusted: ")
     assert verdict == "all checks passed"

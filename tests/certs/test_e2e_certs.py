@@ -111,7 +111,7 @@ def test_broken_secret_is_repaired_without_failing_webhook_calls(
 
 def _has_valid_certificates(site: Site) -> bool:
     held = site.held()
-    return not held.flaws and held.issuer == held.newest and site.agrees()
+    return not held.flaws and held.issuer == held.newest_ca and site.agrees()
 
 
 def test_expired_ca_is_replaced(site: Site, tmp_path: Path) -> None:
@@ -203,7 +203,7 @@ def test_two_rotations_in_a_row_fail_no_call(site: Site, tmp_path: Path) -> None
     with site.writing() as answers, readiness(webhook) as told:
         for _ in range(2):
             eventually(
-                lambda: (held := site.held()).issuer == held.newest != seen[-1],
+                lambda: (held := site.held()).issuer == held.newest_ca != seen[-1],
                 "a new CA has signed a new certificate",
             )
             seen.append(site.held().authorities[0])
@@ -242,7 +242,7 @@ def test_rotate_and_inspect_work_on_a_secret_and_ca_bundles(site: Site, tmp_path
     assert _usher(site, "rotate", "--wait", "1s")[0] == 0
     after = site.held()
     assert after.authorities[1:] == before.authorities
-    assert after.issuer == after.newest
+    assert after.issuer == after.newest_ca
     assert _usher(site, "rotate", "--leaf")[0] == 0
     assert site.held().authorities == after.authorities
     assert site.held().serving != after.serving

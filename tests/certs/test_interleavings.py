@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, decode
-from certs.renewal import Step
+from certs.renewal import RenewalStep
 from cluster.failures import Conflict
 from tests.certs.world import Replica, World, settle
 
@@ -221,13 +221,13 @@ def test_forced_certificate_renewal_is_refused_during_a_ca_rotation() -> None:
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)
-    replica.force(Step.ADD_AUTHORITY)
+    replica.force(RenewalStep.ADD_AUTHORITY)
     before = world.version
     for _ in range(2):  # before the bundles are written, and after
         with pytest.raises(Conflict):
-            replica.force(Step.ISSUE_LEAF)
+            replica.force(RenewalStep.ISSUE_LEAF)
         replica.finish()
     assert world.version == before
     settle(world, replica)
-    replica.force(Step.ISSUE_LEAF)
+    replica.force(RenewalStep.ISSUE_LEAF)
     assert world.version > before

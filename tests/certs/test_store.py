@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from certs.store import DirectoryStore, Stored
+from certs.store import DirectoryStore, VersionedFiles
 from cluster.failures import Conflict
 
 _FIRST: Final = {"ca.crt": b"1", "ca.key": b"1", "tls.crt": b"1", "tls.key": b"1"}
@@ -74,4 +74,4 @@ async def test_version_changes_when_bytes_move_between_files(tmp_path: Path) -> 
     store.put({"ca.crt": b"a", "ca.key": b"b"})
     assert (await store.read()).version != one.version
     with pytest.raises(Conflict):
-        await store.write(Stored({}, None), _FIRST)
+        await store.write(VersionedFiles({}, None), _FIRST)

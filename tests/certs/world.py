@@ -9,19 +9,19 @@ from typing import Any, Final
 
 from cryptography import x509
 
-from certs.agent import Agent, Settings
+from certs.agent import Agent, AgentSettings
 from certs.contents import CERTIFICATE, Files, decode, encode_bundle, is_issuer_of, is_valid
-from certs.injection import Injected, Target
-from certs.renewal import Decision, Step
-from certs.store import Stored
+from certs.injection import ConfigurationRef, WebhookConfiguration
+from certs.renewal import RenewalDecision, RenewalStep
+from certs.store import VersionedFiles
 from cluster.failures import Conflict
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 NAMES: Final = ("usher.usher-system.svc", "localhost")
 TARGETS: Final = (
-    Target(VALIDATING_CONFIGURATIONS, "usher"),
-    Target(MUTATING_CONFIGURATIONS, "usher"),
+    ConfigurationRef(VALIDATING_CONFIGURATIONS, "usher"),
+    ConfigurationRef(MUTATING_CONFIGURATIONS, "usher"),
 )
 _NEARLY_OVER: Final = timedelta(hours=5)
 """With a clock that is two hours off, a certificate this close to expiry may be renewed late."""
@@ -85,11 +85,11 @@ class World:
 
     # --- as a store -----------------------------------------------------------------------------
 
-    async def read(self) -> Stored:
+    async def read(self) -> VersionedFiles:
         await _Pause()
-        return Stored(self.files, self.version)
+        return VersionedFiles(self.files, self.version)
 
-    async def write(self, read: Stored, files: Files) -> None:
+    async def write(self, read: VersionedFiles, files: Files) -> None:
         await _Pause()
         if read.version != self.version:
             raise Conflict("stale")
@@ -106,7 +106,7 @@ class Bundles:
     def __init__(self, world: World) -> None:
         self._world = world
 
-    async def read(self) -> list[Injected]:
+    async def read(self) -> list[WebhookConfiguration]:
         found = []
         for index, target in enumerate(TARGETS):
             await _Pause()
@@ -115,11 +115,14 @@ class Bundles:
                 "metadata": {"resourceVersion": self._world.bundle_versions[index]},
                 "webhooks": [{"name": "a", "clientConfig": {"caBundle": content}}],
             }
-            found.append(Injected(target, document))
+            found.append(WebhookConfiguration(target, document))
         return found
 
     async def write(
-        self, read: Injected, authorities: tuple[x509.Certificate, ...], _gate_secret: str = ""
+        self,
+        read: WebhookConfiguration,
+        authorities: tuple[x509.Certificate, ...],
+        _gate_secret: str = "",
     ) -> None:
         await _Pause()
         index = TARGETS.index(read.target)
@@ -149,13 +152,13 @@ class _Output:
 class Replica:
     """An agent and its clock. It may stop at every await, or die there."""
 
-    def __init__(self, world: World, index: int, settings: Settings | None = None) -> None:
+    def __init__(self, world: World, index: int, settings: AgentSettings | None = None) -> None:
         self._world = world
         self._index = index
-        self._settings = settings or Settings(NAMES)
+        self._settings = settings or AgentSettings(NAMES)
         self.offset = timedelta()
         """How far its clock is ahead."""
-        self._running: Coroutine[Any, Any, Decision] | None = None
+        self._running: Coroutine[Any, Any, RenewalDecision] | None = None
         self.crash()
 
     def crash(self) -> None:
@@ -173,7 +176,7 @@ class Replica:
             steady=lambda: self._world.steady,
         )
 
-    def step(self) -> Decision | None:
+    def step(self) -> RenewalDecision | None:
         """Run to the next await. Return the tick's decision if the tick has ended."""
         if self._running is None:
             self._running = self.agent.reconcile()
@@ -181,20 +184,20 @@ class Replica:
             self._running.send(None)
         except StopIteration as end:
             self._running = None
-            decision: Decision = end.value
+            decision: RenewalDecision = end.value
             return decision
         except Conflict:
             self._running = None
         return None
 
-    def force(self, step: Step) -> None:
+    def force(self, step: RenewalStep) -> None:
         """Take ``step``, as ``usher certs rotate`` does."""
         forcing = self.agent.force_renewal_step(step)
         with suppress(StopIteration):
             while True:
                 forcing.send(None)
 
-    def finish(self) -> Decision | None:
+    def finish(self) -> RenewalDecision | None:
         """Go on to the end of the tick."""
         while True:
             decision = self.step()
@@ -206,7 +209,7 @@ def settle(world: World, *replicas: Replica) -> None:
     """Let the replicas work, in turn, until none has anything to do."""
     for _ in range(200):
         done = [replica.finish() for replica in replicas]
-        if all(decision is not None and decision.is_settled for decision in done):
+        if all(decision is not None and decision.is_up_to_date for decision in done):
             return
         world.advance(timedelta(seconds=5))
     raise AssertionError("the agents do not come to rest")

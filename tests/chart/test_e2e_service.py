@@ -9,7 +9,7 @@ from typing import Final
 
 import pytest
 
-from certs.contents import Holdings, decode
+from certs.contents import StoreContents, decode
 from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running_cluster
 from tests.chart.load import load
 from tests.chart.release import SECRET, Release
@@ -134,7 +134,7 @@ def _ready(cluster: Cluster) -> set[str]:
 # --- certificates -----------------------------------------------------------------------------
 
 
-def _held(cluster: Cluster) -> Holdings:
+def _held(cluster: Cluster) -> StoreContents:
     data = cluster.call("GET", SECRET).get("data") or {}
     return decode({name: base64.b64decode(value) for name, value in data.items()})
 
@@ -164,7 +164,7 @@ def test_two_rotations_fail_no_write(cluster: Cluster) -> None:
     def has_rotated() -> bool:
         held = _held(cluster)
         leaves.add(held.serving)
-        return held.issuer == held.newest != seen[-1]
+        return held.issuer == held.newest_ca != seen[-1]
 
     with load(cluster.plane, "responder-a", paths) as writes:
         for _ in range(2):

@@ -20,6 +20,7 @@ import msgspec
 from msgspec import Raw
 
 from cluster.client import Page, WatchEvent
+from cluster.controller_lease import PAUSED
 from cluster.failures import (
     Conflict,
     NotFound,
@@ -30,7 +31,6 @@ from cluster.failures import (
     WatchStalled,
 )
 from cluster.key import Key
-from cluster.leader_election import PAUSED
 from cluster.resources import LEASES, Resource
 from cluster.server_time import ServerTime
 from controller.eviction.ownership import EVICTOR_MANAGER

@@ -9,9 +9,10 @@ import pytest
 
 from cluster import clock
 from cluster import leader_election as lease_module
+from cluster.controller_lease import ControllerElector
 from cluster.failures import Rejected
 from cluster.key import Key
-from cluster.leader_election import ElectionTimings, Elector
+from cluster.leader_election import ElectionTimings
 from cluster.resources import Resource
 from cluster.server_time import ServerTime
 from cluster.work_queue import WorkQueue
@@ -87,7 +88,7 @@ async def test_leadership_expires_by_the_monotonic_clock(
     wall, steady = datetime(2026, 7, 1, tzinfo=UTC), 100.0
     monkeypatch.setattr(clock, "now", lambda: wall)
     monkeypatch.setattr(lease_module, "monotonic", lambda: steady)
-    elector = Elector(
+    elector = ControllerElector(
         _Leases(), Key("kube-system", "usher"), "me", ElectionTimings(), lambda _: None
     )
     await elector.acquire()
@@ -120,10 +121,12 @@ async def test_queue_delays_use_the_monotonic_clock(monkeypatch: pytest.MonkeyPa
 
 def test_attempt_with_a_far_future_timestamp_causes_no_backoff() -> None:
     made = EvictionAttempts(3, START + HOURS, AttemptResult.REFUSED, "no")
-    assert made.left(START) == timedelta()
+    assert made.remaining_backoff(START) == timedelta()
     # Clocks of two machines differ by a little.
     assert (
-        EvictionAttempts(1, START + timedelta(seconds=2), AttemptResult.REFUSED, "no").left(START)
+        EvictionAttempts(
+            1, START + timedelta(seconds=2), AttemptResult.REFUSED, "no"
+        ).remaining_backoff(START)
         > FIRST_BACKOFF
     )
 

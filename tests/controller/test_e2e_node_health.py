@@ -8,7 +8,7 @@ from uuid import UUID
 
 import pytest
 
-from cluster.leader_election import BUDGETS
+from cluster.controller_lease import RATE_LIMITS_ANNOTATION
 from controller.node_health.planning.zones import Health
 from rules.api import API_VERSION
 from tests.controller.node_bed import SILENT_RESPONDER, Bed, running_bed
@@ -228,7 +228,7 @@ def test_a_dry_run_writes_nothing(bed: Bed, tmp_path: Path) -> None:
         eventually(lambda: lease()["spec"]["renewTime"] != renewed, "the Lease is renewed")
     assert bed.asked() == []
     assert len(bed.events("EvictingPods")) == before
-    assert BUDGETS not in lease()["metadata"]["annotations"]
+    assert RATE_LIMITS_ANNOTATION not in lease()["metadata"]["annotations"]
 
 
 def test_zone_token_buckets_are_stored_in_the_lease(bed: Bed, program: Program) -> None:
@@ -237,7 +237,8 @@ def test_zone_token_buckets_are_stored_in_the_lease(bed: Bed, program: Program) 
     def zones() -> list[str]:
         annotations = bed.cluster.api("GET", path).body["metadata"].get("annotations", {})
         return [
-            zone["zone"] for zone in json.loads(annotations.get(BUDGETS, "{}")).get("zones", [])
+            zone["zone"]
+            for zone in json.loads(annotations.get(RATE_LIMITS_ANNOTATION, "{}")).get("zones", [])
         ]
 
     eventually(lambda: zones() == ["a", "b", "c"], "the budgets are stored")

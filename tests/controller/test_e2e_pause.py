@@ -5,7 +5,7 @@ from typing import Final
 
 import pytest
 
-from cluster.leader_election import PAUSED
+from cluster.controller_lease import PAUSED
 from rules.api import EVICTOR
 from tests.controller.program import Program, Users, cluster, now_timestamp, running, states
 from tests.controller.test_e2e_takeover import LEASE

@@ -129,11 +129,11 @@ def test_refused_eviction_is_reported_and_retried_with_backoff() -> None:
 
 def test_backoff_is_capped_and_honors_retry_after() -> None:
     many = EvictionAttempts(99, START, AttemptResult.REFUSED, REFUSAL)
-    assert many.left(START) == LONGEST_BACKOFF
+    assert many.remaining_backoff(START) == LONGEST_BACKOFF
     asked = EvictionAttempts().with_attempt(
         START, AttemptResult.REFUSED, REFUSAL, timedelta(hours=1)
     )
-    assert asked.left(START) == timedelta(hours=1)
+    assert asked.remaining_backoff(START) == timedelta(hours=1)
 
 
 def test_attempt_count_is_recovered_after_a_restart() -> None:
@@ -238,7 +238,7 @@ def test_evacuation_in_progress_is_retried_at_a_fixed_interval() -> None:
     plan = scene.plan(timedelta(), attempts)
     assert plan.report is not None
     assert plan.report.message == f"Not yet, after attempt 9 to evict the pod: {words}"
-    assert plan.requeue_after == attempts.left(START) == NOT_YET_PAUSE
+    assert plan.requeue_after == attempts.remaining_backoff(START) == NOT_YET_PAUSE
     scene.store(plan.report)
     assert recover_attempts(scene.snapshot().evictions[0]) == attempts
 
@@ -252,7 +252,7 @@ def test_throttled_call_is_retried_without_counting_as_an_attempt() -> None:
     assert scene.plan(SECOND, attempts) == EvictorPlan(requeue_after=timedelta(seconds=8))
     for _ in range(99):
         attempts = attempts.with_attempt(START, AttemptResult.NONE)
-    assert attempts.left(START) == FIRST_BACKOFF
+    assert attempts.remaining_backoff(START) == FIRST_BACKOFF
 
 
 def test_evictor_sends_heartbeats_while_calls_get_no_answer() -> None:

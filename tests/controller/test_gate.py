@@ -14,13 +14,13 @@ from cluster.store import build_cache_entry
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
+from controller.gate._legacy import withdrawal_event
 from controller.gate.planning import (
     IDLE_TIMEOUT,
     NODE_CHECK_INTERVAL,
     GateRequestPlan,
     WithdrawalCause,
     plan_gate_request,
-    withdrawal_event,
 )
 from controller.gate.reconciler import GateReconciler
 from controller.metrics import Metrics

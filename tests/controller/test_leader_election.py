@@ -9,15 +9,12 @@ from typing import Any
 import pytest
 
 from cluster import leader_election as lease_module
+from cluster.controller_lease import PAUSED, ControllerElector, Pause, with_annotation
 from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
 from cluster.key import Key
 from cluster.leader_election import (
-    PAUSED,
     ElectionTimings,
-    Elector,
     LeaseObservation,
-    Pause,
-    annotated,
     can_acquire,
     claimed_lease,
     format_micro_time,
@@ -138,8 +135,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 def elector(
     leases: Leases, name: str, told: list[bool], budgets: Callable[[], str | None] = lambda: None
-) -> Elector:
-    return Elector(leases, KEY, name, ElectionTimings(), told.append, budgets)  # type: ignore[arg-type]
+) -> ControllerElector:
+    return ControllerElector(leases, KEY, name, ElectionTimings(), told.append, budgets)  # type: ignore[arg-type]
 
 
 async def test_a_leader_that_can_not_renew_stops_before_others_may_start(clock: Clock) -> None:
@@ -206,7 +203,7 @@ async def test_pause_annotation_pauses_and_resumes_the_leader(clock: Clock) -> N
         assert not waiting.done()
         assert leases.stored is not None
         leases.put(
-            annotated(leases.stored, PAUSED, reason)
+            with_annotation(leases.stored, PAUSED, reason)
             if reason is not None
             else without_annotations(leases)
         )
@@ -220,7 +217,7 @@ async def test_the_next_leader_is_paused_from_the_start(clock: Clock) -> None:
     leases, told = Leases(), []
     await elector(leases, "first", told).acquire()
     assert leases.stored is not None
-    leases.put(annotated(leases.stored, PAUSED, "why not"))
+    leases.put(with_annotation(leases.stored, PAUSED, "why not"))
     second = elector(leases, "second", told)
     await second.acquire()
     assert second.pause == Pause("why not", None)
@@ -359,7 +356,7 @@ async def test_hanging_renewal_does_not_lose_leadership() -> None:
         return await replace(*args)
 
     told: list[bool] = []
-    leader = Elector(leases, KEY, "me", terms, told.append)  # type: ignore[arg-type]
+    leader = ControllerElector(leases, KEY, "me", terms, told.append)  # type: ignore[arg-type]
     await leader.acquire()
     leases.replace = replace_some  # type: ignore[method-assign]
     renewed = leases.replaced

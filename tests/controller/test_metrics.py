@@ -8,10 +8,10 @@ from typing import Any, Final
 import pytest
 from prometheus_client import CollectorRegistry
 
-from cluster.client import NO_ANSWER
 from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.store import build_cache_entry
+from cluster.transport import NO_ANSWER
 from cluster.work_queue import WorkQueue
 from controller.eviction.caches import (
     InformerCaches,
@@ -25,7 +25,8 @@ from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import WorkItem as RoutedItem
-from controller.metrics import MAX_OLDEST, Metrics, StateCollector
+from controller.metrics import Metrics
+from controller.state_metrics import MAX_OLDEST, StateCollector
 from rules._drain.hold.record import Clocks, EvictionHold, HoldStatus
 from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction

@@ -16,7 +16,8 @@ from controller.eviction.planning.writes import (
     Write,
     request_status_write,
 )
-from controller.eviction.writer import InvalidWriteError, Learn, Writer
+from controller.eviction.verification import CacheUpdater
+from controller.eviction.writer import InvalidWriteError, Writer
 from controller.metrics import Metrics
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
@@ -206,7 +207,7 @@ def _refused_writes(metrics: Metrics) -> float:
 
 
 async def _apply(
-    cluster: Any, subresource: str, *, exists: bool, learn: Learn = lambda _: None
+    cluster: Any, subresource: str, *, exists: bool, learn: CacheUpdater = lambda _: None
 ) -> None:
     writer = Writer(cluster, Metrics(), {"evictions": learn}, lambda: True)
     write = Write(resource=EVICTIONS, subresource=subresource, key=_KEY, apply=_EVICTION)

@@ -19,11 +19,11 @@ from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
 from controller import app, policies
+from controller._hold.checker import WaitSettings
 from controller.metrics import Metrics
 from controller.surge import responder as surge_responder
 from controller.surge.reconciler import SurgeSettings
 from controller.wait import _http_probe
-from controller.wait.add_on import WaitSettings
 from tests.controller import virtual_time
 from tests.gate.hold_rule import DAY
 from tests.gate.hold_world import NodeLink, instant

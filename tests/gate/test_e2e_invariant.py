@@ -160,7 +160,7 @@ def frozen(db: Workload, webhook):
     with ThreadingHTTPServer(("127.0.0.1", 0), _Freeze) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        bundle = base64.b64encode(webhook.usher.authority.pair.certificate).decode()
+        bundle = base64.b64encode(webhook.usher.authority.pem_key_pair.certificate).decode()
         hook = {
             "name": "freeze.acme.io",
             "clientConfig": {"url": f"https://localhost:{server.server_port}", "caBundle": bundle},

@@ -8,8 +8,9 @@ from rules._text import formats
 @pytest.mark.parametrize(
     ("accepts", "good", "bad"),
     [
-        (formats.is_short_name, ("a", "a-1", "a" * 63), ("", "A", "a.b", "-a", "a" * 64, "a\n")),
-        (formats.is_long_name, ("a.b-c.1", "a" * 253), ("", "a..b", ".a", "a.", "a" * 254, "ä")),
+        (formats.is_dns_label, ("a", "a-1", "a" * 63), ("", "A", "a.b", "-a", "a" * 64, "a\n")),
+        (formats.is_dns_subdomain, ("a.b-c.1", "a" * 253),
+         ("", "a..b", ".a", "a.", "a" * 254, "ä")),
         (formats.is_qualified_name, ("a", "A.b_c", "a.io/B"), ("", "/a", "a/", "a/b/c", "A.io/a")),
         (formats.is_prefixed_key, ("a/b", "a.io/B_1.c"), ("a", "a/", "/a", "a/b/c", "a/b\n")),
         (formats.is_label_value, ("", "a", "A_1.b"), ("-a", "a b", "a" * 64, "a\n")),

@@ -5,13 +5,8 @@ from itertools import pairwise
 
 import pytest
 
-from controller.wait.planning import (
-    WaitDecision,
-    WaitingPod,
-    decide_wait,
-    hold_pod_until_timeout,
-    next_responder_status,
-)
+from controller.wait._legacy import WaitDecision, WaitingPod, decide_wait, hold_pod_until_timeout
+from controller.wait.planning import next_responder_status
 from rules._drain.hold.windows import next_open_time
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules._text.times import parse_time

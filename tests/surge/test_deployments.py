@@ -9,7 +9,6 @@ from controller.surge.deployments import (
     DELETION_COST,
     DeploymentObject,
     ReplicaPod,
-    selector_query,
     summarize_deployment,
     surge_blocker,
     unsupported_owner_problem,
@@ -18,6 +17,7 @@ from controller.surge.model import FailureReason
 from rules.api import OwnerReference
 from rules.decode import decode_model
 from rules.policies import LabelSelector
+from rules.policy._selector_text import format_selector
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)
 CREATED = datetime(2026, 7, 1, 11, tzinfo=UTC)
@@ -157,4 +157,4 @@ def test_selector_is_formatted_in_kubectls_syntax() -> None:
     ]
     selector = {"matchLabels": {"app": "web"}, "matchExpressions": expressions}
     wanted = "app=web,tier in (a,b),!old,app,track notin (canary)"
-    assert selector_query(decode_model(LabelSelector, selector)) == wanted
+    assert format_selector(decode_model(LabelSelector, selector)) == wanted

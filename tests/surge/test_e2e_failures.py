@@ -14,12 +14,12 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from cli.conformance.running import run_scenarios
-from cli.conformance.scenario_run import Subject
+from cli.conformance.scenario_run import ResponderUnderTest
 from cluster import client
+from cluster.controller_lease import UnelectedLeader
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
-from cluster.leader_election import Alone
 from cluster.resources import PODS
 from cluster.store import Store
 from cluster.work_queue import WorkQueue
@@ -187,7 +187,7 @@ async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
     surges = SurgeReconciler(
         SurgeSettings(Key("default", "surge"), responder.run),
         cluster,
-        Alone(),
+        UnelectedLeader(),
         lambda *_: None,
         CollectorRegistry(),
         queue.add,
@@ -215,7 +215,9 @@ async def test_surge_passes_the_responder_conformance_scenarios(shop: Shop) -> N
     strategy = {"rollingUpdate": {"maxSurge": 2}}
     shop.deploy(replicas=2, minReadySeconds=4, strategy=strategy)
     limits = {"life": timedelta(minutes=2), "turn": timedelta(minutes=2)}
-    subject = Subject(NAME, shop.namespace, "app=web", settle=timedelta(seconds=2), **limits)
+    subject = ResponderUnderTest(
+        NAME, shop.namespace, "app=web", settle=timedelta(seconds=2), **limits
+    )
     kubeconfig = find_kubeconfig(shop.cluster.plane.kubeconfig(), "", {})
     async with client.Cluster(kubeconfig, "usher-test") as cluster, responding(cluster):
         results = await run_scenarios(cluster, subject, [], lambda _: None)

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster.controller_lease import UnelectedLeader
 from cluster.failures import Conflict, Rejected
 from cluster.key import Key
-from cluster.leader_election import Alone
 from cluster.resources import NODES, PODS
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
@@ -169,7 +169,9 @@ class GateRequest:
 async def wait_without_calls(world, minutes):
     """Let a surge wait for its replacement. Return the longest silence on the pod's request."""
     leader, request = Leader(world, patience=timedelta(hours=1)), GateRequest(world.now)
-    leader.reconciler._karpenter = KarpenterMarker(world, Alone(), request, lambda *_: None)
+    leader.reconciler._karpenter = KarpenterMarker(
+        world, UnelectedLeader(), request, lambda *_: None
+    )
     world.is_ready = False
     turn, longest, writes = await start_turn(leader), timedelta(), world.writes
     for _ in range(minutes * 12):

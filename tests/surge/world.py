@@ -10,9 +10,9 @@ from typing import Any, Final
 from prometheus_client import CollectorRegistry
 
 from cluster.client import Document, Page
+from cluster.controller_lease import UnelectedLeader
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
-from cluster.leader_election import Alone
 from cluster.resources import (
     CLUSTER_POLICIES,
     CONFIG_MAPS,
@@ -220,7 +220,7 @@ class Leader:
         self.reconciler = SurgeReconciler(
             SurgeSettings(STATE_CONFIG_MAP, self._respond, patience),
             world,  # type: ignore[arg-type]
-            Alone(),
+            UnelectedLeader(),
             lambda *_: None,
             self.registry,
             lambda item, _: self.items.add(item),

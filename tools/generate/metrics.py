@@ -12,7 +12,7 @@ from prometheus_client import CollectorRegistry, Counter
 from prometheus_client.metrics import MetricWrapperBase
 from prometheus_client.registry import Collector
 
-from certs.metrics import Metrics as CertificateMetrics
+from certs.metrics import AgentMetrics as CertificateMetrics
 from controller._hold.checker import expired_waits_counter
 from controller._patch_limits import missing_policies_gauge
 from controller.eviction.caches import InformerCaches

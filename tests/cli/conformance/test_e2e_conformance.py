@@ -15,7 +15,7 @@ from typing import Final
 import pytest
 import yaml
 
-from cli.conformance.requirements import Sentence
+from cli.conformance.requirements import ProtocolRequirement
 from cli.conformance.scenario_run import NOTHING_TO_STOP
 from tests.cli.conformance.faulty_responders import WATCHING
 from tests.cli.conftest import Run
@@ -137,7 +137,7 @@ def test_example_responder_passes(database: Database) -> None:
 
 def test_responder_without_heartbeats_fails(database: Database) -> None:
     run = run_conformance(database, "-o", "json", "--life", "3s")
-    assert (run.exit_code, faults(run)) == (1, {"turn": {Sentence.LIFE}})
+    assert (run.exit_code, faults(run)) == (1, {"turn": {ProtocolRequirement.LIFE}})
 
 
 def test_responder_that_writes_another_responders_entry_fails(database: Database) -> None:
@@ -146,7 +146,7 @@ def test_responder_that_writes_another_responders_entry_fails(database: Database
     assert run.exit_code == 1
     assert "failed   turn: Waits for its turn" in run.stdout
     assert "a write changed the entry of conformance.usher.dev/first" in run.stdout
-    assert f'docs/responder-protocol.md: "{Sentence.OWN_ENTRY}"' in run.stdout
+    assert f'docs/responder-protocol.md: "{ProtocolRequirement.OWN_ENTRY}"' in run.stdout
 
 
 def test_responder_that_ignores_cancellation_fails(database: Database) -> None:
@@ -154,7 +154,7 @@ def test_responder_that_ignores_cancellation_fails(database: Database) -> None:
         run = run_conformance(database, "-o", "json", "--life", "10s")
     assert run.exit_code == 1
     found = faults(run)
-    assert (found["turn"], found["canceled"]) == (set(), {Sentence.CANCELED})
+    assert (found["turn"], found["canceled"]) == (set(), {ProtocolRequirement.CANCELED})
 
 
 @pytest.mark.parametrize("kind", ["deleting", "silently-deleting"])

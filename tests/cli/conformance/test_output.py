@@ -5,14 +5,18 @@ from typing import Final
 import xmlschema
 
 from cli.conformance.output import as_junit
-from cli.conformance.requirements import ProtocolViolation, Sentence
-from cli.conformance.running import Result
+from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
+from cli.conformance.running import ScenarioResult
 from tests.cli.test_output import SCHEMAS
 
 _RESULTS: Final = (
-    Result("turn", "It waits", (ProtocolViolation(Sentence.LIFE, 'no heartbeat in "pod-1-db-0"'),)),
-    Result("canceled", "It stops", skipped="silent & gone"),
-    Result("several", "Two at once", seconds=1.25),
+    ScenarioResult(
+        "turn",
+        "It waits",
+        (ProtocolViolation(ProtocolRequirement.LIFE, 'no heartbeat in "pod-1-db-0"'),),
+    ),
+    ScenarioResult("canceled", "It stops", skipped="silent & gone"),
+    ScenarioResult("several", "Two at once", seconds=1.25),
 )
 
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pytest
 
-from cli.conformance.requirements import Sentence
+from cli.conformance.requirements import ProtocolRequirement
 from cli.conformance.validation import EvictionRevision, find_protocol_violations
 
 NAME, OTHER = "db.acme.io/failover", "mesh.example.com/drain"
@@ -36,7 +36,7 @@ _STORED: Final[dict[str, Any]] = {
 _VALID: Final = {"heartbeatTime": "2026-07-01T12:01:00Z", "message": "60 percent"}
 
 
-def violated_requirements(change: Callable[[dict[str, Any]], object]) -> set[Sentence]:
+def violated_requirements(change: Callable[[dict[str, Any]], object]) -> set[ProtocolRequirement]:
     written = copy.deepcopy(_STORED)
     written["status"]["responders"][0] |= _VALID
     manager = {"manager": NAME, "operation": "Apply", "time": "2026-07-01T12:01:01Z"}
@@ -63,15 +63,18 @@ def test_valid_report_violates_no_requirement() -> None:
 @pytest.mark.parametrize(
     ("change", "sentence"),
     [
-        (_report(heartbeatTime="2026-07-01T12:00:11Z"), Sentence.HEARTBEAT),
-        (_report(expectedCompletionTime="2026-07-01T11:00:00Z"), Sentence.ESTIMATE),
-        (_report(completionTime="2026-07-01T11:00:00Z"), Sentence.COMPLETION),
-        (lambda w: w["status"]["responders"][1].update(message="done"), Sentence.OWN_ENTRY),
-        (lambda w: w["status"].update(observedGeneration=2), Sentence.OWN_ENTRY),
-        (_owns_start, Sentence.START_TIME),
+        (_report(heartbeatTime="2026-07-01T12:00:11Z"), ProtocolRequirement.HEARTBEAT),
+        (_report(expectedCompletionTime="2026-07-01T11:00:00Z"), ProtocolRequirement.ESTIMATE),
+        (_report(completionTime="2026-07-01T11:00:00Z"), ProtocolRequirement.COMPLETION),
+        (
+            lambda w: w["status"]["responders"][1].update(message="done"),
+            ProtocolRequirement.OWN_ENTRY,
+        ),
+        (lambda w: w["status"].update(observedGeneration=2), ProtocolRequirement.OWN_ENTRY),
+        (_owns_start, ProtocolRequirement.START_TIME),
     ],
 )
 def test_invalid_report_names_the_violated_requirement(
-    change: Callable[[dict[str, Any]], object], sentence: Sentence
+    change: Callable[[dict[str, Any]], object], sentence: ProtocolRequirement
 ) -> None:
     assert sentence in violated_requirements(change)
