@@ -13,11 +13,11 @@ from controller import app
 from controller.metrics import Metrics
 from rules._rule_parts.installation import Installation
 from tests.autoscaler.pool import CANDIDATE, PAUSED
-from tests.controller import virtual_time
 from tests.controller.objects import NAMESPACE
-from tests.gate.hold_world import DISABLED, OWNER, TO_BE_DELETED, HoldWorld, NodeLink
-from tests.gate.simulation import Replica
-from tests.webhook.gate.world import FAILOVER
+from tests.fakes import virtual_time
+from tests.fakes.gate_cluster import FAILOVER
+from tests.fakes.hold_cluster import DISABLED, OWNER, TO_BE_DELETED, HoldWorld, NodeLink
+from tests.fakes.stateful_set_cluster import Replica
 
 JOB = {"atMost": "10m"}
 RUNNER = JOB | {"while": {"matchLabels": {"busy": "true"}}}

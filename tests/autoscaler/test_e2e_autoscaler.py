@@ -6,13 +6,13 @@ from datetime import timedelta
 import pytest
 
 from rules._text.times import parse_time
-from tests.autoscaler.imitation import UNNEEDED_SCANS, Autoscaler
 from tests.autoscaler.pool import BUSY, CANDIDATE, DISABLED, OWNER, PAUSED, TO_BE_DELETED, Pool
 from tests.compat.test_stored_holds import RECORDED, hold_document
 from tests.controller.rights import CONTROLLER
 from tests.e2e.times import now, shifted
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
+from tests.fakes.programs.cluster_autoscaler import UNNEEDED_SCANS, Autoscaler
 from tests.upgrade.installation import VALUES, installed
 from tools.generate.rendering import NAMESPACE
 

@@ -15,11 +15,11 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from tests.bench.contenders import USHER, peak_megabytes, started
-from tests.controller.eviction_admission import eviction_admission
 from tests.controller.program import NODE, Users, is_evicted
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.eviction_webhook import eviction_admission
 from tools.controlplane import ControlPlane, Mode
 
 SLOW: Final = 250

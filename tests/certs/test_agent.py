@@ -20,8 +20,8 @@ from certs.renewal import WAIT
 from certs.store import DirectoryStore
 from cluster.failures import Unreachable
 from tests.certs.programs import Program
-from tests.certs.world import NAMES, START, Replica, World, settle
 from tests.e2e.waiting import eventually
+from tests.fakes.certificate_cluster import NAMES, START, Replica, World, settle
 from tests.patience import PATIENCE
 from tools.controlplane.ports import free_port
 
@@ -98,7 +98,7 @@ def test_unwritable_key_pair_makes_the_agent_not_ready(monkeypatch: pytest.Monke
     def fail(*_: Any) -> None:
         raise OSError("no room")
 
-    monkeypatch.setattr("tests.certs.world._Output.put", fail)
+    monkeypatch.setattr("tests.fakes.certificate_cluster._Output.put", fail)
     world = World()
     replica = Replica(world, 0)
     settle(world, replica)

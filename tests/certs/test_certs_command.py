@@ -16,8 +16,8 @@ import pytest
 
 from certs.contents import StoreContents, decode
 from cli.commands.certs import command as group
-from tests.certs.world import START
 from tests.cli.conftest import Usher, usher
+from tests.fakes.certificate_cluster import START
 
 __all__ = ["usher"]
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, decode
 from certs.renewal import RenewalStep
 from cluster.failures import Conflict
-from tests.certs.world import Replica, World, settle
+from tests.fakes.certificate_cluster import Replica, World, settle
 
 pytestmark = pytest.mark.slow
 
@@ -209,7 +209,7 @@ def test_ca_bundles_are_repaired_even_if_the_key_pair_cannot_be_written(
 
     world = World()
     replica = Replica(world, 0)
-    monkeypatch.setattr("tests.certs.world._Output.put", fail)
+    monkeypatch.setattr("tests.fakes.certificate_cluster._Output.put", fail)
     settle(world, replica)
     world.empty(0)
     settle(world, replica)

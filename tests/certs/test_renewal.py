@@ -12,7 +12,7 @@ from cryptography import x509
 from certs.contents import CA_KEY, CERTIFICATE, KEY, StoreContents, decode, encode, issued_at
 from certs.issue import AUTHORITY_LIFETIME, CLOCK_SLACK, LEAF_LIFETIME
 from certs.renewal import RENEW_AT, WAIT, Lifetimes, RenewalStep, apply_step, decide, renewal_time
-from tests.certs.world import NAMES, START
+from tests.fakes.certificate_cluster import NAMES, START
 
 _LONG: Final = timedelta(days=1)
 _DAY: Final = timedelta(days=1)

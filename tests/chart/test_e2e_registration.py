@@ -29,7 +29,7 @@ from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.objects import FIRST, SECOND, pod
 from tests.e2e.test_mutations import ASK, add_policy
 from tests.e2e.waiting import eventually
-from tests.gate.cloudnative_pg import OPERATOR, PATCH_PODS
+from tests.fakes.programs.cloudnative_pg import OPERATOR, PATCH_PODS
 from tests.gate.scene import Webhook
 from tests.skips import native_only
 from tools.controlplane import Mode, NoToolchainError

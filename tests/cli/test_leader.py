@@ -8,7 +8,7 @@ import pytest
 from cli._running_controller.leader import wait_for_leader
 from cluster.failures import NotFound
 from cluster.key import Key
-from tests.controller.virtual_time import VirtualLoop
+from tests.fakes.virtual_time import VirtualLoop
 
 _RENEWAL_SECONDS = 2
 

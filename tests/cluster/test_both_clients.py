@@ -25,7 +25,7 @@ from cluster.key import Key
 from cluster.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.resources import EVICTIONS
 from tests.cluster.authority import HOST, Signed, server_context, serving
-from tests.cluster.socks import socks_proxy
+from tests.fakes.programs.socks_proxy import socks_proxy
 
 SERVICE_IP = "192.0.2.1"
 OLD_STYLE = {"has_identifiers": False, "names_usage": False}

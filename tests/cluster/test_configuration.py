@@ -25,7 +25,7 @@ from cluster.key import Key
 from cluster.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context, serving
-from tests.cluster.socks import socks_proxy
+from tests.fakes.programs.socks_proxy import socks_proxy
 
 KEY: Final = Key("default", "web")
 OTHER: Final = Signed.make("another", is_authority=True)

@@ -21,7 +21,7 @@ from cluster.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.resources import NAMESPACES, Resource
 from cluster.store import decode_metadata
 from tests.cluster.authority import Signed
-from tests.cluster.socks import socks_proxy
+from tests.fakes.programs.socks_proxy import socks_proxy
 from tools.binaries.cache import CACHE_VARIABLE, cache_folder
 from tools.controlplane import ControlPlane, Mode
 

@@ -7,7 +7,7 @@ from cluster.informer import Informer
 from cluster.resources import PODS
 from cluster.store import Store
 from controller.metrics import Metrics
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
 
 
 class SlowToClose:

@@ -4,7 +4,7 @@ import asyncio
 
 from cluster._hold.nodes import NodeReader
 from rules._drain.node import NodeDrainState
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
 from tests.webhook.reviews import NOW
 
 CORDONED = {"unschedulable": True}

@@ -14,7 +14,7 @@ from cluster._permissions import (
 from cluster.failures import ClusterFailure, Forbidden, ServerFailure
 from cluster.resources import POLICIES
 from cluster.responses import RequestAttributes, failure_from_status
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
 
 STATUS = {"message": 'responderpolicies is forbidden: User "usher" cannot list resource'}
 EVERYWHERE = ""

@@ -57,8 +57,8 @@ from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
 from tests.compat import RELEASED, RELEASES, every_release
+from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader
 from tests.surge.test_keda import KedaWorld
-from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader
 from tools.generate.rendering import render
 from webhook.gate.progress import read_gate_request
 

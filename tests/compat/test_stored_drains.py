@@ -39,9 +39,9 @@ from tests.autoscaler.test_add_on import MARKS, in_virtual_time, marks, usher
 from tests.compat import RELEASED
 from tests.compat.test_stored_data import assert_nothing_lost
 from tests.controller.objects import NAMESPACE
-from tests.controller.store import START
-from tests.gate.hold_world import HoldWorld
-from tests.gate.simulation import Replica
+from tests.fakes.api_store import START
+from tests.fakes.hold_cluster import HoldWorld
+from tests.fakes.stateful_set_cluster import Replica
 
 PHASES = {
     "waiting": Phase.WAITING,

@@ -56,7 +56,7 @@ from tests.autoscaler.test_add_on import in_virtual_time, usher
 from tests.compat.test_stored_data import assert_nothing_lost
 from tests.compat.test_stored_drains import CALLER, RecordedCluster, Snapshot, pod_of
 from tests.controller.program import states
-from tests.surge.world import STATE_CONFIG_MAP
+from tests.fakes.surge_cluster import STATE_CONFIG_MAP
 
 FORMAT_7 = Snapshot("a20ca2d8/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-28T04:10:08Z"))
 FORMAT_8 = Snapshot("773fa55d/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-29T01:31:26Z"))

@@ -10,12 +10,12 @@ import pytest
 
 from tests.chart.registration import WEBHOOK_USER, registered, wait_until_in_effect
 from tests.controller.program import NODE, Users
-from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import running_usher
+from tests.fakes.programs.faulty_proxy import Proxy
 from tools.controlplane import Mode, NoToolchainError
 
 

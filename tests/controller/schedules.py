@@ -31,9 +31,9 @@ from controller.metrics import Metrics
 from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 from rules._text.times import format_time
 from rules.api import ResponderState
-from tests.controller import virtual_time
-from tests.controller.api_world import CALL_SECONDS, PODS, Link, World
 from tests.controller.objects import Document, target_of
+from tests.fakes import virtual_time
+from tests.fakes.api_server import CALL_SECONDS, PODS, Link, World
 
 POD_NAMES: Final = ("web-0", "web-1", "web-2")
 RESPONDERS: Final = (("db.acme.io/failover", 20_000), ("acme.io/x", 1000))

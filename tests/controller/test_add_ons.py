@@ -18,9 +18,9 @@ from controller.add_on import AddOn
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from rules._text.times import format_time
-from tests.controller import virtual_time
-from tests.controller.api_world import Link, World
 from tests.controller.objects import target_of
+from tests.fakes import virtual_time
+from tests.fakes.api_server import Link, World
 
 
 class UpstreamLink(Link):

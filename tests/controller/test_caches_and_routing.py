@@ -27,7 +27,7 @@ from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 UID = objects.uid(1)
 EVICTION, REQUEST = Key(NAMESPACE, "pod-1-web"), Key(NAMESPACE, "drain")

@@ -26,8 +26,8 @@ from rules.api import EVICTOR
 from tests.controller import objects
 from tests.controller.objects import Document, target_of
 from tests.controller.program import reasons, states
-from tests.controller.store import START, Store
 from tests.controller.test_loop import TICK, Controller, FastQueue, Model, run_until
+from tests.fakes.api_store import START, Store
 
 HOURS = timedelta(hours=5)
 RESPONDER = "db.acme.io/failover"

@@ -9,11 +9,11 @@ from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from rules._text.times import format_time
 from rules.api import EVICTOR
-from tests.controller.extended import Extended
 from tests.controller.objects import target_of
 from tests.controller.program import reasons, states
-from tests.controller.running import Item
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
+from tests.fakes.extended_controller import Extended
+from tests.fakes.minimal_controller import Item
 
 DEADLINE: Final = timedelta(minutes=5)
 SECOND: Final = timedelta(seconds=1)

@@ -6,10 +6,10 @@ from typing import Final
 import pytest
 
 from controller.app import Settings
-from tests.controller.eviction_admission import eviction_admission
 from tests.controller.program import Users, cluster, controller, users
 from tests.e2e.api import Object
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.eviction_webhook import eviction_admission
 
 __all__ = ["cluster", "controller", "users"]
 

@@ -33,10 +33,10 @@ from tests.controller.program import (
     running,
     states,
 )
-from tests.controller.proxy import Proxy, SeenRequest
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.faulty_proxy import Proxy, SeenRequest
 from tests.patience import PATIENCE
 from tools.controlplane import Mode
 

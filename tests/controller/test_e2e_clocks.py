@@ -11,12 +11,12 @@ from rules._text.times import parse_time
 from rules.api import API_VERSION, EVICTOR
 from tests.controller.chart_cluster import cluster, proxy, users
 from tests.controller.program import Program, Users, now_timestamp, reasons, running, states
-from tests.controller.proxy import Proxy
 from tests.controller.rights import CONTROLLER, DELETE
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.faulty_proxy import Proxy
 
 __all__ = ["cluster", "proxy", "users"]
 pytestmark = pytest.mark.e2e

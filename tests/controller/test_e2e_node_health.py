@@ -13,7 +13,6 @@ from controller.node_health.planning.zones import Health
 from rules.api import API_VERSION
 from tests.controller.node_bed import SILENT_RESPONDER, Bed, running_bed
 from tests.controller.program import Program, running
-from tests.controller.proxy import Proxy
 from tests.controller.rights import (
     CONTROLLER,
     DELETE_PODS,
@@ -28,8 +27,9 @@ from tests.e2e.guarded import NAME, guarded
 from tests.e2e.usher import registration_labels
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
+from tests.fakes.programs.faulty_proxy import Proxy
+from tests.fakes.programs.upstream_stand_in import answering_the_probe, remove_role
 from tests.skips import native_only
-from tests.upstream.stand_in import answering_the_probe, remove_role
 from tools.controlplane import Mode, binary_path
 
 pytestmark = pytest.mark.e2e

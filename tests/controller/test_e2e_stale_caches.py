@@ -14,12 +14,12 @@ from controller.upstream_controller import ROLE
 from rules.api import API_VERSION, EVICTOR
 from tests.controller.chart_cluster import cluster, proxy, users
 from tests.controller.program import Users, now_timestamp, reasons, running, states
-from tests.controller.proxy import Proxy, RequestFilter, SeenRequest
 from tests.controller.rights import CONTROLLER
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.faulty_proxy import Proxy, RequestFilter, SeenRequest
 from tests.skips import crd_only, native_only
 
 __all__ = ["cluster", "proxy", "users"]

@@ -13,10 +13,10 @@ from controller.eviction.planning.extensions import PlanningOptions
 from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction
 from rules.policies import SURGE_RESPONDER
-from tests.controller.extended import Extended
 from tests.controller.objects import target_of
-from tests.controller.running import Item
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
+from tests.fakes.extended_controller import Extended
+from tests.fakes.minimal_controller import Item
 
 FIRST: Final = "db.acme.io/failover"
 NAME: Final = "pod-1-web"

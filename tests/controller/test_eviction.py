@@ -16,7 +16,7 @@ from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import Document
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 CREATED: Final = format_time(START - timedelta(minutes=5))
 BACKUP: Final = ("acme.io/backup", 10_000)

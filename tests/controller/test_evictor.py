@@ -27,7 +27,7 @@ from rules.decode import decode_model
 from rules.evaluate import evaluate
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 KEY: Final = Key(NAMESPACE, "pod-1-web")
 SECOND: Final = timedelta(seconds=1)

@@ -39,8 +39,8 @@ from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START
 from tests.controller.test_evictor import KEY, Scene
+from tests.fakes.api_store import START
 
 ITEM: Final = WorkItem(EVICTOR, KEY, "")
 BUDGET: Final = TooManyRequests(

@@ -25,7 +25,7 @@ from rules._lifecycle.controller_failure import controller_failure
 from rules.api import PodReference
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE
-from tests.controller.store import START
+from tests.fakes.api_store import START
 from webhook.gate._recording.request_plan import request_document
 
 POD = objects.pod("web", 1)

@@ -35,7 +35,7 @@ from rules.api import EvictionRequest, PodReference
 from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START
+from tests.fakes.api_store import START
 from webhook.gate._recording.request_plan import request_document
 
 SECOND: Final = timedelta(seconds=1)

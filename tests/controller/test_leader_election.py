@@ -21,7 +21,7 @@ from cluster.leader_election import (
     observe_lease,
 )
 from cluster.server_time import ServerTime
-from tests.controller.virtual_time import patch_sleep
+from tests.fakes.virtual_time import patch_sleep
 from tests.patience import PATIENCE
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)

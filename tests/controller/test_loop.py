@@ -45,7 +45,7 @@ from controller.metrics import Metrics
 from rules.api import EVICTOR
 from tests.controller.objects import Document, target_of
 from tests.controller.program import reasons, states
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
 from tests.patience import PATIENCE
 
 FAILURES: Final[tuple[ClusterFailure, ...]] = (

@@ -8,8 +8,8 @@ import pytest
 from cluster.controller_lease import ControllerElector, read_pause_state
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
-from tests.controller import virtual_time
-from tests.controller.api_world import Link, World
+from tests.fakes import virtual_time
+from tests.fakes.api_server import Link, World
 
 LEASE = Key("usher-system", "usher-controller")
 

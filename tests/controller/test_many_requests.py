@@ -31,7 +31,7 @@ from rules import api
 from rules._text.times import format_time
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START
+from tests.fakes.api_store import START
 from tests.patience import PATIENCE
 
 POD: Final = objects.pod("db-0", 1)

@@ -32,10 +32,10 @@ from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction
 from rules.policies import WAIT_RESPONDER
 from tests.controller import objects
-from tests.controller.extended import Extended
 from tests.controller.objects import Document, target_of
-from tests.controller.running import Item
-from tests.controller.store import START, Store
+from tests.fakes.api_store import START, Store
+from tests.fakes.extended_controller import Extended
+from tests.fakes.minimal_controller import Item
 from tests.patience import PATIENCE
 
 FIRST: Final = "db.acme.io/failover"

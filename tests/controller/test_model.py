@@ -19,10 +19,10 @@ from rules._lifecycle.states import PROCESSED
 from rules._text.times import format_time
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
 from tests.controller import objects
-from tests.controller.extended import Extended
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.running import Item
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
+from tests.fakes.extended_controller import Extended
+from tests.fakes.minimal_controller import Item
 
 PODS: Final = ("web-0", "web-1")
 RESPONDERS: Final = (("db.acme.io/failover", 20_000), ("acme.io/x", 1000), ("acme.io/y", 1000))

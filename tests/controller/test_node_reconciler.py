@@ -31,7 +31,9 @@ from controller.node_health.planning.zones import (
 from controller.node_health.reconciler import TICK, NodeHealthSettings
 from controller.node_health.requests import REFUSED_SECONDS
 from tests.controller import objects
-from tests.controller.node_world import (
+from tests.controller.nodes import AT_ONCE, A, B
+from tests.controller.objects import uid
+from tests.fakes.node_health_cluster import (
     NODES,
     PODS_OF_A_NODE,
     TAKEOVER,
@@ -40,8 +42,6 @@ from tests.controller.node_world import (
     World,
     virtual_clocks,
 )
-from tests.controller.nodes import AT_ONCE, A, B
-from tests.controller.objects import uid
 from tests.fewer import count
 
 SETTINGS: Final = NodeHealthSettings()

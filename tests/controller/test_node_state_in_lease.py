@@ -15,8 +15,8 @@ from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
 from controller.node_health.reconciler import NodeHealthSettings
-from tests.controller import virtual_time
-from tests.controller.api_world import Link, World
+from tests.fakes import virtual_time
+from tests.fakes.api_server import Link, World
 
 LEASE = Key("usher", "lease")
 OUTAGE = {"seen": "2026-07-01T11:00:00Z", "isOver": True}

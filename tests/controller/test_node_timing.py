@@ -15,8 +15,8 @@ from controller.node_health.reconciler import NodeHealthSettings
 from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from tests.controller.node_world import PODS_OF_A_NODE, Leader, World, virtual_clocks
 from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
+from tests.fakes.node_health_cluster import PODS_OF_A_NODE, Leader, World, virtual_clocks
 
 GRACE: Final = 300 * SECOND
 LEAD: Final = EvictionTiming(lead=240 * SECOND)

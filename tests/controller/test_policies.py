@@ -18,7 +18,7 @@ from cluster.store import Store, build_cache_entry
 from controller.eviction.caches import read_pod
 from controller.policies import COUNT_SECONDS, PolicyReconciler
 from rules.api import RESPONDERS_ANNOTATION
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
 
 FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]
 TEAM = {"matchLabels": {"team": "data"}}

@@ -23,7 +23,7 @@ from rules.api import (
 from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import Document
-from tests.controller.store import START, Store
+from tests.fakes.api_store import START, Store
 
 KEY = Key("default", "drain")
 POD = objects.pod("db-0", 1, [("acme.io/backup", 10_000)])

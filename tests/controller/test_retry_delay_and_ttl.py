@@ -19,7 +19,7 @@ from rules._text.times import format_time
 from rules.decode import decode_model
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 POD: Final = objects.pod("web", 1)
 EVICTION, REQUEST = Key(NAMESPACE, "pod-1-web"), Key(NAMESPACE, "drain")

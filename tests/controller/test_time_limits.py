@@ -15,10 +15,10 @@ from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR
 from tests.controller import objects
-from tests.controller.extended import Extended
 from tests.controller.objects import Document
 from tests.controller.program import reasons
-from tests.controller.store import START, Store
+from tests.fakes.api_store import START, Store
+from tests.fakes.extended_controller import Extended
 
 TICK: Final = timedelta(minutes=1)
 """How often responders act."""

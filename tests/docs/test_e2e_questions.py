@@ -17,11 +17,11 @@ from tests.chart.holds import Pods
 from tests.chart.release import MERGE_PATCH, Release
 from tests.chart.schemas import foreign_definitions
 from tests.chart.shared_release import SMALL
-from tests.cli.check.operators import owner
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.times import now, shifted
 from tests.e2e.waiting import eventually
 from tests.examples.shell import page
+from tests.fakes.programs.operators import owner
 from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from tests.e2e.service import running_service
+from tests.fakes.programs.load_balancer import running_service
 from tools.controlplane import ControlPlane
 from tools.controlplane.client import ApiClient
 from tools.controlplane.commands import environment

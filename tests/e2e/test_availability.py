@@ -9,10 +9,10 @@ from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, path_of
 from tests.e2e.load import load
 from tests.e2e.objects import condition, eviction, initial_status, pod, request
-from tests.e2e.service import running_service
 from tests.e2e.test_writes import finished_at_once
 from tests.e2e.usher import WEBHOOK, Usher, registered, running_usher
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.load_balancer import running_service
 
 pytestmark = pytest.mark.e2e
 

@@ -10,7 +10,7 @@ from usher_responder._interface import UndecidedForbiddenError
 from usher_responder.election import LeaseElection
 from usher_responder.testing import FakeEvictions
 
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
 
 
 class DeadWatches(FakeEvictions):

@@ -1,6 +1,6 @@
 """A fast model of one workload under a PDB, drained with and without the real slot planner.
 
-It has no I/O and no caches, which simulation.py adds at a thousand times the cost.
+It has no I/O and no caches, which the responder model adds at a thousand times the cost.
 """
 
 import itertools
@@ -26,8 +26,8 @@ from rules._lifecycle.slot_requests import SLOTS_ANNOTATION, refusal_count
 from rules._text.times import format_time
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.decode import decode_model
-from tests.controller.store import START
-from tests.gate.budgets import budget_status, permits_eviction
+from tests.fakes.api_store import START
+from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
 
 STEP = 5
 """Seconds. Every actor acts once per step, in random order."""

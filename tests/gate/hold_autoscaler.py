@@ -8,7 +8,7 @@ actuation/drain.go in core/scaledown. Nodes do not wait for each other, as with 
 import asyncio
 from dataclasses import dataclass
 
-from tests.gate.hold_world import BEGIN, CANDIDATE, TO_BE_DELETED
+from tests.fakes.hold_cluster import BEGIN, CANDIDATE, TO_BE_DELETED
 
 SCAN = 10
 RETRY = 10

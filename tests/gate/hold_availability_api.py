@@ -8,10 +8,10 @@ from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
 from rules._text.times import format_time
 from tests.controller import objects
 from tests.controller.program import reasons, states
+from tests.fakes.gate_cluster import FAILOVER
+from tests.fakes.hold_cluster import HoldWorld, NodeLink, instant
+from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS
 from tests.gate.hold_availability_schedules import NEVER, Ban
-from tests.gate.hold_world import HoldWorld, NodeLink, instant
-from tests.gate.simulation import BUDGETS, HOLDS
-from tests.webhook.gate.world import FAILOVER
 
 RESPONDER_SECONDS = 20
 _CLAIMS, _VOLUMES = "persistentvolumeclaims", "persistentvolumes"

@@ -5,10 +5,10 @@ It knows nothing of Usher, so the plays with and without Usher run the same code
 
 import asyncio
 
-from tests.gate.budgets import budget_status, permits_eviction
+from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
 from tests.gate.hold_availability_history import LONG_AGO, Node, Pod, Span, Workload
 from tests.gate.hold_availability_schedules import NEVER, SPARE, Ban
-from tests.gate.hold_world import BEGIN
 
 _TIMER_MARGIN = 1e-6
 """The event loop may run a timer a rounding error early."""

@@ -12,7 +12,8 @@ from typing import NamedTuple
 
 from structlog.testing import capture_logs
 
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
+from tests.fakes.hold_cluster import BEGIN, seconds_of
 from tests.gate.hold_availability_api import ClusterApi, SurgeLink
 from tests.gate.hold_availability_cluster import Cluster
 from tests.gate.hold_availability_consent import ConsentJudge
@@ -24,7 +25,6 @@ from tests.gate.hold_availability_tools import Upgrade
 from tests.gate.hold_judge import Judge, limit_in
 from tests.gate.hold_node_schedules import CAP, PATIENCE
 from tests.gate.hold_usher import Usher, play, wait_in_status
-from tests.gate.hold_world import BEGIN, seconds_of
 
 _CLEANUP_SECONDS = 30
 """For how long Usher runs after the drains, so that it can undo a surge."""

@@ -9,9 +9,9 @@ from dataclasses import dataclass, fields, replace
 from enum import StrEnum
 from typing import NamedTuple
 
+from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
 from tests.gate.hold_callers import STYLES
-from tests.gate.hold_lag import CONTROLLER, GATE, Lag
-from tests.gate.hold_world import BEGIN
 
 PER_CLUSTER = 12
 """The pods of one scene. Each counts as a schedule."""

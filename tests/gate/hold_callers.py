@@ -4,7 +4,7 @@ import asyncio
 import itertools
 from dataclasses import dataclass
 
-from tests.gate.hold_world import BEGIN
+from tests.fakes.hold_cluster import BEGIN
 
 STYLES = ("all at once", "one pod at a time", "round robin")
 

@@ -14,6 +14,8 @@ from functools import partial
 from cluster.failures import TooManyRequests, TooManyRequestsCause
 from rules._text.times import format_time
 from tests.controller import objects
+from tests.fakes.hold_cluster import BEGIN, DISABLED, HoldWorld, instant, seconds_of
+from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, LEASE
 from tests.gate.hold_clock_judge import REQUEST_RETRY, ScheduleJudge
 from tests.gate.hold_clock_schedules import (
     ATTEMPT,
@@ -27,8 +29,6 @@ from tests.gate.hold_clock_schedules import (
 from tests.gate.hold_judge import PROBE_SLACK, RESTART, limit_in
 from tests.gate.hold_rule import CAP, DAY
 from tests.gate.hold_usher import Usher, play, run_until
-from tests.gate.hold_world import BEGIN, DISABLED, HoldWorld, instant, seconds_of
-from tests.gate.simulation import BUDGETS, HOLDS, LEASE
 
 
 class Model:

@@ -3,8 +3,8 @@
 import math
 from dataclasses import dataclass, replace
 
+from tests.fakes.hold_cluster import BEGIN
 from tests.gate.hold_rule import DAY, ORDER, Pod, Policy
-from tests.gate.hold_world import BEGIN
 
 PER_CLUSTER = 5
 PATIENCE = 420

@@ -3,8 +3,8 @@
 import math
 import re
 
+from tests.fakes.hold_cluster import seconds_of
 from tests.gate.hold_rule import LASTING, Clock, Reading
-from tests.gate.hold_world import seconds_of
 
 SLACK = 4
 """Seconds of clock error and latency."""

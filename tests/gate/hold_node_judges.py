@@ -2,10 +2,10 @@
 
 import math
 
+from tests.fakes.hold_cluster import seconds_of
+from tests.fakes.stateful_set_cluster import GATE_TIMEOUT
 from tests.gate.hold_autoscaler import DELAY_AFTER_TAINT, SCAN
 from tests.gate.hold_judge import PROBE_SLACK, SLACK, ClockJudge, Judge, is_lasting, limit_in
-from tests.gate.hold_world import seconds_of
-from tests.gate.simulation import GATE_TIMEOUT
 
 TURN = 45
 """How long it may take to hand a workload's turn to the next pod."""

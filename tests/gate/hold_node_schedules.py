@@ -4,10 +4,10 @@ import math
 import random
 from dataclasses import dataclass, replace
 
+from tests.fakes.hold_cluster import BEGIN
 from tests.gate.hold_autoscaler import Autoscaler
 from tests.gate.hold_callers import STYLES, Tool
 from tests.gate.hold_rule import DAY, Pod, Policy
-from tests.gate.hold_world import BEGIN
 
 PATIENCE = 1200
 """``controller.gatePatience``, at its default."""

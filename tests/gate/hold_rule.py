@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import NamedTuple
 
-from tests.gate.hold_world import instant
+from tests.fakes.hold_cluster import instant
 
 CAP = 600
 """``controller.waitLimit``, in seconds."""

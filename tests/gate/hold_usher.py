@@ -24,10 +24,10 @@ from controller.metrics import Metrics
 from controller.surge import responder as surge_responder
 from controller.surge.reconciler import SurgeSettings
 from controller.wait import _http_probe
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
+from tests.fakes.hold_cluster import NodeLink, instant
+from tests.fakes.stateful_set_cluster import HOLDS, Replica
 from tests.gate.hold_rule import DAY
-from tests.gate.hold_world import NodeLink, instant
-from tests.gate.simulation import HOLDS, Replica
 
 LEASE_RETRY = 10
 SURGE_STATE = Key("usher-system", "usher-controller-surge")

@@ -9,11 +9,11 @@ from functools import partial
 
 from rules._text.times import format_time
 from tests.controller.program import reasons, states
-from tests.gate.budgets import budget_status, permits_eviction
+from tests.fakes.gate_cluster import FAILOVER
+from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
+from tests.fakes.stateful_set_cluster import BUDGETS, is_healthy, is_running
 from tests.gate.hold_rule import Pod
-from tests.gate.hold_world import BEGIN
-from tests.gate.simulation import BUDGETS, is_healthy, is_running
-from tests.webhook.gate.world import FAILOVER
 
 SPARE = "spare"
 """The node that nothing drains."""

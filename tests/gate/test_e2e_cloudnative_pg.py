@@ -11,7 +11,7 @@ from tests.cli.check.pools import Pool
 from tests.cli.drain.terminal import Terminal
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
-from tests.gate.cloudnative_pg import OPERATOR, ROLE, Database
+from tests.fakes.programs.cloudnative_pg import OPERATOR, ROLE, Database
 
 pytestmark = pytest.mark.e2e
 

@@ -4,6 +4,9 @@ import pytest
 
 from cluster.failures import ServerFailure
 from controller._availability import add_on as availability_add_on
+from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
+from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, GateLink
 from tests.gate import hold_availability_model
 from tests.gate.hold_availability_schedules import (
     NEVER,
@@ -14,9 +17,6 @@ from tests.gate.hold_availability_schedules import (
     Scene,
     WorkloadSpec,
 )
-from tests.gate.hold_lag import CONTROLLER, GATE, Lag
-from tests.gate.hold_world import BEGIN
-from tests.gate.simulation import BUDGETS, HOLDS, GateLink
 from tests.gate.test_hold_availability_scenes import JOB, NODE, drain
 
 

@@ -21,9 +21,10 @@ from controller.metrics import Metrics
 from rules._lifecycle.request_metadata import QUEUED_ANNOTATION
 from rules._text.times import format_time
 from rules.api import EVICTOR
-from tests.controller import virtual_time
 from tests.controller.program import reasons, states
-from tests.gate.simulation import (
+from tests.fakes import virtual_time
+from tests.fakes.gate_cluster import FAILOVER
+from tests.fakes.stateful_set_cluster import (
     LEASE,
     GateLink,
     Replica,
@@ -32,7 +33,6 @@ from tests.gate.simulation import (
     is_healthy,
     is_running,
 )
-from tests.webhook.gate.world import FAILOVER
 
 SEEDS = int(os.environ.get("USHER_TEST_GATE_SEEDS", "9"))
 DRAIN_SECONDS = 2400

@@ -12,9 +12,10 @@ from typing import NamedTuple
 import pytest
 
 from controller.surge.reconciler import SurgeSettings
-from tests.gate import hold_availability_api, hold_availability_model, hold_usher, simulation
+from tests.fakes import stateful_set_cluster
+from tests.fakes.hold_cluster import BEGIN
+from tests.gate import hold_availability_api, hold_availability_model, hold_usher
 from tests.gate.hold_availability_schedules import LONG_LIMIT, SPARE, DrainSpec, Scene, WorkloadSpec
-from tests.gate.hold_world import BEGIN
 
 NODE = "node-0"
 VERBS = ("get", "pages", "encoded_pages", "create", "replace", "apply", "merge", "delete")
@@ -66,7 +67,9 @@ def drain(*workloads):
     with pytest.MonkeyPatch.context() as patch:
         controller = recording(hold_availability_api.SurgeLink, "controller")
         patch.setattr(hold_availability_model, "SurgeLink", controller)
-        patch.setattr(simulation, "GateLink", recording(simulation.GateLink, "gate"))
+        patch.setattr(
+            stateful_set_cluster, "GateLink", recording(stateful_set_cluster.GateLink, "gate")
+        )
         patch.setattr(hold_usher, "SurgeSettings", partial(SurgeSettings, patience=timedelta.max))
         result = hold_availability_model.run(0, Scene(workloads, (DrainSpec(NODE),)))
     assert not result.violations, result.report()

@@ -20,10 +20,10 @@ from rules._text.times import format_time
 from rules.decode import decode_model
 from rules.policies import ResponderPolicy
 from tests.controller import objects
-from tests.controller.api_world import PODS
+from tests.fakes.api_server import PODS
+from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant
+from tests.fakes.stateful_set_cluster import POLICIES
 from tests.gate.hold_usher import Usher, play, run_until
-from tests.gate.hold_world import BEGIN, HoldWorld, instant
-from tests.gate.simulation import POLICIES
 
 MANUAL = Path(__file__).parents[2] / "docs/policies.md"
 POD, REPLICA = "db-0", "db-1"

@@ -16,8 +16,8 @@ from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Bed, serving, without_usher
 from tests.controller.program import running
 from tests.controller.rights import CONTROLLER
-from tests.e2e.service import running_service
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.load_balancer import running_service
 from tests.outage.history import app_of, recording
 from tests.outage.pool import BROKEN, HEALTHY, OldPool
 from tools.generate.rendering import NAMESPACE

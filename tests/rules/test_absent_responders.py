@@ -7,7 +7,7 @@ import pytest
 from rules._lifecycle.absent_responders import absent_responder_message
 from rules._lifecycle.turns import ActiveResponder
 from rules.api import EVICTOR
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 TURN = ActiveResponder("db.acme.io/failover", 1, 1, start_time=START)
 

@@ -10,7 +10,7 @@ import pytest
 
 from cluster.failures import Forbidden, NotFound, Unreachable
 from controller.surge.model import FailureReason
-from tests.surge.world import CrashError, Leader, World
+from tests.fakes.surge_cluster import CrashError, Leader, World
 
 WRITES = 7
 """The writes of one pod's replacement: state, mark, replicas; state, replicas; state.

@@ -37,8 +37,8 @@ from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
+from tests.fakes.programs.metrics_server import autoscale
 from tests.gate.scene import controlled
-from tests.surge.autoscaling import autoscale
 from tests.surge.bed import MEMORY, Shop, surging
 from tools.generate.rendering import NAMESPACE
 

@@ -14,9 +14,9 @@ from controller.surge.registration import NAME
 from tests.controller.program import reasons, states
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.metrics_server import autoscale, report_memory, serve_metrics
 from tests.gate.scene import controlled, gated
 from tests.gate.tools import ClusterAutoscaler, KubectlDrain, UsherDrain
-from tests.surge.autoscaling import autoscale, report_memory, serve_metrics
 from tests.surge.bed import VALUES
 from tests.surge.test_e2e_scheduler import NEVER_AVAILABLE, Zones
 from tools.controlplane import Mode

@@ -8,9 +8,14 @@ from tests.controller.program import Program, Users, reasons, running
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY, MERGE_PATCH
 from tests.e2e.waiting import eventually, repeatedly
+from tests.fakes.programs import keda
+from tests.fakes.programs.metrics_server import (
+    QUICK_SCALE_DOWN,
+    autoscale,
+    report_memory,
+    serve_metrics,
+)
 from tests.gate.scene import controlled, gated
-from tests.surge import keda
-from tests.surge.autoscaling import QUICK_SCALE_DOWN, autoscale, report_memory, serve_metrics
 from tests.surge.bed import VALUES
 from tests.surge.test_e2e_failures import NO_LEADER_ELECTION
 from tests.surge.test_e2e_handover import UNSCHEDULED, Scene

@@ -13,9 +13,9 @@ from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
+from tests.fakes.programs.metrics_server import autoscale, serve_metrics, use_half
 from tests.gate.scene import controlled
 from tests.gate.tools import KubectlDrain
-from tests.surge.autoscaling import autoscale, serve_metrics, use_half
 from tests.surge.bed import Shop, surging
 
 pytestmark = pytest.mark.e2e

@@ -17,8 +17,8 @@ from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from rules._text.times import format_time
 from rules.api import EvictionRequest, ObjectMeta
+from tests.fakes.surge_cluster import NAMESPACE, CrashError, Leader, World
 from tests.surge.test_reconciler import start_turn
-from tests.surge.world import NAMESPACE, CrashError, Leader, World
 
 START = datetime(2026, 7, 1, 11, tzinfo=UTC)
 NOW = START + timedelta(hours=1)

@@ -19,12 +19,12 @@ from controller.surge.model import (
     ReplicaOverride,
 )
 from controller.surge.plan import plan
-from tests.surge import keda
+from tests.fakes.programs import keda
+from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, CrashError, Leader, World
 from tests.surge.test_causes import REFUSED, after_failed_replacement
 from tests.surge.test_crashes import assert_no_trace
 from tests.surge.test_plan import PATIENCE, START
 from tests.surge.test_reconciler import start_turn
-from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, CrashError, Leader, World
 
 WEB, HPA = Key(NAMESPACE, "web"), Key(NAMESPACE, keda.HPA_NAME)
 POD = "web-rs-1"

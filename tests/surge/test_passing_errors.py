@@ -24,7 +24,7 @@ from controller.surge._pod_states import PodStates
 from controller.surge.reader import Reader
 from controller.surge.registration import SurgePolicyManager
 from rules._drain.hold.record import EvictionHold, WorkloadStatus
-from tests.surge.world import NAMESPACE, Leader, World
+from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 
 POD = Key(NAMESPACE, "web-rs-1")
 ERRORS = {

@@ -16,8 +16,8 @@ from controller.surge.model import ReplicaOverride, Surge
 from controller.surge.responder import SdkEvictionClient
 from controller.surge.store import SurgeStore
 from rules.policies import SURGE_RESPONDER
+from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tests.surge.test_reconciler import start_turn
-from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
 OLD, NEW = "web-rs-1", "web-rs-2"
 READY = [{"type": "Ready", "status": "True"}]

@@ -15,7 +15,7 @@ from controller.surge.model import FailureReason, ReplacementProblem
 from controller.surge.store import SurgeStore
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
-from tests.surge.world import NAMESPACE, STATE_CONFIG_MAP, Leader, World
+from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tools.generate.chart_values import DEFAULTS
 
 PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")

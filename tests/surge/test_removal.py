@@ -12,7 +12,7 @@ from cluster.failures import (
     TooManyRequests,
     TooManyRequestsCause,
 )
-from tests.surge.world import Leader, World
+from tests.fakes.surge_cluster import Leader, World
 from tools import ROOT
 
 OLD, NEW = "web-rs-1", "web-rs-2"

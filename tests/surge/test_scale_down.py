@@ -9,7 +9,7 @@ import pytest
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
 from controller.surge.model import Autoscaler, SetReplicas
-from tests.surge import world as api
+from tests.fakes import surge_cluster as api
 from tests.surge.test_handover import break_pod, converge, surging
 from tests.surge.test_plan import PATIENCE, World
 from tests.surge.test_reconciler import start_turn

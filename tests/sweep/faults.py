@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import aiohttp
 
-from tests.gate.hold_world import BEGIN
+from tests.fakes.hold_cluster import BEGIN
 from tests.sweep.messages import Request, StatusError, forbidden
 from tests.sweep.watches import Watch
 

@@ -4,7 +4,7 @@ import random
 from collections import defaultdict
 from typing import NamedTuple
 
-from tests.gate.hold_world import BEGIN
+from tests.fakes.hold_cluster import BEGIN
 from tests.sweep.faults import ALL, ERRORS, FAULT_SECONDS, NONE, Fault
 from tests.sweep.scenes import SCENES
 from tests.sweep.trial import play

@@ -32,12 +32,12 @@ from controller.surge.reconciler import SurgeSettings
 from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement
+from tests.fakes.gate_cluster import FAILOVER
+from tests.fakes.hold_cluster import instant
+from tests.fakes.stateful_set_cluster import LEASE
 from tests.gate.hold_usher import SURGE_STATE
-from tests.gate.hold_world import instant
-from tests.gate.simulation import LEASE
 from tests.sweep.session import ADDRESS, FixedConfiguration, Session
 from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
-from tests.webhook.gate.world import FAILOVER
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import Gate
 from webhook.handler import ReviewHandlers

@@ -6,7 +6,7 @@ PYTHONHASHSEED=0 python -m tests.sweep.replay SCENE [USER KIND ERROR START broke
 import shlex
 import sys
 
-from tests.gate.hold_world import BEGIN
+from tests.fakes.hold_cluster import BEGIN
 from tests.sweep.faults import Fault
 from tests.sweep.scenes import SCENES
 from tests.sweep.trial import play

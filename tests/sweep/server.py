@@ -1,6 +1,6 @@
 """Serves the API's verbs for any resource. One that a scene does not use has no objects."""
 
-from tests.controller.store import server_side_apply
+from tests.fakes.api_store import server_side_apply
 from tests.sweep.admission import Admission
 from tests.sweep.messages import Reply, StatusError, not_found
 from tests.sweep.selection import selects

@@ -9,7 +9,7 @@ import msgspec
 from multidict import CIMultiDict
 
 from cluster.configuration import ConnectionSettings
-from tests.gate.hold_world import BEGIN, instant
+from tests.fakes.hold_cluster import BEGIN, instant
 from tests.sweep.messages import parse_request
 from tests.sweep.watches import Watch
 

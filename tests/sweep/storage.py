@@ -5,9 +5,9 @@ import random
 from collections import defaultdict
 
 from tests.controller import objects
+from tests.fakes.gate_cluster import FAILOVER
+from tests.fakes.hold_cluster import instant
 from tests.gate.hold_availability_api import ClusterApi
-from tests.gate.hold_world import instant
-from tests.webhook.gate.world import FAILOVER
 
 _RESPONDERS = {"usher.dev/eviction-responders": json.dumps([{"name": FAILOVER, "priority": 9000}])}
 

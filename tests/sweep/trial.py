@@ -7,10 +7,10 @@ from contextlib import redirect_stderr, redirect_stdout, suppress
 
 from structlog.testing import capture_logs
 
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
+from tests.fakes.hold_cluster import BEGIN
 from tests.gate import hold_availability_schedules as schedules
 from tests.gate.hold_availability_cluster import Cluster
-from tests.gate.hold_world import BEGIN
 from tests.sweep import judges, processes
 from tests.sweep.clients import NODE, Client
 from tests.sweep.faults import Network

@@ -15,8 +15,8 @@ from tests.controller.program import states
 from tests.controller.rights import CONTROLLER
 from tests.e2e.forked import UsherProcess
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.upstream_stand_in import probe_path
 from tests.gate.scene import FIRST, Node
-from tests.upstream.stand_in import probe_path
 from tests.upstream.table import BUSY, TABLE, Fate
 from tests.wait.scene import hold_status, is_running, policy_for, set_busy
 from tools.generate.rendering import NAMESPACE

@@ -11,7 +11,7 @@ from cluster.resources import CLUSTER_ROLES
 from controller._upstream_probe import UpstreamProbe
 from controller.upstream_controller import MANAGER, TRACE_AGE, UpstreamDetector
 from rules._text.times import format_time
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 ACTIVE, ABSENT, UNKNOWN, _ = UpstreamState
 TICK = 5

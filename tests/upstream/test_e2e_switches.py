@@ -5,9 +5,9 @@ import pytest
 from cli.drain.spec import pod_request_name
 from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.upstream_stand_in import answering_the_probe
 from tests.gate.scene import controlled, gated
 from tests.upstream.scene import POD
-from tests.upstream.stand_in import answering_the_probe
 from tests.upstream.switches import SlowPod, miss_deadlines, outlast_webhook_outage
 from tools.controlplane import Mode
 from tools.generate.rendering import NAMESPACE

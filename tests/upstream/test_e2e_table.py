@@ -3,9 +3,9 @@
 import pytest
 
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.upstream_stand_in import answering_the_probe, create_role
 from tests.gate.scene import controlled, gated
 from tests.upstream.scene import POD, PROBE, Subject, play, usher, wait_for_state
-from tests.upstream.stand_in import answering_the_probe, create_role
 from tests.upstream.table import TABLE
 from tools.controlplane import Mode
 from tools.generate.rendering import NAMESPACE

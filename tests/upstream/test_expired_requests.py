@@ -25,9 +25,9 @@ from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._text.times import format_time
 from rules.api import API_VERSION, EvictionRequest
 from rules.decode import decode_model
-from tests.controller.extended import Extended
 from tests.controller.objects import NAMESPACE, target_of
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
+from tests.fakes.extended_controller import Extended
 from tools.generate import check_scene
 
 DEADLINE = timedelta(minutes=5)

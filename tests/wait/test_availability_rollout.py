@@ -5,9 +5,9 @@ import random
 
 import pytest
 
+from tests.fakes.hold_cluster import BEGIN, HoldWorld
 from tests.gate.hold_node_schedules import CAP, PATIENCE
 from tests.gate.hold_usher import Usher, play
-from tests.gate.hold_world import BEGIN, HoldWorld
 
 RETRY_SECONDS = 5
 HASH_LABELS = {

@@ -9,10 +9,10 @@ import random
 import pytest
 
 from rules._text.times import format_time
-from tests.controller.api_world import PODS
+from tests.fakes.api_server import PODS
+from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant
 from tests.gate.hold_node_schedules import CAP, PATIENCE
 from tests.gate.hold_usher import Usher, play
-from tests.gate.hold_world import BEGIN, HoldWorld, instant
 
 OWNER = {"kind": "StatefulSet", "name": "web", "controller": True}
 

@@ -16,7 +16,7 @@ from rules._drain.hold.record import LAPSE_TIME, EvictionHold
 from rules._rule_parts.mutation import ApiMode
 from tests.controller import objects
 from tests.controller.objects import NAMESPACE
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 
 @pytest.mark.parametrize("changes_during_read", [False, True])

@@ -18,8 +18,8 @@ from rules.policies import WAIT_RESPONDER
 from tests.autoscaler.test_add_on import JOB, RUNNER, in_virtual_time, usher
 from tests.controller.objects import target_of
 from tests.controller.program import states
-from tests.gate.hold_world import HoldWorld, NodeLink
-from tests.gate.simulation import LEASE
+from tests.fakes.hold_cluster import HoldWorld, NodeLink
+from tests.fakes.stateful_set_cluster import LEASE
 
 PROBE = JOB | {"until": {"httpGet": {"port": 80}}}
 PROBING = WaitSettings(probes=True)

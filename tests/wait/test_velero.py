@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.wait import velero
+from tests.fakes.programs import velero
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from tests.e2e.waiting import eventually
-from tests.webhook.gate.world import FAILOVER, World, gated
+from tests.fakes.gate_cluster import FAILOVER, World, gated
 from tests.webhook.reviews import review
 
 SECRET = "s3cret" * 6

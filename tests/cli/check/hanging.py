@@ -6,10 +6,10 @@ Each scenario builds its workloads in a pool that has one node, which is the fir
 from collections.abc import Callable
 from typing import NamedTuple
 
-from tests.cli.check.operators import Longhorn, Rook, StandIn, Zalando, name_of, node_of
 from tests.cli.check.pools import is_healthy
 from tests.e2e.waiting import eventually
-from tests.gate.cloudnative_pg import Database
+from tests.fakes.programs.cloudnative_pg import Database
+from tests.fakes.programs.operators import Longhorn, Rook, StandIn, Zalando, name_of, node_of
 from tools.generate.check_scene import HOSTNAME, apart, spread
 
 

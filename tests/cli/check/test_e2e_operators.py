@@ -6,12 +6,12 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.cli.check.bed import installed, without_usher
-from tests.cli.check.operators import KubeVirt, Longhorn, Rook, Zalando, node_of
 from tests.cli.check.pools import ZONE, Pool, is_ready, node_terms
 from tests.cli.check.realistic import claim
 from tests.docs.upgrade_guide import CHECK, UpgradeGuide
 from tests.e2e.waiting import eventually, eventually_reach, repeatedly
-from tests.gate.cloudnative_pg import Database
+from tests.fakes.programs.cloudnative_pg import Database
+from tests.fakes.programs.operators import KubeVirt, Longhorn, Rook, Zalando, node_of
 from tools.generate.check_scene import HOSTNAME, spread
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]

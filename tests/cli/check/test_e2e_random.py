@@ -18,7 +18,6 @@ import pytest
 
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
-from tests.cli.check.operators import name_of, node_of, owner
 from tests.cli.check.pools import (
     DATA_CLAIMS,
     MANY_GPUS,
@@ -31,6 +30,7 @@ from tests.cli.check.pools import (
     node_terms,
 )
 from tests.e2e.waiting import eventually, eventually_reach
+from tests.fakes.programs.operators import name_of, node_of, owner
 from tests.gate.tools import KubectlDrain
 from tools.generate.check_scene import HOSTNAME, apart, spread
 

@@ -17,7 +17,6 @@ import pytest
 
 from cli._forecast.objects.fields import NO_BEARING
 from cli._forecast.objects.pod_fields import IN_TREE_DRIVERS, POD_SPEC
-from tests.cli.check.operators import name_of, node_of
 from tests.cli.check.pools import GPU_RESOURCE, Pool, is_ready
 from tests.cli.check.random_fields import (
     APPS,
@@ -33,6 +32,7 @@ from tests.cli.check.random_fields import (
 )
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.operators import name_of, node_of
 from tools.controlplane import ControlPlane, Mode
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]

@@ -20,7 +20,6 @@ from rules.policies import SURGE_RESPONDER
 from tests.chart.registration import grant
 from tests.cli.check.bed import REGISTRATION, VALUES, Bed, ranked, serving, started, without_usher
 from tests.cli.check.hanging import SCENARIOS
-from tests.cli.check.operators import node_of, owner
 from tests.cli.check.pools import (
     DATA_CLAIMS,
     MANY_GPUS,
@@ -34,6 +33,7 @@ from tests.cli.check.test_e2e_check import run
 from tests.controller.program import now_timestamp, states
 from tests.e2e.times import shifted
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.operators import node_of, owner
 from tests.gate.scene import FIRST, controlled
 from tests.gate.tools import KubectlDrain, UsherDrain
 from tests.wait.scene import wait_for_denial

@@ -18,9 +18,9 @@ from itertools import pairwise
 import pytest
 
 from tests.cli.check.bed import installed, without_usher
-from tests.cli.check.operators import owner
 from tests.cli.check.pools import ZONE, Pool, is_healthy, node_affinity, node_terms
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.operators import owner
 from tests.fewer import count
 from tests.gate.tools import KubectlDrain
 from tools.controlplane.fake_kubelet import START_SECONDS

@@ -9,7 +9,7 @@ from cli.drain.options import DryRun
 from cli.exits import ClusterError
 from cluster._credential_failure import CredentialsUnavailable
 from cluster.failures import ClusterFailure, Forbidden, Unauthenticated, Unreachable
-from tests.cli.drain.scripted import (
+from tests.fakes.drain_api_server import (
     FORBIDDEN,
     UNAUTHORIZED,
     UNSERVED,

@@ -19,8 +19,8 @@ from rules._lifecycle.request_metadata import (
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from tests.cli.drain.test_slots import budget_pages, pod
-from tests.controller.store import START
-from tests.webhook.gate.world import merged
+from tests.fakes.api_store import START
+from tests.fakes.gate_cluster import merged
 
 LEADER = Leadership(Key("usher-system", "usher-controller"), "usher-0")
 PODS = [pod("a"), pod("b")]

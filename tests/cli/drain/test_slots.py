@@ -10,7 +10,7 @@ from cli.drain.pdb_limits import PdbLimiter
 from rules._text.times import format_time
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 EARLIER = format_time(START - timedelta(minutes=5))
 MISSED = {

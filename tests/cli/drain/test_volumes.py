@@ -11,7 +11,7 @@ from cluster.client import Page
 from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import PODS
-from tests.controller.store import START
+from tests.fakes.api_store import START
 
 EMPTY = DrainState((), (), (), 1)
 STEP = timedelta(seconds=5)

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.controller import virtual_time
+from tests.fakes import virtual_time
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
 
 

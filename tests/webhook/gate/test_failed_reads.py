@@ -8,7 +8,7 @@ from cluster._permissions import PermissionHistory
 from cluster.controller_lease import PAUSED
 from cluster.resources import LEASES, PODS, POLICIES
 from cluster.responses import RequestAttributes, failure_from_status
-from tests.webhook.gate.virtual import SlowWorld, run
+from tests.fakes.slow_gate_cluster import SlowWorld, run
 
 DENIAL = {"message": 'resource is forbidden: User "usher" cannot read it'}
 LEASE = {"namespace": "usher-system", "name": "usher-controller"}

@@ -10,8 +10,8 @@ from cluster._hold.store import HOLDS
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NODES, POLICIES
 from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR
-from tests.webhook.gate.virtual import SlowWorld, run
-from tests.webhook.gate.world import FAILOVER, under_way
+from tests.fakes.gate_cluster import FAILOVER, under_way
+from tests.fakes.slow_gate_cluster import SlowWorld, run
 from webhook._lookup_queue import MAX_ACTIVE
 
 RETRY_SECONDS = 5

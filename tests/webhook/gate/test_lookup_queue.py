@@ -6,8 +6,8 @@ from contextlib import AsyncExitStack
 
 import pytest
 
+from tests.fakes.gate_cluster import World, call, gated
 from tests.patience import PATIENCE
-from tests.webhook.gate.world import World, call, gated
 from tests.webhook.running import eventually
 from webhook import _lookup_queue
 from webhook._lookup_queue import MAX_ACTIVE, LookupQueue, lookup_seconds

@@ -6,8 +6,8 @@ import pytest
 
 from cluster.resources import EVICTIONS
 from rules.api import EVICTOR
-from tests.webhook.gate.virtual import SlowWorld, run
-from tests.webhook.gate.world import FAILOVER, ended, under_way
+from tests.fakes.gate_cluster import FAILOVER, ended, under_way
+from tests.fakes.slow_gate_cluster import SlowWorld, run
 
 TARGET = {"target": {"pod": {"name": "db", "uid": "uid-db"}}}
 

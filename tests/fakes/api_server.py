@@ -36,7 +36,7 @@ from cluster.server_time import ServerTime
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from tests.controller.objects import NAMESPACE, Document
-from tests.controller.store import START, Store
+from tests.fakes.api_store import START, Store
 
 PODS: Final = "pods"
 _BOOKMARK_SECONDS: Final = 60.0

@@ -1,4 +1,4 @@
-"""An in-memory cluster in which agents run one await at a time, in any order."""
+"""An in-memory cluster in which certificate agents run one await at a time, in any order."""
 
 import base64
 import itertools

@@ -2,7 +2,7 @@
 
 Each one imitates only what its model does on a cordon. The garbage collector leaves their objects
 alone, because the API server does not know the kinds of their owners. The stand-in for
-CloudNativePG is in tests/gate/cloudnative_pg.py.
+CloudNativePG is in tests/fakes/programs/cloudnative_pg.py.
 """
 
 import base64

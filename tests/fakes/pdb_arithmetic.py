@@ -1,4 +1,4 @@
-"""Kubernetes' PDB arithmetic for the models, written independently of Usher's.
+"""Kubernetes' PDB arithmetic for the models. It uses none of Usher's code.
 
 Source: pkg/controller/disruption and pkg/registry/core/pod/storage/eviction.go.
 """

@@ -5,12 +5,12 @@ from datetime import timedelta
 from cluster.failures import Conflict
 from cluster.resources import NODES
 from rules._text.times import format_time, parse_time
-from tests.controller.api_world import PODS
 from tests.controller.objects import NAMESPACE
-from tests.controller.store import START
-from tests.gate.hold_lag import CONTROLLER
-from tests.gate.simulation import HOLDS, POLICIES, GateLink, StatefulWorld, is_running
-from tests.webhook.gate.world import merged
+from tests.fakes.api_server import PODS
+from tests.fakes.api_store import START
+from tests.fakes.gate_cluster import merged
+from tests.fakes.lagging_watch import CONTROLLER
+from tests.fakes.stateful_set_cluster import HOLDS, POLICIES, GateLink, StatefulWorld, is_running
 
 BEGIN = 1080
 """When the models' drains begin, in virtual seconds. It is a full minute, as windows need."""

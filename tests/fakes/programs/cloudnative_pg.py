@@ -5,11 +5,11 @@ Source: ``reconcile`` in internal/controller/cluster_controller.go, internal/con
 and pkg/reconciler/instance/metadata.go of CloudNativePG 1.30.
 """
 
-from tests.cli.check.operators import StandIn, name_of, node_of, owner
 from tests.cli.check.pools import is_healthy, is_ready
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
+from tests.fakes.programs.operators import StandIn, name_of, node_of, owner
 
 OPERATOR = "system:serviceaccount:databases:operator"
 PATCH_PODS = {"apiGroups": [""], "resources": ["pods", "pods/status"], "verbs": ["patch"]}

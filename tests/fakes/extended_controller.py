@@ -1,12 +1,12 @@
-"""The model's controller, with the extensions that the upstream controller lacks."""
+"""The minimal controller, with the extensions that the upstream controller lacks."""
 
 from cluster.key import Key
 from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
 from tests.controller.objects import NAMESPACE
-from tests.controller.running import Controller, Item
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
+from tests.fakes.minimal_controller import Controller, Item
 
 
 class Extended(Controller):

@@ -6,7 +6,7 @@ pkg/scaling/executor/scale_scaledobjects.go of KEDA 2.20.
 
 from copy import deepcopy
 
-from tests.surge.autoscaling import autoscaler_spec
+from tests.fakes.programs.metrics_server import autoscaler_spec
 
 API_VERSION = "keda.sh/v1alpha1"
 PAUSED = "autoscaling.keda.sh/paused"

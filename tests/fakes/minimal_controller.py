@@ -12,7 +12,7 @@ from rules.api import ApiType, Eviction
 from rules.decode import decode_model
 from rules.evaluate import ADMITTED
 from tests.controller.objects import NAMESPACE
-from tests.controller.store import Store
+from tests.fakes.api_store import Store
 
 MAX_ROUNDS: Final = 12
 """Far more rounds than any change needs to settle."""

@@ -17,8 +17,8 @@ from cli.drain.targets import Targets
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from rules._text.times import format_time
-from tests.controller import virtual_time
-from tests.controller.store import START
+from tests.fakes import virtual_time
+from tests.fakes.api_store import START
 
 _PROTOBUF = "application/vnd.kubernetes.protobuf"
 _WATCH_SECONDS = 2

@@ -1,4 +1,4 @@
-"""The real gate and controller against a simulated cluster, in virtual time."""
+"""A simulated cluster with a StatefulSet, for the real gate and controller in virtual time."""
 
 import asyncio
 import json
@@ -15,11 +15,11 @@ from cluster.resources import EVENTS, LEASES
 from rules._text.times import format_time
 from rules.evaluate import Policy
 from tests.controller import objects
-from tests.controller.api_world import Link, World
 from tests.controller.objects import NAMESPACE
-from tests.gate.budgets import budget_status, permits_eviction
-from tests.gate.hold_lag import GATE, delayed
-from tests.webhook.gate.world import FAILOVER, merged
+from tests.fakes.api_server import Link, World
+from tests.fakes.gate_cluster import FAILOVER, merged
+from tests.fakes.lagging_watch import GATE, delayed
+from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
 from tests.webhook.reviews import review
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import Gate
