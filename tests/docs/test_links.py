@@ -9,7 +9,9 @@ from markdown.extensions.toc import slugify
 
 from tests.examples.shell import ROOT
 
-_FOLDERS = "certs charts cli cluster controller docs examples rules sdk tools webhook"
+_FOLDERS = (
+    "certs charts cli cluster controller docs examples rules sdk tests/gate/model tools webhook"
+)
 _SUFFIXES = {".md", ".py", ".yaml", ".json", ".tpl", ".txt"}
 _MARKDOWN_LINK = re.compile(r"\]\(([\w./-]*)(?:#([^)\s]+))?\)")
 _MENTION = re.compile(r"(?<![\w/])(docs/[\w/-]+\.md)(?:#([\w-]+))?")

@@ -8,7 +8,7 @@ import re
 from collections import Counter
 
 from rules._lifecycle.request_metadata import BLOCKER_ANNOTATION
-from tests.gate.availability import LONGEST, Schedule
+from tests.gate.model.slot_model import LONGEST, Schedule
 
 SCHEDULES = int(os.environ.get("USHER_TEST_GATE_SCHEDULES", "400"))
 REMEDY = re.compile("needs more healthy pods|add a replica")

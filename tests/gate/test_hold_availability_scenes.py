@@ -5,9 +5,9 @@ from itertools import pairwise
 
 import pytest
 
-from tests.gate import hold_availability_model
-from tests.gate.hold_availability_api import ClusterApi
-from tests.gate.hold_availability_schedules import (
+from tests.gate.model import availability_model
+from tests.gate.model.availability_api import ClusterApi
+from tests.gate.model.availability_schedules import (
     SPARE,
     BalancerSpec,
     Ban,
@@ -24,7 +24,7 @@ JOB = WorkloadSpec("job", "Job", (NODE,), at_most=60, busy_seconds=150)
 def drain(*workloads, drains=None, **options):
     """Play a scene that must need no exception, and return its workloads by name."""
     scene = Scene(workloads, drains or (DrainSpec(NODE),), **options)
-    result = hold_availability_model.run(0, scene)
+    result = availability_model.run(0, scene)
     assert not result.violations, result.report()
     assert not result.exceptions, result.report()
     return result.cluster.workloads

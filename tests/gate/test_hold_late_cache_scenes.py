@@ -7,8 +7,8 @@ from controller._availability import add_on as availability_add_on
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, GateLink
-from tests.gate import hold_availability_model
-from tests.gate.hold_availability_schedules import (
+from tests.gate.model import availability_model
+from tests.gate.model.availability_schedules import (
     NEVER,
     SPARE,
     DrainSpec,
@@ -39,14 +39,14 @@ def test_used_turn_does_not_pass_to_the_last_replica_while_the_pod_watch_stalls(
 
 def test_last_replica_gets_no_turn_if_the_pod_watch_has_missed_that_the_other_broke():
     spec = pair(nodes=(SPARE, NODE), at_most=100, faults=(Fault(0, -3, is_lasting=False),))
-    after = hold_availability_model.run(0, Scene((spec,), (DrainSpec(NODE),), lag=stall("pods")))
+    after = availability_model.run(0, Scene((spec,), (DrainSpec(NODE),), lag=stall("pods")))
     assert departures(after.cluster.workloads["web"])[0] >= 100 - 2
 
 
 def test_turn_is_not_renewed_if_the_pod_watch_has_missed_that_the_other_replica_broke():
     spec = pair(nodes=(SPARE, NODE), faults=(Fault(0, 25, is_lasting=False),), busy_seconds=10)
     scene = Scene((spec,), (DrainSpec(NODE),), period=45, lag=stall("pods", start=20))
-    after = hold_availability_model.run(0, scene).cluster.workloads["web"]
+    after = availability_model.run(0, scene).cluster.workloads["web"]
     assert departures(after)[0] >= 240
 
 
@@ -65,7 +65,7 @@ def test_pod_goes_last_although_the_watch_has_missed_the_hold_of_its_neighbor():
 
 
 def play_without_judges(spec):
-    return hold_availability_model.run(0, Scene((spec,), (DrainSpec(NODE),))).cluster.workloads
+    return availability_model.run(0, Scene((spec,), (DrainSpec(NODE),))).cluster.workloads
 
 
 def test_no_pod_gets_a_turn_while_its_workload_cannot_be_read_and_the_limit_ends_the_wait(

@@ -26,56 +26,56 @@ from rules._drain.hold import clock as product_clock
 from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait
 from rules._drain.hold.node import NodeState
-from tests.gate import (
-    hold_availability_consent,
-    hold_availability_costs,
-    hold_availability_downtime,
-    hold_availability_judges,
-    hold_availability_model,
-    hold_availability_schedules,
-    hold_clock_model,
-    hold_clock_schedules,
-    hold_node_model,
-    hold_node_schedules,
+from tests.gate.model import (
+    availability_consent,
+    availability_costs,
+    availability_downtime,
+    availability_judges,
+    availability_model,
+    availability_schedules,
+    clock_model,
+    clock_schedules,
+    node_model,
+    node_schedules,
 )
 from webhook.gate import _gathering
 
 pytestmark = pytest.mark.slow
 
 SCHEDULES = int(os.environ.get("USHER_HOLD_SCHEDULES", "300"))
-CLOCK_SEEDS = range(math.ceil(SCHEDULES / 3 / hold_clock_schedules.PER_CLUSTER))
-NODE_SEEDS = range(math.ceil(SCHEDULES * 2 / 3 / hold_node_schedules.PER_CLUSTER))
-AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / hold_availability_schedules.PER_CLUSTER))
-SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / hold_availability_schedules.PER_CLUSTER))
-TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / hold_availability_schedules.PER_CLUSTER))
+CLOCK_SEEDS = range(math.ceil(SCHEDULES / 3 / clock_schedules.PER_CLUSTER))
+NODE_SEEDS = range(math.ceil(SCHEDULES * 2 / 3 / node_schedules.PER_CLUSTER))
+AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / availability_schedules.PER_CLUSTER))
+SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER))
+TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / availability_schedules.PER_CLUSTER))
 
 
 def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
-    results = (hold_availability_model.run(seed, theme=theme) for seed in seeds)
+    results = (availability_model.run(seed, theme=theme) for seed in seeds)
     return any(message in each for result in results for each in result.violations)
 
 
 @pytest.mark.parametrize("seed", CLOCK_SEEDS)
 def test_holds_end_at_the_time_that_the_documented_clock_rules_predict(seed):
-    assert hold_clock_model.violations(seed) == []
+    assert clock_model.violations(seed) == []
 
 
 @pytest.mark.parametrize("seed", NODE_SEEDS)
 def test_every_wait_on_a_node_ends(seed):
-    failed = [drain.report() for drain in hold_node_model.drains(seed) if drain.violations()]
+    failed = [drain.report() for drain in node_model.drains(seed) if drain.violations()]
     assert not failed, "\n\n".join(failed)
 
 
 @pytest.mark.parametrize("seed", AVAILABILITY_SEEDS)
 def test_workloads_stay_available_and_every_wait_ends(seed):
-    result = hold_availability_model.run(seed)
+    result = availability_model.run(seed)
     assert not result.violations, result.report()
 
 
-@pytest.mark.parametrize("theme", hold_availability_schedules.SURGE_THEMES)
+@pytest.mark.parametrize("theme", availability_schedules.SURGE_THEMES)
 @pytest.mark.parametrize("seed", SURGE_SEEDS)
 def test_surge_wastes_no_node_or_pod_and_leaves_no_trace(seed, theme):
-    result = hold_availability_model.run(seed, theme=theme)
+    result = availability_model.run(seed, theme=theme)
     assert not result.violations, result.report()
 
 
@@ -85,93 +85,91 @@ def test_surge_wastes_no_node_or_pod_and_leaves_no_trace(seed, theme):
     ids=["answer during the queue's reads", "answer not yet cached", "surge ends within a round"],
 )
 def test_one_round_of_calls_starts_one_surge_on_a_node_that_is_not_drained(seed):
-    result = hold_availability_model.run(seed, theme="balancer")
+    result = availability_model.run(seed, theme="balancer")
     assert not result.violations, result.report()
 
 
 def test_new_leader_does_not_hold_a_tied_pod_again_that_only_its_pdb_delays():
-    result = hold_availability_model.run(152)
+    result = availability_model.run(152)
     assert not result.violations, result.report()
 
 
 def test_replacement_that_becomes_ready_at_the_time_limit_is_kept():
-    result = hold_availability_model.run(18, theme="rollouts")
+    result = availability_model.run(18, theme="rollouts")
     assert not result.violations, result.report()
 
 
-@pytest.mark.parametrize("theme", hold_availability_schedules.TURN_THEMES)
+@pytest.mark.parametrize("theme", availability_schedules.TURN_THEMES)
 @pytest.mark.parametrize("seed", TURN_SEEDS)
 def test_turns_hold_under_late_caches_passing_pdbs_and_local_volumes(seed, theme):
-    result = hold_availability_model.run(seed, theme=theme)
+    result = availability_model.run(seed, theme=theme)
     assert not result.violations, result.report()
 
 
 def test_model_check_fails_if_a_turn_rests_on_the_pod_cache(monkeypatch):
     monkeypatch.setattr(workload_pass, "needs_fresh_facts", lambda *_: False)
-    assert availability_model_reports(hold_availability_judges.EARLY, "caches", (24, 2, 5, 7))
+    assert availability_model_reports(availability_judges.EARLY, "caches", (24, 2, 5, 7))
 
 
 def test_model_check_fails_if_the_gate_leaves_a_pod_to_a_deleted_pdb(monkeypatch):
     monkeypatch.setattr(_gathering, "rests_on_pdb", lambda *_: False)
-    assert availability_model_reports(hold_availability_judges.EARLY, "pdbs", (5, 6, 8))
+    assert availability_model_reports(availability_judges.EARLY, "pdbs", (5, 6, 8))
 
 
 def test_model_check_fails_if_a_pod_on_a_local_volume_goes_first(monkeypatch):
     monkeypatch.setattr(ties.TiedPods, "__contains__", lambda *_: False)
     seeds = AVAILABILITY_SEEDS
-    assert availability_model_reports(hold_availability_downtime.AWAY, "standbys", seeds)
+    assert availability_model_reports(availability_downtime.AWAY, "standbys", seeds)
 
 
 def test_model_check_fails_if_surge_does_not_annotate_replaced_pods_for_the_autoscaler(monkeypatch):
     monkeypatch.setattr(marker, "plan_mark", lambda *_: None)
-    assert availability_model_reports(hold_availability_costs.MORE_NODES, "autoscaler")
+    assert availability_model_reports(availability_costs.MORE_NODES, "autoscaler")
 
 
 def test_model_check_fails_if_surge_sends_no_dry_run(monkeypatch):
     monkeypatch.setattr(RemovalChecker, "ask_admission", AsyncMock(return_value=False))
-    assert availability_model_reports(hold_availability_consent.BANNED, "bans")
+    assert availability_model_reports(availability_consent.BANNED, "bans")
 
 
 def test_model_check_fails_if_surge_waits_for_a_denied_deletion(monkeypatch):
     monkeypatch.setattr(RemovalChecker, "check_scale_down", lambda *_: None)
-    assert availability_model_reports(hold_availability_consent.STUCK, "bans")
+    assert availability_model_reports(availability_consent.STUCK, "bans")
 
 
 def test_model_check_fails_if_surge_replaces_every_pod_that_a_caller_tries(monkeypatch):
     monkeypatch.setattr(SurgeLimiter, "line", lambda *_: NO_LINE)
-    assert availability_model_reports(hold_availability_consent.UNWANTED, "balancer")
+    assert availability_model_reports(availability_consent.UNWANTED, "balancer")
 
 
 def test_model_check_fails_if_the_wait_for_another_surge_counts_toward_the_limit(monkeypatch):
     monkeypatch.setattr(SurgeLimiter, "reset_clocks", AsyncMock())
-    assert availability_model_reports(hold_availability_consent.NEEDLESS_OUTAGE, "balancer")
+    assert availability_model_reports(availability_consent.NEEDLESS_OUTAGE, "balancer")
 
 
 def test_model_check_fails_if_a_taint_does_not_count_as_a_cordon(monkeypatch):
     monkeypatch.setattr(NodeState, "repels", lambda *_: False)
-    assert availability_model_reports(hold_availability_judges.NOT_LAST, "taints")
+    assert availability_model_reports(availability_judges.NOT_LAST, "taints")
 
 
 def test_model_check_fails_if_a_pod_is_left_to_a_shared_pdb(monkeypatch):
     monkeypatch.setattr(SharedPdbs, "is_shared", AsyncMock(return_value=False))
-    assert availability_model_reports(hold_availability_judges.EARLY, "shared")
+    assert availability_model_reports(availability_judges.EARLY, "shared")
 
 
 def test_model_notices_if_surge_gives_up_a_ready_replacement(monkeypatch):
     monkeypatch.setattr(Deployment, "is_rolling_out", False)
     monkeypatch.setattr(surge_plan, "keep_starting_replacements", lambda _, after, *__: after)
-    assert availability_model_reports(hold_availability_costs.LOST_REPLACEMENT, "rollouts")
+    assert availability_model_reports(availability_costs.LOST_REPLACEMENT, "rollouts")
 
 
 def test_model_check_fails_if_one_pod_too_many_gets_a_turn(monkeypatch):
     allowed = availability_plan.free_places
     monkeypatch.setattr(availability_plan, "free_places", lambda *counts: allowed(*counts) + 1)
-    assert availability_model_reports(hold_availability_judges.EARLY)
+    assert availability_model_reports(availability_judges.EARLY)
 
 
-@pytest.mark.parametrize(
-    "message", [hold_availability_downtime.WORSE, hold_availability_judges.NOT_LAST]
-)
+@pytest.mark.parametrize("message", [availability_downtime.WORSE, availability_judges.NOT_LAST])
 def test_model_check_fails_if_no_pod_is_held_to_be_evicted_last(monkeypatch, message):
     monkeypatch.setattr(availability_add_on, "plan_last_place", lambda *_, **__: None)
     assert availability_model_reports(message)
@@ -180,25 +178,25 @@ def test_model_check_fails_if_no_pod_is_held_to_be_evicted_last(monkeypatch, mes
 def test_model_check_fails_if_the_clock_runs_while_the_workload_can_spare_a_pod(monkeypatch):
     monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
     seeds = (75, *AVAILABILITY_SEEDS)  # few scenes resume a drain at the right moment
-    assert availability_model_reports(hold_availability_judges.SKIPPED_TURN, seeds=seeds)
+    assert availability_model_reports(availability_judges.SKIPPED_TURN, seeds=seeds)
 
 
 def test_model_check_fails_if_a_broken_pod_blocks_other_replicas_too_long(monkeypatch):
     monkeypatch.setattr(availability_plan.Applicant, "has_waited_half", lambda *_: False)
-    assert availability_model_reports(hold_availability_judges.BLOCKED_BY_BROKEN_POD)
+    assert availability_model_reports(availability_judges.BLOCKED_BY_BROKEN_POD)
 
 
 def test_model_check_fails_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
     monkeypatch.setattr(availability_plan, "_stuck_pods", lambda *_: set())
     monkeypatch.setattr(availability_plan.Workload, "desired", None)
-    assert availability_model_reports(hold_availability_judges.BLOCKED_BY_ROLLOUT)
+    assert availability_model_reports(availability_judges.BLOCKED_BY_ROLLOUT)
 
 
 def test_model_check_fails_if_every_hold_time_limit_is_doubled(monkeypatch):
     at_most = PolicyWait.at_most.fget
     monkeypatch.setattr(PolicyWait, "at_most", property(lambda wait: 2 * at_most(wait)))
-    assert any(map(hold_clock_model.violations, CLOCK_SEEDS))
-    assert any(map(hold_node_model.violations, NODE_SEEDS))
+    assert any(map(clock_model.violations, CLOCK_SEEDS))
+    assert any(map(node_model.violations, NODE_SEEDS))
 
 
 @pytest.mark.parametrize(
@@ -208,4 +206,4 @@ def test_model_check_fails_if_every_hold_time_limit_is_doubled(monkeypatch):
 )
 def test_model_check_fails_if_a_clock_is_never_reset(monkeypatch, name, value):
     monkeypatch.setattr(product_clock, name, value)
-    assert any(map(hold_clock_model.violations, CLOCK_SEEDS))
+    assert any(map(clock_model.violations, CLOCK_SEEDS))

@@ -14,8 +14,14 @@ import pytest
 from controller.surge.reconciler import SurgeSettings
 from tests.fakes import stateful_set_cluster
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate import hold_availability_api, hold_availability_model, hold_usher
-from tests.gate.hold_availability_schedules import LONG_LIMIT, SPARE, DrainSpec, Scene, WorkloadSpec
+from tests.gate.model import availability_api, availability_model, usher
+from tests.gate.model.availability_schedules import (
+    LONG_LIMIT,
+    SPARE,
+    DrainSpec,
+    Scene,
+    WorkloadSpec,
+)
 
 NODE = "node-0"
 VERBS = ("get", "pages", "encoded_pages", "create", "replace", "apply", "merge", "delete")
@@ -65,13 +71,13 @@ def drain(*workloads):
         return lambda world, loss: RecordingLink(link_type(world, loss), who, requests)
 
     with pytest.MonkeyPatch.context() as patch:
-        controller = recording(hold_availability_api.SurgeLink, "controller")
-        patch.setattr(hold_availability_model, "SurgeLink", controller)
+        controller = recording(availability_api.SurgeLink, "controller")
+        patch.setattr(availability_model, "SurgeLink", controller)
         patch.setattr(
             stateful_set_cluster, "GateLink", recording(stateful_set_cluster.GateLink, "gate")
         )
-        patch.setattr(hold_usher, "SurgeSettings", partial(SurgeSettings, patience=timedelta.max))
-        result = hold_availability_model.run(0, Scene(workloads, (DrainSpec(NODE),)))
+        patch.setattr(usher, "SurgeSettings", partial(SurgeSettings, patience=timedelta.max))
+        result = availability_model.run(0, Scene(workloads, (DrainSpec(NODE),)))
     assert not result.violations, result.report()
     return requests
 

@@ -23,7 +23,7 @@ from tests.controller import objects
 from tests.fakes.api_server import PODS
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant
 from tests.fakes.stateful_set_cluster import POLICIES
-from tests.gate.hold_usher import Usher, play, run_until
+from tests.gate.model.usher import Usher, play, run_until
 
 MANUAL = Path(__file__).parents[2] / "docs/policies.md"
 POD, REPLICA = "db-0", "db-1"

@@ -1,7 +1,7 @@
 """Judges a trial by what happened in the simulated cluster, without using Usher's code."""
 
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate.hold_availability_schedules import NEVER
+from tests.gate.model.availability_schedules import NEVER
 from tests.sweep.users import MISSING_VERBS
 
 

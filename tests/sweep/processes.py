@@ -35,7 +35,7 @@ from rules.rule import Enforcement
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import instant
 from tests.fakes.stateful_set_cluster import LEASE
-from tests.gate.hold_usher import SURGE_STATE
+from tests.gate.model.usher import SURGE_STATE
 from tests.sweep.session import ADDRESS, FixedConfiguration, Session
 from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
 from webhook.gate.decision import GateMode

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
-from tests.gate.hold_availability_schedules import LONG_LIMIT, NEVER, WorkloadSpec
+from tests.gate.model.availability_schedules import LONG_LIMIT, NEVER, WorkloadSpec
 from tests.sweep.admission import PINNED, SEALED
 from tests.sweep.clients import NODE, RETRY_SECONDS, Client
 from tests.sweep.processes import run_usher_drain

@@ -7,7 +7,7 @@ from collections import defaultdict
 from tests.controller import objects
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import instant
-from tests.gate.hold_availability_api import ClusterApi
+from tests.gate.model.availability_api import ClusterApi
 
 _RESPONDERS = {"usher.dev/eviction-responders": json.dumps([{"name": FAILOVER, "priority": 9000}])}
 

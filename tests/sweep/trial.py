@@ -9,8 +9,8 @@ from structlog.testing import capture_logs
 
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate import hold_availability_schedules as schedules
-from tests.gate.hold_availability_cluster import Cluster
+from tests.gate.model import availability_schedules as schedules
+from tests.gate.model.availability_cluster import Cluster
 from tests.sweep import judges, processes
 from tests.sweep.clients import NODE, Client
 from tests.sweep.faults import Network

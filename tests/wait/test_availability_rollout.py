@@ -6,8 +6,8 @@ import random
 import pytest
 
 from tests.fakes.hold_cluster import BEGIN, HoldWorld
-from tests.gate.hold_node_schedules import CAP, PATIENCE
-from tests.gate.hold_usher import Usher, play
+from tests.gate.model.node_schedules import CAP, PATIENCE
+from tests.gate.model.usher import Usher, play
 
 RETRY_SECONDS = 5
 HASH_LABELS = {

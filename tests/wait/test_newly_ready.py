@@ -11,8 +11,8 @@ import pytest
 from rules._text.times import format_time
 from tests.fakes.api_server import PODS
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant
-from tests.gate.hold_node_schedules import CAP, PATIENCE
-from tests.gate.hold_usher import Usher, play
+from tests.gate.model.node_schedules import CAP, PATIENCE
+from tests.gate.model.usher import Usher, play
 
 OWNER = {"kind": "StatefulSet", "name": "web", "controller": True}
 

@@ -7,7 +7,7 @@ never a whole workload.
 from typing import NamedTuple
 
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate.hold_availability_history import INSTANT, Pod, Workload
+from tests.gate.model.availability_history import INSTANT, Pod, Workload
 
 
 class DownSecond(NamedTuple):

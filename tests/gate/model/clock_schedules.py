@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass, replace
 
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate.hold_rule import DAY, ORDER, Pod, Policy
+from tests.gate.model.clock_rule import DAY, ORDER, Pod, Policy
 
 PER_CLUSTER = 5
 PATIENCE = 420

@@ -2,9 +2,9 @@
 
 import math
 
-from tests.gate.hold_clock_schedules import PATIENCE, PERIODS, UNNEEDED
-from tests.gate.hold_judge import PROBE_SLACK, REVIEW, SLACK, ClockJudge, is_lasting
-from tests.gate.hold_usher import LEASE_RETRY
+from tests.gate.model.clock_schedules import PATIENCE, PERIODS, UNNEEDED
+from tests.gate.model.pod_judge import PROBE_SLACK, REVIEW, SLACK, ClockJudge, is_lasting
+from tests.gate.model.usher import LEASE_RETRY
 
 REQUEST_RETRY = 50
 """The controller's longest retry interval, with the wait responder's recheck before it."""

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
-from tests.gate.hold_callers import STYLES
+from tests.gate.model.callers import STYLES
 
 PER_CLUSTER = 12
 """The pods of one scene. Each counts as a schedule."""

@@ -3,14 +3,14 @@
 Nor may a pod that can return only to its own node be away for longer.
 """
 
-from tests.gate.hold_availability_exceptions import (
+from tests.gate.model.availability_exceptions import (
     AWAY_EXCEPTIONS,
     EXCEPTIONS,
     AwaySecond,
     DownSecond,
 )
-from tests.gate.hold_availability_history import INSTANT, moments
-from tests.gate.hold_judge import SLACK, Judge
+from tests.gate.model.availability_history import INSTANT, moments
+from tests.gate.model.pod_judge import SLACK, Judge
 
 WORSE = "was down for longer than without Usher"
 AWAY = "was away for longer than without Usher"

@@ -13,7 +13,7 @@ from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
 from tests.fakes.stateful_set_cluster import BUDGETS, is_healthy, is_running
-from tests.gate.hold_rule import Pod
+from tests.gate.model.clock_rule import Pod
 
 SPARE = "spare"
 """The node that nothing drains."""

@@ -27,7 +27,7 @@ from controller.wait import _http_probe
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import NodeLink, instant
 from tests.fakes.stateful_set_cluster import HOLDS, Replica
-from tests.gate.hold_rule import DAY
+from tests.gate.model.clock_rule import DAY
 
 LEASE_RETRY = 10
 SURGE_STATE = Key("usher-system", "usher-controller-surge")

@@ -2,7 +2,7 @@
 
 To replay a seed and see both timelines, run:
 
-    PYTHONHASHSEED=0 python -m tests.gate.hold_availability_model SEED [THEME]
+    PYTHONHASHSEED=0 python -m tests.gate.model.availability_model SEED [THEME]
 """
 
 import asyncio
@@ -14,17 +14,17 @@ from structlog.testing import capture_logs
 
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN, seconds_of
-from tests.gate.hold_availability_api import ClusterApi, SurgeLink
-from tests.gate.hold_availability_cluster import Cluster
-from tests.gate.hold_availability_consent import ConsentJudge
-from tests.gate.hold_availability_costs import CostJudge
-from tests.gate.hold_availability_downtime import DowntimeJudge
-from tests.gate.hold_availability_judges import TURN, PodJudge, delay_of
-from tests.gate.hold_availability_schedules import NEVER, PER_CLUSTER, draw
-from tests.gate.hold_availability_tools import Upgrade
-from tests.gate.hold_judge import Judge, limit_in
-from tests.gate.hold_node_schedules import CAP, PATIENCE
-from tests.gate.hold_usher import Usher, play, wait_in_status
+from tests.gate.model.availability_api import ClusterApi, SurgeLink
+from tests.gate.model.availability_cluster import Cluster
+from tests.gate.model.availability_consent import ConsentJudge
+from tests.gate.model.availability_costs import CostJudge
+from tests.gate.model.availability_downtime import DowntimeJudge
+from tests.gate.model.availability_judges import TURN, PodJudge, delay_of
+from tests.gate.model.availability_schedules import NEVER, PER_CLUSTER, draw
+from tests.gate.model.availability_tools import Upgrade
+from tests.gate.model.node_schedules import CAP, PATIENCE
+from tests.gate.model.pod_judge import Judge, limit_in
+from tests.gate.model.usher import Usher, play, wait_in_status
 
 _CLEANUP_SECONDS = 30
 """For how long Usher runs after the drains, so that it can undo a surge."""

@@ -11,12 +11,12 @@ from dataclasses import replace
 from cluster.resources import NODES
 from tests.fakes.hold_cluster import BEGIN, PAUSE_TAINT, TO_BE_DELETED, HoldWorld
 from tests.fakes.stateful_set_cluster import GATE_TIMEOUT, HOLDS
-from tests.gate.hold_autoscaler import SCAN, Autoscaler
-from tests.gate.hold_judge import RESTART, SLACK, limit_in
-from tests.gate.hold_node_judges import ROUNDS_FOR_A_TURN, TURN, NodeJudge, PodJudge
-from tests.gate.hold_node_schedules import CAP, NO_LIMIT, PATIENCE, draw_cluster
-from tests.gate.hold_usher import Usher, play, run_until, wait_in_status
-from tests.gate.hold_workloads import JOB_PODS, SPARE, RunningWorkload
+from tests.gate.model.node_autoscaler import SCAN, Autoscaler
+from tests.gate.model.node_judges import ROUNDS_FOR_A_TURN, TURN, NodeJudge, PodJudge
+from tests.gate.model.node_schedules import CAP, NO_LIMIT, PATIENCE, draw_cluster
+from tests.gate.model.node_workloads import JOB_PODS, SPARE, RunningWorkload
+from tests.gate.model.pod_judge import RESTART, SLACK, limit_in
+from tests.gate.model.usher import Usher, play, run_until, wait_in_status
 
 MAX_VIOLATIONS = 2
 """After that many, the caller leaves a pod alone."""

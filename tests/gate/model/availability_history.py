@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate.hold_availability_schedules import NEVER, Ban, WorkloadSpec
+from tests.gate.model.availability_schedules import NEVER, Ban, WorkloadSpec
 
 INSTANT = 1e-7
 """Subtract it from the time of a change to see the state before."""

@@ -4,8 +4,8 @@ import math
 
 from tests.fakes.hold_cluster import seconds_of
 from tests.fakes.stateful_set_cluster import GATE_TIMEOUT
-from tests.gate.hold_autoscaler import DELAY_AFTER_TAINT, SCAN
-from tests.gate.hold_judge import PROBE_SLACK, SLACK, ClockJudge, Judge, is_lasting, limit_in
+from tests.gate.model.node_autoscaler import DELAY_AFTER_TAINT, SCAN
+from tests.gate.model.pod_judge import PROBE_SLACK, SLACK, ClockJudge, Judge, is_lasting, limit_in
 
 TURN = 45
 """How long it may take to hand a workload's turn to the next pod."""

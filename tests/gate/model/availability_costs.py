@@ -1,8 +1,8 @@
 """Checks that a protected drain wastes no node and no replacement, and leaves no trace."""
 
-from tests.gate.hold_availability_history import INSTANT
-from tests.gate.hold_availability_schedules import NEVER, Ban
-from tests.gate.hold_judge import Judge
+from tests.gate.model.availability_history import INSTANT
+from tests.gate.model.availability_schedules import NEVER, Ban
+from tests.gate.model.pod_judge import Judge
 
 MORE_NODES = "more nodes were launched than without Usher"
 MORE_PODS = "more pods were created than without Usher"

@@ -3,10 +3,10 @@
 import asyncio
 import random
 
-from tests.gate.hold_availability_autoscaler import PERIOD, Autoscaler
-from tests.gate.hold_availability_history import UNANSWERED, Call
-from tests.gate.hold_availability_schedules import IN_GROUPS, NEVER, Ban, Ending, OnTimeout
-from tests.gate.hold_callers import Tool
+from tests.gate.model.availability_autoscaler import PERIOD, Autoscaler
+from tests.gate.model.availability_history import UNANSWERED, Call
+from tests.gate.model.availability_schedules import IN_GROUPS, NEVER, Ban, Ending, OnTimeout
+from tests.gate.model.callers import Tool
 
 BUDGET_PATIENCE = 90
 """A tool deletes a pod that a PDB has refused for so long, as managed node pools do."""

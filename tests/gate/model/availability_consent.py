@@ -1,8 +1,8 @@
 """Checks that Usher removes only the pods that the caller could and would have evicted."""
 
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate.hold_availability_schedules import NEVER, Ban
-from tests.gate.hold_judge import Judge
+from tests.gate.model.availability_schedules import NEVER, Ban
+from tests.gate.model.pod_judge import Judge
 
 BANNED = "was removed although its eviction is banned"
 UNWANTED = "more pods were moved than the caller wanted"

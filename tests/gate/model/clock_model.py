@@ -16,8 +16,9 @@ from rules._text.times import format_time
 from tests.controller import objects
 from tests.fakes.hold_cluster import BEGIN, DISABLED, HoldWorld, instant, seconds_of
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, LEASE
-from tests.gate.hold_clock_judge import REQUEST_RETRY, ScheduleJudge
-from tests.gate.hold_clock_schedules import (
+from tests.gate.model.clock_judge import REQUEST_RETRY, ScheduleJudge
+from tests.gate.model.clock_rule import CAP, DAY
+from tests.gate.model.clock_schedules import (
     ATTEMPT,
     LONG_GAPS,
     PATIENCE,
@@ -26,9 +27,8 @@ from tests.gate.hold_clock_schedules import (
     UNNEEDED,
     Schedule,
 )
-from tests.gate.hold_judge import PROBE_SLACK, RESTART, limit_in
-from tests.gate.hold_rule import CAP, DAY
-from tests.gate.hold_usher import Usher, play, run_until
+from tests.gate.model.pod_judge import PROBE_SLACK, RESTART, limit_in
+from tests.gate.model.usher import Usher, play, run_until
 
 
 class Model:

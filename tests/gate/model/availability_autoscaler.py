@@ -6,7 +6,7 @@ node that is just large enough for what is missing. It never consolidates.
 
 import asyncio
 
-from tests.gate.hold_availability_schedules import NEVER
+from tests.gate.model.availability_schedules import NEVER
 
 PERIOD = 10
 """How often it plans while a node is being removed."""

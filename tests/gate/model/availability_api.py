@@ -11,7 +11,7 @@ from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import HoldWorld, NodeLink, instant
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS
-from tests.gate.hold_availability_schedules import NEVER, Ban
+from tests.gate.model.availability_schedules import NEVER, Ban
 
 RESPONDER_SECONDS = 20
 _CLAIMS, _VOLUMES = "persistentvolumeclaims", "persistentvolumes"

@@ -5,9 +5,9 @@ import random
 from dataclasses import dataclass, replace
 
 from tests.fakes.hold_cluster import BEGIN
-from tests.gate.hold_autoscaler import Autoscaler
-from tests.gate.hold_callers import STYLES, Tool
-from tests.gate.hold_rule import DAY, Pod, Policy
+from tests.gate.model.callers import STYLES, Tool
+from tests.gate.model.clock_rule import DAY, Pod, Policy
+from tests.gate.model.node_autoscaler import Autoscaler
 
 PATIENCE = 1200
 """``controller.gatePatience``, at its default."""

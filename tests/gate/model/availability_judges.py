@@ -8,9 +8,9 @@ from itertools import pairwise
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.stateful_set_cluster import GATE_TIMEOUT
-from tests.gate.hold_availability_history import INSTANT, UNANSWERED, moments
-from tests.gate.hold_availability_schedules import ALL_AT_ONCE, NEVER, Ban
-from tests.gate.hold_judge import RESTART, SLACK, Judge
+from tests.gate.model.availability_history import INSTANT, UNANSWERED, moments
+from tests.gate.model.availability_schedules import ALL_AT_ONCE, NEVER, Ban
+from tests.gate.model.pod_judge import RESTART, SLACK, Judge
 
 TURN = 60
 """How long it may take to hand a turn from one pod to the next."""

@@ -4,7 +4,7 @@ import math
 import re
 
 from tests.fakes.hold_cluster import seconds_of
-from tests.gate.hold_rule import LASTING, Clock, Reading
+from tests.gate.model.clock_rule import LASTING, Clock, Reading
 
 SLACK = 4
 """Seconds of clock error and latency."""

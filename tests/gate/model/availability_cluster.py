@@ -7,8 +7,8 @@ import asyncio
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
-from tests.gate.hold_availability_history import LONG_AGO, Node, Pod, Span, Workload
-from tests.gate.hold_availability_schedules import NEVER, SPARE, Ban
+from tests.gate.model.availability_history import LONG_AGO, Node, Pod, Span, Workload
+from tests.gate.model.availability_schedules import NEVER, SPARE, Ban
 
 _TIMER_MARGIN = 1e-6
 """The event loop may run a timer a rounding error early."""

@@ -1,0 +1,1 @@
+"""The hold models: random drains in virtual time, and their judges. See README.md."""
