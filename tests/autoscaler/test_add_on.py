@@ -13,7 +13,7 @@ from controller import app
 from controller.metrics import Metrics
 from rules._rule_parts.installation import Installation
 from tests.autoscaler.pool import CANDIDATE, PAUSED
-from tests.controller.objects import NAMESPACE
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes import virtual_time
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import DISABLED, OWNER, TO_BE_DELETED, HoldWorld, NodeLink

@@ -7,7 +7,7 @@ import pytest
 
 from cli.configuration import configurable_options
 from cli.main import usher as program
-from tests.webhook.reviews import review
+from tests.builders.reviews import review
 
 STRICTER = ("--response-budget=0", "--enforce-in=team-a/response-budget=deny")
 MORE_LENIENT = (

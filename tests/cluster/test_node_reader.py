@@ -4,8 +4,8 @@ import asyncio
 
 from cluster._hold.nodes import NodeReader
 from rules._drain.node import NodeDrainState
+from tests.builders.reviews import NOW
 from tests.fakes import virtual_time
-from tests.webhook.reviews import NOW
 
 CORDONED = {"unschedulable": True}
 RECLAIMED = {"taints": [{"key": "node.kubernetes.io/out-of-service"}]}

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.builders import gitops_objects
 from tests.cli.conftest import NOW
-from tests.cli.gitops import objects
 from tests.cli.gitops.generator import FLUX_CRD
 from tests.cli.test_repositories import (
     DEPLOYMENT,
@@ -41,7 +41,7 @@ PAGE = (ROOT / "docs/validate-and-audit.md").read_text("utf-8")
 VALID_DEPLOYMENT = INVALID_DEPLOYMENT.replace(INVALID, VALID)
 WITH_VARIABLE = VALID_DEPLOYMENT.replace("db.acme.io", "${DOMAIN}")
 LISTED = "resources: [db.yaml]\n"
-REMOTE = f"resources: [db.yaml, {objects.URL}]\n"
+REMOTE = f"resources: [db.yaml, {gitops_objects.URL}]\n"
 VALUES = f"podAnnotations: {{usher.dev/eviction-responders: {INVALID}}}\n"
 REMOVAL = inline_patch("ResponderPolicy", "- {op: remove, path: /spec/wait/atMost}")
 CORRECTED = {
@@ -53,7 +53,7 @@ CORRECTED = {
 
 
 def flux(path, **spec):
-    return json.dumps(objects.flux("apps", f"manifests/{path}", **spec))
+    return json.dumps(gitops_objects.flux("apps", f"manifests/{path}", **spec))
 
 
 SCENES = {
@@ -81,7 +81,9 @@ SCENES = {
         "crd.yaml": json.dumps(FLUX_CRD),
     },
     "values in a string": {
-        "app.yaml": json.dumps(objects.application("db", chart="db", helm={"values": VALUES}))
+        "app.yaml": json.dumps(
+            gitops_objects.application("db", chart="db", helm={"values": VALUES})
+        )
     },
     "generator input": {
         "pod.yaml": INVALID_DEPLOYMENT,

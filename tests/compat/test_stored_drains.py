@@ -36,9 +36,9 @@ from rules.times import format_time, parse_time
 from tests.autoscaler import test_add_on
 from tests.autoscaler.pool import PAUSED
 from tests.autoscaler.test_add_on import MARKS, in_virtual_time, marks, usher
+from tests.builders.served_objects import NAMESPACE
 from tests.compat import RELEASED
 from tests.compat.test_stored_data import assert_nothing_lost
-from tests.controller.objects import NAMESPACE
 from tests.fakes.api_store import START
 from tests.fakes.hold_cluster import HoldWorld
 from tests.fakes.stateful_set_cluster import Replica

@@ -25,7 +25,7 @@ from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from controller.node_health.reconciler import NodeHealthSettings
 from rules.api import API_VERSION, EVICTOR
-from tests.controller.objects import Document
+from tests.builders.served_objects import Document
 
 LISTS: Final = 3
 """How often everything is listed."""

@@ -31,7 +31,7 @@ from controller.metrics import Metrics
 from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 from rules._text.times import format_time
 from rules.api import ResponderState
-from tests.controller.objects import Document, target_of
+from tests.builders.served_objects import Document, target_of
 from tests.fakes import virtual_time
 from tests.fakes.api_server import CALL_SECONDS, PODS, Link, World
 

@@ -18,7 +18,7 @@ from controller.add_on import AddOn
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from rules._text.times import format_time
-from tests.controller.objects import target_of
+from tests.builders.served_objects import target_of
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World
 

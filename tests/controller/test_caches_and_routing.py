@@ -25,25 +25,25 @@ from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 
-UID = objects.uid(1)
+UID = served_objects.uid(1)
 EVICTION, REQUEST = Key(NAMESPACE, "pod-1-web"), Key(NAMESPACE, "drain")
 
 
 def pod(**spec: Any) -> Document:
-    document = objects.pod("web", 1)
+    document = served_objects.pod("web", 1)
     document["spec"] |= spec
     return document
 
 
-TARGET = objects.target_of(pod())
+TARGET = served_objects.target_of(pod())
 
 
 def eviction(name: str = EVICTION.name, **status: Any) -> Document:
-    return {**objects.eviction(name, TARGET, 3, format_time(START)), "status": status}
+    return {**served_objects.eviction(name, TARGET, 3, format_time(START)), "status": status}
 
 
 def active() -> Document:
@@ -56,7 +56,7 @@ def active() -> Document:
 
 
 def request(intent: str = "Eviction", **metadata: Any) -> Document:
-    document = objects.request("drain", TARGET, 2, format_time(START), "a.io/b", intent)
+    document = served_objects.request("drain", TARGET, 2, format_time(START), "a.io/b", intent)
     document["metadata"] |= metadata
     return document
 
@@ -112,7 +112,7 @@ def test_trimmed_pod_decodes_like_the_full_pod() -> None:
         pod(),
         pod(schedulingGroup={"podGroupName": "g"}),
         pod(initContainers=[{"name": "proxy", "restartPolicy": "Always", "image": "x"}]),
-        objects.pod("web", 1, [("a.io/b", 5000)]),
+        served_objects.pod("web", 1, [("a.io/b", 5000)]),
         {**pod(), "status": {"phase": "Failed", "containerStatuses": [ended]}},
     ]
     for document in documents:
@@ -166,27 +166,31 @@ def test_irrelevant_pod_change_leaves_the_cached_pod_equal() -> None:
 
 
 def test_snapshot_contains_only_the_objects_that_the_plan_needs() -> None:
-    other = objects.eviction("pod-4-web", objects.target_of(objects.pod("x", 7)), 8, "")
+    other = served_objects.eviction(
+        "pod-4-web", served_objects.target_of(served_objects.pod("x", 7)), 8, ""
+    )
     other["metadata"].pop("creationTimestamp")
-    stranger = objects.eviction("pod-1-x", objects.target_of(objects.pod("x", 7)), 9, "")
+    stranger = served_objects.eviction(
+        "pod-1-x", served_objects.target_of(served_objects.pod("x", 7)), 9, ""
+    )
     stranger["metadata"].pop("creationTimestamp")
     seen = view(pods=[pod()], evictions=[eviction(), other, stranger], requests=[request()])
     about = seen.requests.get(REQUEST)
     assert about is not None
-    memory = {objects.uid(3): START, "another": START}
+    memory = {served_objects.uid(3): START, "another": START}
     snapshot = seen.snapshot(NAMESPACE, about.value, memory)
     assert {e.metadata.name for e in snapshot.evictions} == {EVICTION.name, "pod-4-web"}
     assert [p.metadata.name for p in snapshot.pods] == ["web"]
     assert snapshot.eviction_requests == (about.value,)
-    assert snapshot.terminal_times == {objects.uid(3): START}
+    assert snapshot.terminal_times == {served_objects.uid(3): START}
 
 
 def test_eviction_with_a_truncated_name_is_found() -> None:
     long = "a" * 253
     target = {"pod": {"name": long, "uid": UID}}
-    named = objects.eviction(f"pod-1-{long}"[:253], target, 3, format_time(START))
-    asking = objects.request("drain", target, 2, format_time(START), "a.io/b", "Eviction")
-    asking["spec"]["target"]["pod"]["uid"] = objects.uid(5)
+    named = served_objects.eviction(f"pod-1-{long}"[:253], target, 3, format_time(START))
+    asking = served_objects.request("drain", target, 2, format_time(START), "a.io/b", "Eviction")
+    asking["spec"]["target"]["pod"]["uid"] = served_objects.uid(5)
     seen = view(evictions=[named], requests=[asking])
     about = seen.requests.get(REQUEST)
     assert about is not None
@@ -257,7 +261,7 @@ def test_new_eviction_enqueues_a_metadata_sync_only_if_incomplete() -> None:
     router = ChangeRouter(view(requests=[request()]))
     new = eviction()
     everybody = {"imperative-eviction.k8s.io/evictor": "responder", "a.io/b": "requester"}
-    owner = {"kind": "EvictionRequest", "name": "drain", "uid": objects.uid(2)}
+    owner = {"kind": "EvictionRequest", "name": "drain", "uid": served_objects.uid(2)}
     for labels, owners, woken in (
         (everybody, [owner], items(ReconcileKind.EVICTION)),
         (everybody, [], items(ReconcileKind.EVICTION, ReconcileKind.METADATA)),

@@ -14,7 +14,7 @@ from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.assumptions import RequestIsInactive
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError
 from rules.api import PodReference
-from tests.controller.objects import NAMESPACE, pod, request, target_of
+from tests.builders.served_objects import NAMESPACE, pod, request, target_of
 from tests.e2e.api import Object
 
 CREATED: Final = "2026-07-01T12:00:00Z"

@@ -23,8 +23,8 @@ from controller.eviction.routing import WorkItem
 from controller.evictor.planning import FIRST_BACKOFF, AttemptResult, EvictionAttempts
 from rules._text.times import format_time
 from rules.api import EVICTOR
-from tests.controller import objects
-from tests.controller.objects import Document, target_of
+from tests.builders import served_objects
+from tests.builders.served_objects import Document, target_of
 from tests.controller.program import reasons, states
 from tests.controller.test_loop import TICK, Controller, FastQueue, Model, run_until
 from tests.fakes.api_store import START, Store
@@ -137,8 +137,10 @@ def test_status_write_is_not_deferred_for_hours_when_the_clock_is_behind() -> No
     target = target_of(store.pods["web"])
     name = store.create_request(target, "ops.acme.io/drain", "Eviction")
     number = 7
-    store.evictions["pod-1-web"] = objects.eviction("pod-1-web", target, number, format_time(START))
-    key, seen = Key(objects.NAMESPACE, name), store.snapshot({})
+    store.evictions["pod-1-web"] = served_objects.eviction(
+        "pod-1-web", target, number, format_time(START)
+    )
+    key, seen = Key(served_objects.NAMESPACE, name), store.snapshot({})
     for ago, writes in ((timedelta(), 0), (timedelta(seconds=20), 0), (HOURS, 1)):
         now = START - ago
         planned = plan(ReconcileKind.REQUEST, key, seen, now)

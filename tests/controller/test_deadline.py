@@ -9,7 +9,7 @@ from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from rules._text.times import format_time
 from rules.api import EVICTOR
-from tests.controller.objects import target_of
+from tests.builders.served_objects import target_of
 from tests.controller.program import reasons, states
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended

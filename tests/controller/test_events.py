@@ -13,7 +13,7 @@ from controller.eviction.planning.extensions import PlanningOptions
 from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction
 from rules.policies import SURGE_RESPONDER
-from tests.controller.objects import target_of
+from tests.builders.served_objects import target_of
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended
 from tests.fakes.minimal_controller import Item

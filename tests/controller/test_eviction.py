@@ -14,8 +14,8 @@ from controller.eviction.planning.writes import Plan
 from rules._text.times import format_time
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from tests.controller import objects
-from tests.controller.objects import Document
+from tests.builders import served_objects
+from tests.builders.served_objects import Document
 from tests.fakes.api_store import START
 
 CREATED: Final = format_time(START - timedelta(minutes=5))
@@ -27,7 +27,7 @@ def _ago(seconds: int) -> str:
 
 
 def _pod(*responders: tuple[str, int], **status: Any) -> Document:
-    return objects.pod("db-0", 1, responders, **status)
+    return served_objects.pod("db-0", 1, responders, **status)
 
 
 def _finished(*times: str | None, sidecar: str | None = "") -> Document:
@@ -47,7 +47,7 @@ def _finished(*times: str | None, sidecar: str | None = "") -> Document:
 
 def _eviction(*states: str, report: Document | None = None) -> Document:
     """An Eviction with the responder :data:`BACKUP` and the evictor in these states."""
-    document = objects.eviction("pod-1-db-0", objects.target_of(_pod()), 2, CREATED)
+    document = served_objects.eviction("pod-1-db-0", served_objects.target_of(_pod()), 2, CREATED)
     if states:
         named = [(BACKUP[0], BACKUP[1], states[0]), (EVICTOR, 100, states[1])]
         document["status"] = {
@@ -65,8 +65,8 @@ def _eviction(*states: str, report: Document | None = None) -> Document:
 
 
 def _request(intent: str = "Eviction") -> Document:
-    target = objects.target_of(_pod())
-    return objects.request("drain", target, 3, CREATED, "ops.acme.io/drain", intent)
+    target = served_objects.target_of(_pod())
+    return served_objects.request("drain", target, 3, CREATED, "ops.acme.io/drain", intent)
 
 
 def _plan(
@@ -248,10 +248,10 @@ def test_invalid_eviction_keeps_its_requesters_and_responders(report: Document, 
 
 
 def test_newer_of_two_evictions_for_one_pod_fails() -> None:
-    older = objects.eviction("pod-2-db-0", objects.target_of(_pod()), 9, _ago(3600))
+    older = served_objects.eviction("pod-2-db-0", served_objects.target_of(_pod()), 9, _ago(3600))
     planned = _plan(_eviction(), _pod(), evictions=[_eviction(), older])
     assert _condition(planned, "Failed")[1] == "EvictionInvalid"
-    same_age = objects.eviction("pod-10-db-0", objects.target_of(_pod()), 9, CREATED)
+    same_age = served_objects.eviction("pod-10-db-0", served_objects.target_of(_pod()), 9, CREATED)
     assert _states(_plan(_eviction(), _pod(), evictions=[same_age, _eviction()])) == {
         EVICTOR: "Active"
     }

@@ -25,8 +25,8 @@ from rules._text.times import format_time
 from rules.api import EVICTOR, MAX_MESSAGE, Intent, ResponderStatus
 from rules.decode import decode_model
 from rules.evaluate import evaluate
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 
 KEY: Final = Key(NAMESPACE, "pod-1-web")
@@ -38,11 +38,11 @@ class Scene:
     """A pod whose evictor is Active since START, as documents that tests change."""
 
     def __init__(self) -> None:
-        self.pod = objects.pod("web", 1)
-        target = objects.target_of(self.pod)
+        self.pod = served_objects.pod("web", 1)
+        target = served_objects.target_of(self.pod)
         start = format_time(START)
-        self.request = objects.request("drain", target, 2, start, "a.io/b", Intent.EVICTION)
-        self.eviction = objects.eviction(KEY.name, target, 3, start)
+        self.request = served_objects.request("drain", target, 2, start, "a.io/b", Intent.EVICTION)
+        self.eviction = served_objects.eviction(KEY.name, target, 3, start)
         self.report: Document = {"name": EVICTOR, "startTime": start}
         self.target: Document = {"name": EVICTOR, "priority": 100, "state": "Active"}
         self.eviction["status"] = {
@@ -83,7 +83,7 @@ def test_evictor_evicts_as_soon_as_it_is_active() -> None:
     scene = Scene()
     calls = scene.plan(timedelta()).calls
     assert calls is not None
-    assert (calls.name, calls.uid) == ("web", objects.uid(1))
+    assert (calls.name, calls.uid) == ("web", served_objects.uid(1))
 
 
 def test_evictor_does_nothing_unless_it_is_active_and_requested() -> None:
@@ -194,7 +194,7 @@ def test_terminated_pod_is_not_evicted() -> None:
 
 def test_recreated_pod_with_the_same_name_is_not_evicted() -> None:
     scene = Scene()
-    scene.pod["metadata"]["uid"] = objects.uid(9)
+    scene.pod["metadata"]["uid"] = served_objects.uid(9)
     plan = scene.plan(SECOND)
     assert plan.calls is None
     assert plan.report is not None

@@ -38,7 +38,7 @@ from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_RE
 from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.controller.test_evictor import KEY, Scene
 from tests.fakes.api_store import START
 

@@ -23,12 +23,12 @@ from controller.eviction.caches import InformerCaches, read_pod, request_cache_e
 from controller.eviction.routing import WorkItem
 from rules._lifecycle.controller_failure import controller_failure
 from rules.api import PodReference
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import START
 from webhook.gate._recording.request_plan import request_document
 
-POD = objects.pod("web", 1)
+POD = served_objects.pod("web", 1)
 UID = POD["metadata"]["uid"]
 ITEM = WorkItem("request", Key(NAMESPACE, "drain-web"), UID)
 

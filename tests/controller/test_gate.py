@@ -33,8 +33,8 @@ from rules._lifecycle.request_metadata import (
 from rules._text.times import format_time
 from rules.api import EvictionRequest, PodReference
 from rules.decode import decode_model
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 from webhook.gate._recording.request_plan import request_document
 
@@ -42,12 +42,12 @@ SECOND: Final = timedelta(seconds=1)
 NODE: Final = "node-1"
 
 
-POD: Final = objects.pod("web", 1)
+POD: Final = served_objects.pod("web", 1)
 
 
 def called_document(silent: timedelta, *, cordoned: bool = False) -> Document:
     """Return a request whose last eviction call was this long ago."""
-    pod = PodReference(**objects.target_of(POD)["pod"])
+    pod = PodReference(**served_objects.target_of(POD)["pod"])
     document = request_document(NAMESPACE, pod, "jane", START - silent, NODE if cordoned else "")
     document["metadata"]["generation"] = 1
     return document
@@ -135,7 +135,7 @@ class FakeCluster:
     def add(self, name: str, silent: timedelta, *, cordoned: bool = False) -> WorkItem:
         """Add a request to the cache."""
         document = called_document(silent, cordoned=cordoned)
-        document["metadata"] |= {"name": name, "uid": objects.uid(2), "resourceVersion": "5"}
+        document["metadata"] |= {"name": name, "uid": served_objects.uid(2), "resourceVersion": "5"}
         self.view.requests.put(build_cache_entry(document, request_cache_entry(document)))
         self.stored[EVICTION_REQUESTS.name] = document
         return WorkItem(GATE_REQUEST, Key(NAMESPACE, name), POD["metadata"]["uid"])
@@ -200,7 +200,7 @@ async def test_uncordon_withdraws_a_request_while_the_clock_is_untrusted(
 
 
 @pytest.mark.parametrize(
-    "metadata", [{"uid": objects.uid(9)}, {"deletionTimestamp": format_time(START)}], ids=str
+    "metadata", [{"uid": served_objects.uid(9)}, {"deletionTimestamp": format_time(START)}], ids=str
 )
 async def test_request_of_a_recreated_or_terminating_pod_is_not_withdrawn(
     metadata: Document,

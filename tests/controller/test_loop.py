@@ -43,7 +43,7 @@ from controller.eviction.writer import Writer
 from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
 from rules.api import EVICTOR
-from tests.controller.objects import Document, target_of
+from tests.builders.served_objects import Document, target_of
 from tests.controller.program import reasons, states
 from tests.fakes.api_store import Store
 from tests.patience import PATIENCE

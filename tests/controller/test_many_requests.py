@@ -29,13 +29,13 @@ from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
 from rules import api
 from rules._text.times import format_time
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 from tests.patience import PATIENCE
 
-POD: Final = objects.pod("db-0", 1)
-TARGET: Final = objects.target_of(POD)
+POD: Final = served_objects.pod("db-0", 1)
+TARGET: Final = served_objects.target_of(POD)
 UID: Final = POD["metadata"]["uid"]
 
 
@@ -43,7 +43,7 @@ def request(number: int, intent: str = "Eviction") -> Document:
     """Return the request with this number. Lower numbers are older."""
     created = format_time(START + timedelta(seconds=number))
     name, requester = f"{number:05}-{'long' * 55}", f"r{number}.acme.io/drain"
-    document = objects.request(name, TARGET, number + 10, created, requester, intent)
+    document = served_objects.request(name, TARGET, number + 10, created, requester, intent)
     document["metadata"]["resourceVersion"] = str(number + 10)
     return document
 
@@ -69,7 +69,7 @@ def snapshot_of(view: InformerCaches, name: str) -> Any:
 
 def test_change_of_one_request_does_not_enqueue_the_other_requests() -> None:
     view = view_of(request(number, "Withdrawn") for number in range(4000))
-    eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
+    eviction = served_objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     view.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
     router = ChangeRouter(view)
     for entry in view.requests:
@@ -102,7 +102,7 @@ def test_new_eviction_has_a_bounded_number_of_owners() -> None:
 
 def test_withdrawn_requests_are_replaced_as_owners_by_active_ones() -> None:
     view = view_of([*(request(n, "Withdrawn") for n in range(50)), request(60), request(61)])
-    eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
+    eviction = served_objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     eviction["metadata"]["ownerReferences"] = [owner(request(n)) for n in (*range(40), 60)]
     view.evictions.put(build_cache_entry(eviction, read_eviction(eviction)))
     snapshot = snapshot_of(view, request(60)["metadata"]["name"])
@@ -128,7 +128,7 @@ def test_withdrawn_requests_are_replaced_as_owners_by_active_ones() -> None:
 
 def test_no_write_is_planned_if_the_capped_owners_are_unchanged() -> None:
     view = view_of([request(60), request(1, "Withdrawn")])
-    eviction = objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
+    eviction = served_objects.eviction("pod-1-db-0", TARGET, 5, format_time(START))
     eviction["metadata"]["ownerReferences"] = [owner(request(60))]
     eviction["metadata"]["labels"] = {
         "r60.acme.io/drain": "requester",

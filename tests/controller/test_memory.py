@@ -20,8 +20,8 @@ from controller.eviction.caches import (
 )
 from controller.eviction.compression import CompressedObject, metrics_summary
 from rules.api import EVICTOR
+from tests.builders.served_objects import Document
 from tests.controller.memory import eviction, request
-from tests.controller.objects import Document
 
 PAIR_BYTES: Final = 2048
 PEAK_MIB: Final = 150.0

@@ -31,8 +31,8 @@ from rules._drain.hold.record import Clocks, EvictionHold, HoldStatus
 from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction
 from rules.policies import WAIT_RESPONDER
-from tests.controller import objects
-from tests.controller.objects import Document, target_of
+from tests.builders import served_objects
+from tests.builders.served_objects import Document, target_of
 from tests.fakes.api_store import START, Store
 from tests.fakes.extended_controller import Extended
 from tests.fakes.minimal_controller import Item
@@ -213,8 +213,8 @@ def test_wait_reason_label_follows_the_state_of_the_eviction() -> None:
 
 
 def _eviction(number: int, namespace: str, age: timedelta) -> Document:
-    target = target_of(objects.pod(f"p{number}", number))
-    document = objects.eviction(f"pod-1-p{number}", target, number, format_time(START - age))
+    target = target_of(served_objects.pod(f"p{number}", number))
+    document = served_objects.eviction(f"pod-1-p{number}", target, number, format_time(START - age))
     document["metadata"]["namespace"] = namespace
     return document
 
@@ -295,7 +295,7 @@ def test_time_under_a_wait_policy_does_not_make_an_eviction_overdue():
         }
         return document
 
-    busy_again = eviction(4, objects.NAMESPACE, WAIT_RESPONDER, has_finished=True)
+    busy_again = eviction(4, served_objects.NAMESPACE, WAIT_RESPONDER, has_finished=True)
     view = _view(
         eviction(1, "control", FIRST, has_finished=False),
         eviction(2, "waiting", WAIT_RESPONDER, has_finished=False),
@@ -303,7 +303,7 @@ def test_time_under_a_wait_policy_does_not_make_an_eviction_overdue():
         busy_again,
     )
     held = EvictionHold(status=HoldStatus("Waiting", clocks=Clocks(START, START, "jane")))
-    holds = {(objects.NAMESPACE, objects.uid(4)): held}
+    holds = {(served_objects.NAMESPACE, served_objects.uid(4)): held}
     registry = _collector(view, leads=lambda: True, hold_of=lambda *pod: holds.get(pod))
     assert _oldest(registry) == {
         ("control", "ResponderActive"): age.total_seconds(),
@@ -311,7 +311,7 @@ def test_time_under_a_wait_policy_does_not_make_an_eviction_overdue():
     }
     silent = held.with_status(last_call_time=START - timedelta(days=1))
     registry = _collector(view, leads=lambda: True, hold_of=lambda *_: silent)
-    assert _oldest(registry)[objects.NAMESPACE, "EvictorActive"] == 60
+    assert _oldest(registry)[served_objects.NAMESPACE, "EvictorActive"] == 60
 
 
 def test_number_of_oldest_eviction_series_is_capped() -> None:
@@ -323,7 +323,7 @@ def test_number_of_oldest_eviction_series_is_capped() -> None:
 
 def test_cached_objects_are_counted_by_resource() -> None:
     view = _view(_eviction(1, "shop", MINUTE))
-    pod = objects.pod("p", 1)
+    pod = served_objects.pod("p", 1)
     view.pods.replace([build_cache_entry(pod, read_pod(pod))], 1)
     registry = _collector(view, leads=lambda: True)
     name = "usher_controller_stored_objects"
@@ -348,7 +348,7 @@ async def test_error_in_a_terminating_namespace_is_not_counted_as_a_failure(
         done.set()
         raise Forbidden("no", "create evictions", is_terminating=is_terminating)
 
-    queue.add(RoutedItem(ReconcileKind.REQUEST, Key("shop", "drain"), objects.uid(1)))
+    queue.add(RoutedItem(ReconcileKind.REQUEST, Key("shop", "drain"), served_objects.uid(1)))
     task = asyncio.create_task(WorkerLoop(queue, {ReconcileKind.REQUEST: fail}, metrics).run(1))
     async with asyncio.timeout(PATIENCE):
         await done.wait()

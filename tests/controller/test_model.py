@@ -18,8 +18,8 @@ from rules._lifecycle.request_metadata import earliest_deadline
 from rules._lifecycle.states import PROCESSED
 from rules._text.times import format_time
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended
 from tests.fakes.minimal_controller import Item
@@ -73,9 +73,11 @@ class Lifecycle:
 
     def create_request(self) -> None:
         name = self.chance.choice(PODS)
-        pod = self.store.pods.get(name) or objects.pod(name, 999)
+        pod = self.store.pods.get(name) or served_objects.pod(name, 999)
         self.store.create_request(
-            objects.target_of(pod), self.chance.choice(REQUESTERS), self.chance.choice(INTENTS)
+            served_objects.target_of(pod),
+            self.chance.choice(REQUESTERS),
+            self.chance.choice(INTENTS),
         )
 
     def flip_request(self) -> None:

@@ -22,7 +22,7 @@ from controller.node_health.planning.zones import (
 )
 from rules._text.times import format_time
 from rules.decode import decode_model
-from tests.controller.nodes import SECOND, START, A, B, C, nodes, pod, snapshot, writes
+from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, snapshot, writes
 
 TestT = TypeVar("TestT", bound=Callable[..., object])
 

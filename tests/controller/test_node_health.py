@@ -16,8 +16,8 @@ from controller.node_health.planning.zones import Health, Node
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.evaluate import evaluate
-from tests.controller import objects
-from tests.controller.nodes import (
+from tests.builders import served_objects
+from tests.builders.node_health import (
     AT_ONCE,
     SECOND,
     START,
@@ -252,21 +252,26 @@ def test_request_is_kept_while_no_nodes_are_known() -> None:
 def test_request_state_is_read_from_its_conditions(
     conditions: list[Any], wanted: dict[str, bool]
 ) -> None:
-    target = {"pod": {"name": "p", "uid": objects.uid(1)}}
-    document = objects.request("r", target, 2, "2026-07-01T12:00:00Z", REQUESTER, "Eviction")
+    target = {"pod": {"name": "p", "uid": served_objects.uid(1)}}
+    document = served_objects.request("r", target, 2, "2026-07-01T12:00:00Z", REQUESTER, "Eviction")
     document["status"] = {"observedGeneration": 1, "conditions": conditions}
     found = NodeHealthRequest.from_request(decode_model(EvictionRequest, document))
     assert found == NodeHealthRequest(
-        Key("default", "r"), objects.uid(1), "p", created=START, **wanted
+        Key("default", "r"), served_objects.uid(1), "p", created=START, **wanted
     )
 
 
 def test_every_write_is_admitted_by_our_own_rules() -> None:
-    new = NodePod(Key("default", "web"), objects.uid(1), "a-000")
-    old = NodePod(Key("default", "old"), objects.uid(2), "a-008")
-    target = {"pod": {"name": "old", "uid": objects.uid(2)}}
-    stored = objects.request(
-        "node-health-" + objects.uid(2), target, 3, "2026-07-01T12:00:00Z", "a.io/b", "Eviction"
+    new = NodePod(Key("default", "web"), served_objects.uid(1), "a-000")
+    old = NodePod(Key("default", "old"), served_objects.uid(2), "a-008")
+    target = {"pod": {"name": "old", "uid": served_objects.uid(2)}}
+    stored = served_objects.request(
+        "node-health-" + served_objects.uid(2),
+        target,
+        3,
+        "2026-07-01T12:00:00Z",
+        "a.io/b",
+        "Eviction",
     )
     known = decode_model(Snapshot, {"evictionRequests": [stored]})
     own = NodeHealthRequest.from_request(known.eviction_requests[0])
@@ -280,7 +285,7 @@ def test_every_write_is_admitted_by_our_own_rules() -> None:
         "intent": "Withdrawn",
     }
     assert creation.apply["spec"]["intent"] == "Eviction"
-    assert creation.key == Key("default", f"node-health-{objects.uid(1)}")
+    assert creation.key == Key("default", f"node-health-{served_objects.uid(1)}")
 
 
 def test_requester_defaults_to_the_node_health_controller() -> None:

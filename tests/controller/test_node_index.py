@@ -13,9 +13,9 @@ from controller.node_health.index import NodeHealthIndex, read_node, read_pod_on
 from controller.node_health.metrics import ZoneCollector
 from controller.node_health.planning.plan import REQUESTER, plan_node_health, request_name
 from controller.node_health.planning.zones import CustomTaint, Health, Node, Zone
-from tests.controller import objects
-from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot
-from tests.controller.objects import NAMESPACE, Document, uid
+from tests.builders import served_objects
+from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot
+from tests.builders.served_objects import NAMESPACE, Document, uid
 
 POD: Final = replace(pod("a-000"), uid=uid(1))
 
@@ -26,7 +26,9 @@ def pod_entry(place: Any, version: int = 1) -> Entry[PodCacheEntry]:
 
 def request_entry(name: str, *, namespace: str = NAMESPACE, requester: str = REQUESTER) -> Any:
     target = {"pod": {"name": POD.key.name, "uid": POD.uid}}
-    document = objects.request(name, target, 9, "2026-07-01T12:00:00Z", requester, "Eviction")
+    document = served_objects.request(
+        name, target, 9, "2026-07-01T12:00:00Z", requester, "Eviction"
+    )
     document["metadata"]["namespace"] = namespace
     return Entry(Key(namespace, name), uid(9), 1, read_request(document))
 
@@ -126,7 +128,7 @@ def test_cached_node_keeps_only_zone_health_and_failure_time() -> None:
 
 
 def test_cached_pod_keeps_the_fields_for_evictions_and_node_health() -> None:
-    document = objects.pod("p", 1)
+    document = served_objects.pod("p", 1)
     document["spec"]["nodeName"] = "n"
     known = read_pod_on_node(document)
     assert known.place is not None

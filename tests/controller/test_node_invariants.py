@@ -30,7 +30,7 @@ from controller.node_health.planning.token_bucket import (
 )
 from controller.node_health.planning.zones import Health, Node, Zone, ZoneRateLimits
 from rules.decode import decode_model
-from tests.controller.nodes import SECOND, START, A, B, C, nodes, pod, request
+from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 
 pytestmark = pytest.mark.slow
 

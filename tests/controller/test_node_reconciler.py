@@ -30,9 +30,9 @@ from controller.node_health.planning.zones import (
 )
 from controller.node_health.reconciler import TICK, NodeHealthSettings
 from controller.node_health.requests import REFUSED_SECONDS
-from tests.controller import objects
-from tests.controller.nodes import AT_ONCE, A, B
-from tests.controller.objects import uid
+from tests.builders import served_objects
+from tests.builders.node_health import AT_ONCE, A, B
+from tests.builders.served_objects import uid
 from tests.fakes.node_health_cluster import (
     NODES,
     PODS_OF_A_NODE,
@@ -343,7 +343,7 @@ def test_foreign_request_with_the_same_name_is_kept_and_blocks_nothing() -> None
     world = World()
     taken = f"node-health-{uid(0)}"
     target = {"pod": {"name": "n0-pod-0", "uid": uid(0)}}
-    theirs = objects.request(taken, target, 99, "2026-07-01T12:00:00Z", "a.io/b", "Eviction")
+    theirs = served_objects.request(taken, target, 99, "2026-07-01T12:00:00Z", "a.io/b", "Eviction")
     world.requests[taken] = theirs
     theirs["metadata"]["resourceVersion"] = "1"
     world.turn(Health.UNREACHABLE, "n0", "n2")

@@ -15,7 +15,7 @@ from controller.node_health.planning.simulation import NodeChange, simulate
 from controller.node_health.planning.zones import CustomTaint, Health, Node
 from controller.node_health.reconciler import NodeHealthSettings
 from rules.decode import decode_model
-from tests.controller.nodes import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
+from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import NODES, PODS_OF_A_NODE, Leader, World, virtual_clocks
 
 KEY: Final = "a.io/maintenance"

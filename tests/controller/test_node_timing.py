@@ -15,7 +15,7 @@ from controller.node_health.reconciler import NodeHealthSettings
 from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model
-from tests.controller.nodes import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
+from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import PODS_OF_A_NODE, Leader, World, virtual_clocks
 
 GRACE: Final = 300 * SECOND

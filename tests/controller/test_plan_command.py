@@ -11,20 +11,20 @@ import yaml
 
 from cli.recordings import MAX_LINE
 from rules.api import EVICTOR
+from tests.builders import served_objects
 from tests.cli.conftest import NOW, Run, Usher
-from tests.controller import objects
 from tests.vectors.plans import PLANS, as_want, plan_of, plan_vectors
 
-TARGET: Final = objects.target_of(objects.pod("db-0", 1))
+TARGET: Final = served_objects.target_of(served_objects.pod("db-0", 1))
 
 
 def _line(name: str = "drain", **changes: Any) -> str:
-    request = objects.request(name, TARGET, 3, NOW, "ops.acme.io/drain", "Eviction")
+    request = served_objects.request(name, TARGET, 3, NOW, "ops.acme.io/drain", "Eviction")
     question = {
         "now": NOW,
         "sync": "request",
         "key": f"default/{name}",
-        "pods": [objects.pod("db-0", 1)],
+        "pods": [served_objects.pod("db-0", 1)],
         "evictions": [],
         "evictionRequests": [request],
     }
@@ -75,7 +75,7 @@ def test_nulls_and_absent_lists_are_empty_lists(usher: Usher) -> None:
 
 
 def test_blocking_pdb_in_the_input_is_reported(usher: Usher) -> None:
-    pod = objects.pod("db-0", 1)
+    pod = served_objects.pod("db-0", 1)
     pod["metadata"]["labels"] = {"app": "db"}
     pod["status"] = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
     guard = {
@@ -97,7 +97,7 @@ def test_blocking_pdb_in_the_input_is_reported(usher: Usher) -> None:
 
 def _turn(**report: str) -> dict[str, Any]:
     """The Eviction of db-0 in the evictor's turn."""
-    eviction = objects.eviction("pod-1-db-0", TARGET, 4, NOW)
+    eviction = served_objects.eviction("pod-1-db-0", TARGET, 4, NOW)
     eviction["status"] = {
         "observedGeneration": 1,
         "targetResponders": [{"name": EVICTOR, "priority": 100, "state": "Active"}],
@@ -118,7 +118,7 @@ def test_evictor_plan_shows_the_call_and_its_backoff(usher: Usher) -> None:
         line(evictions=[earlier], now="2026-07-01T12:00:20Z", refusal=refusal),
     ]
     accepted, refused, waiting, again = _answers(usher("plan", "-", stdin="\n".join(lines)))
-    pod = {"name": "db-0", "uid": objects.uid(1)}
+    pod = {"name": "db-0", "uid": served_objects.uid(1)}
     assert accepted == {"evicts": pod, "writes": [], "requeueAfterSeconds": 5}
     assert waiting == {"writes": [], "requeueAfterSeconds": 20}
     for answer, attempt, pause in ((refused, 1, 5), (again, 4, 40)):
@@ -187,8 +187,8 @@ def test_help_has_an_example(usher: Usher) -> None:
 
 def _dump() -> dict[str, Any]:
     """As ``kubectl get pods,evictionrequests -o json`` prints it."""
-    pod = {"apiVersion": "v1", "kind": "Pod", **objects.pod("db-0", 1)}
-    request = objects.request("drain", TARGET, 3, NOW, "ops.acme.io/drain", "Eviction")
+    pod = {"apiVersion": "v1", "kind": "Pod", **served_objects.pod("db-0", 1)}
+    request = served_objects.request("drain", TARGET, 3, NOW, "ops.acme.io/drain", "Eviction")
     group = {"apiVersion": "lifecycle.k8s.io/v1alpha1", "kind": "EvictionRequest"}
     return {"apiVersion": "v1", "items": [pod, group | request], "kind": "List"}
 

@@ -14,17 +14,17 @@ from cluster.resources import EVENTS, Resource
 from controller.eviction.planning.events import involved_objects
 from rules.api import Eviction
 from rules.decode import decode_model
-from tests.controller import objects
-from tests.controller.objects import Document
+from tests.builders import served_objects
+from tests.builders.served_objects import Document
 
 REFUSED = Event("EvictionRefused", "The disruption budget b needs 1", is_warning=True)
 QUIET = Event("EvictionSucceeded", "PodDeleted", EventLevel.ALL)
 
 
 def eviction(number: int = 7) -> Eviction:
-    target = objects.target_of(objects.pod("web", 1))
+    target = served_objects.target_of(served_objects.pod("web", 1))
     return decode_model(
-        Eviction, objects.eviction("pod-1-web", target, number, "2026-07-01T12:00:00Z")
+        Eviction, served_objects.eviction("pod-1-web", target, number, "2026-07-01T12:00:00Z")
     )
 
 
@@ -78,7 +78,7 @@ async def test_an_event_is_recorded_for_the_eviction_and_its_pod(bench: Bench) -
     bench.recorder.record(REFUSED, involved_objects(eviction()))
     first, second = await bench.send()
     assert [e["involvedObject"]["kind"] for e in (first, second)] == ["Eviction", "Pod"]
-    assert second["involvedObject"]["uid"] == objects.uid(1)
+    assert second["involvedObject"]["uid"] == served_objects.uid(1)
     assert (first["type"], first["reason"], first["count"]) == ("Warning", "EvictionRefused", 1)
     assert first["message"] == REFUSED.message
     assert first["metadata"]["name"] != second["metadata"]["name"]

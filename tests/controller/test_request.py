@@ -21,18 +21,18 @@ from rules.api import (
     Requester,
 )
 from rules.decode import decode_model
-from tests.controller import objects
-from tests.controller.objects import Document
+from tests.builders import served_objects
+from tests.builders.served_objects import Document
 from tests.fakes.api_store import START, Store
 
 KEY = Key("default", "drain")
-POD = objects.pod("db-0", 1, [("acme.io/backup", 10_000)])
+POD = served_objects.pod("db-0", 1, [("acme.io/backup", 10_000)])
 
 
 def _request(name: str = "drain", number: int = 3, **spec: Any) -> Document:
     created = format_time(START - timedelta(seconds=1))
-    document = objects.request(
-        name, objects.target_of(POD), number, created, "ops.acme.io/drain", "Eviction"
+    document = served_objects.request(
+        name, served_objects.target_of(POD), number, created, "ops.acme.io/drain", "Eviction"
     )
     document["spec"] |= spec
     return document
@@ -71,12 +71,14 @@ def test_request_without_a_target_is_invalid() -> None:
 
 
 def test_invalid_responder_annotation_fails_the_request_without_an_eviction() -> None:
-    pod = objects.pod("db-0", 1)
+    pod = served_objects.pod("db-0", 1)
     pod["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: "acme.io/backup"}
     planned = _plan(_snapshot(_request(), pods=[pod]))
     assert len(planned.writes) == 1
     assert _failed(planned)[0] == "EvictionInvalid"
-    started = objects.eviction("pod-1-db-0", objects.target_of(pod), 9, format_time(START))
+    started = served_objects.eviction(
+        "pod-1-db-0", served_objects.target_of(pod), 9, format_time(START)
+    )
     planned = _plan(_snapshot(_request(), pods=[pod], evictions=[started]))
     assert _failed(planned)[0] == "AwaitingEviction"
 
@@ -116,7 +118,7 @@ def _request_by(
     requester: str, intent: str, age: int, *, deleting: bool = False
 ) -> EvictionRequest:
     time = format_time(START - timedelta(seconds=age))
-    document = objects.request(requester, {}, 5, time, requester, intent)
+    document = served_objects.request(requester, {}, 5, time, requester, intent)
     if deleting:
         document["metadata"]["deletionTimestamp"] = time
     return decode_model(EvictionRequest, document)
@@ -181,7 +183,9 @@ def test_eviction_role_labels_are_updated_from_its_requests_even_after_the_pod_i
         "ops.acme.io/drain": "requester",
         "example.com/team": "storage",
     }
-    eviction = objects.eviction("pod-1-db-0", objects.target_of(POD), 9, format_time(START))
+    eviction = served_objects.eviction(
+        "pod-1-db-0", served_objects.target_of(POD), 9, format_time(START)
+    )
     eviction["metadata"]["labels"] = roles
     proxy = _request(requester="acme.io/proxy")
     planned = plan(
@@ -198,20 +202,22 @@ def test_eviction_role_labels_are_updated_from_its_requests_even_after_the_pod_i
 
 
 def test_foreign_owner_references_are_not_applied() -> None:
-    eviction = objects.eviction("pod-1-db-0", objects.target_of(POD), 9, format_time(START))
+    eviction = served_objects.eviction(
+        "pod-1-db-0", served_objects.target_of(POD), 9, format_time(START)
+    )
     mine = {"apiVersion": "lifecycle.k8s.io/v1alpha1", "kind": "EvictionRequest"}
-    gone = mine | {"name": "gone", "uid": objects.uid(77), "controller": True}
-    other = {"apiVersion": "v1", "kind": "ConfigMap", "name": "c", "uid": objects.uid(78)}
+    gone = mine | {"name": "gone", "uid": served_objects.uid(77), "controller": True}
+    other = {"apiVersion": "v1", "kind": "ConfigMap", "name": "c", "uid": served_objects.uid(78)}
     eviction["metadata"]["ownerReferences"] = [gone, other]
     snapshot = _snapshot(_request(), evictions=[eviction])
     (write,) = plan(ReconcileKind.METADATA, Key("default", "pod-1-db-0"), snapshot, START).writes
     del gone["controller"]
-    drain = mine | {"name": "drain", "uid": objects.uid(3)}
+    drain = mine | {"name": "drain", "uid": served_objects.uid(3)}
     assert write.apply["metadata"]["ownerReferences"] == [gone, drain]
 
 
 def test_an_eviction_without_a_target_gets_no_labels() -> None:
-    eviction = objects.eviction("pod-1-db-0", {}, 9, format_time(START))
+    eviction = served_objects.eviction("pod-1-db-0", {}, 9, format_time(START))
     snapshot = _snapshot(_request(), evictions=[eviction])
     assert plan(ReconcileKind.METADATA, Key("default", "pod-1-db-0"), snapshot, START) == Plan()
 

@@ -17,11 +17,11 @@ from controller.eviction.planning.extensions import (
 from controller.eviction.planning.snapshot import Snapshot
 from rules._text.times import format_time
 from rules.decode import decode_model
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 
-POD: Final = objects.pod("web", 1)
+POD: Final = served_objects.pod("web", 1)
 EVICTION, REQUEST = Key(NAMESPACE, "pod-1-web"), Key(NAMESPACE, "drain")
 HOUR: Final = timedelta(hours=1)
 
@@ -40,9 +40,11 @@ def snapshot(
 ) -> Snapshot:
     """A pod, its Eviction that has ended for ``reason``, and its request with the same status."""
     status = {"observedGeneration": 1, "conditions": [condition(type_, reason)]}
-    target = objects.target_of(POD)
-    eviction = objects.eviction(EVICTION.name, target, 3, format_time(START)) | {"status": status}
-    request = objects.request("drain", target, 2, format_time(START), "a.io/b", "Eviction")
+    target = served_objects.target_of(POD)
+    eviction = served_objects.eviction(EVICTION.name, target, 3, format_time(START)) | {
+        "status": status
+    }
+    request = served_objects.request("drain", target, 2, format_time(START), "a.io/b", "Eviction")
     eviction["metadata"] |= metadata
     listed = [request | {"status": status}] if requests else []
     return decode_model(
@@ -126,7 +128,7 @@ def test_orphaned_eviction_expires_after_its_ttl() -> None:
 
 def test_eviction_with_a_request_owner_or_deletion_timestamp_does_not_expire() -> None:
     extras = PlanningOptions(orphan_ttl=HOUR)
-    owner = {"apiVersion": "v1", "kind": "X", "name": "x", "uid": objects.uid(9)}
+    owner = {"apiVersion": "v1", "kind": "X", "name": "x", "uid": served_objects.uid(9)}
     for seen in (
         snapshot("EvictionInvalid"),
         snapshot("EvictionInvalid", requests=False, ownerReferences=[owner]),

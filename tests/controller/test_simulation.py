@@ -18,7 +18,7 @@ from controller.node_health.planning.simulation import (
 )
 from controller.node_health.planning.zones import DEFAULTS, Health, Node, ZoneState
 from rules.decode import DecodeError, decode_model
-from tests.controller.nodes import SECOND, START, A, B, C, nodes, pod, request, snapshot
+from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request, snapshot
 
 HOUR: Final = timedelta(hours=1)
 CLUSTER: Final = [*nodes(A, 40), *nodes(B, 40), *nodes(C, 40)]

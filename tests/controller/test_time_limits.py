@@ -14,8 +14,8 @@ from controller.eviction.planning.progression import COMPLETION_GRACE
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR
-from tests.controller import objects
-from tests.controller.objects import Document
+from tests.builders import served_objects
+from tests.builders.served_objects import Document
 from tests.controller.program import reasons
 from tests.fakes.api_store import START, Store
 from tests.fakes.extended_controller import Extended
@@ -74,7 +74,7 @@ class Trial:
             for name in (*(name for name, _ in responders), EVICTOR)
         }
         self.store.create_pod("web-0", responders)
-        target = objects.target_of(self.store.pods["web-0"])
+        target = served_objects.target_of(self.store.pods["web-0"])
         self.request = self.store.create_request(target, "ops.acme.io/drain", "Eviction")
         self.events = {
             START + TICK * chance.randint(1, 300): chance.choice([self.withdraw, self.finish])
@@ -164,7 +164,7 @@ def test_silent_responders_time_out_after_twenty_minutes_each() -> None:
     trial.events.clear()
     trial.actors = {n: Actor(n, "silent", TICK) for n in (*dict(RESPONDERS), EVICTOR)}
     trial.store.remove_pod("web-0")
-    target = objects.target_of(trial.store.pods["db-0"])
+    target = served_objects.target_of(trial.store.pods["db-0"])
     trial.store.create_request(target, "ops.acme.io/drain", "Eviction")
     trial.run()
     starts = [r["startTime"] for r in trial.store.evictions["pod-1-db-0"]["status"]["responders"]]

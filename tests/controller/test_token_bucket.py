@@ -20,7 +20,7 @@ from controller.node_health.planning.token_bucket import (
 )
 from controller.node_health.planning.zones import EVICTION_RATE
 from rules.decode import DecodeError, decode_model
-from tests.controller.nodes import SECOND, START, A, B
+from tests.builders.node_health import SECOND, START, A, B
 
 RATES = st.sampled_from([0.0, 0.01, 0.1, 0.1, 3.0])
 SPANS = st.floats(0, 500).map(lambda seconds: timedelta(seconds=seconds))

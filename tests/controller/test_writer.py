@@ -22,7 +22,7 @@ from controller.metrics import Metrics
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
 from rules.request import Operation, Request
-from tests.controller import objects
+from tests.builders import served_objects
 
 _KEY: Final = Key("db", "pod-1-web-0")
 _NOON: Final = "2026-07-01T12:00:00Z"
@@ -98,7 +98,7 @@ async def test_request_status_write_cannot_reach_a_successor_with_the_same_name(
     """The gate reuses names. A successor that got this observedGeneration could never lower it."""
     cluster, learned = _Cluster(Conflict("modified")), []
     writer = Writer(cluster, Metrics(), {EVICTION_REQUESTS: learned.append}, lambda: True)
-    document = objects.request(
+    document = served_objects.request(
         _KEY.name, _EVICTION["spec"]["target"], 1, _NOON, "a.io/b", "Eviction"
     )
     document["metadata"] |= {"generation": 2, "resourceVersion": "7"}

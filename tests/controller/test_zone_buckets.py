@@ -9,7 +9,7 @@ from controller.node_health import rate_limiter
 from controller.node_health.planning.outage import Outage
 from controller.node_health.planning.token_bucket import CAPACITY, CLOCK_ERROR, ZoneBucket
 from controller.node_health.rate_limiter import ZoneRateLimiter
-from tests.controller.nodes import SECOND, START, A, B
+from tests.builders.node_health import SECOND, START, A, B
 
 MARGIN: Final = 10 * SECOND
 RATE: Final = 0.1

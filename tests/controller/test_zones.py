@@ -20,7 +20,7 @@ from controller.node_health.planning.zones import (
 )
 from rules._text.times import format_time
 from rules.decode import decode_model
-from tests.controller.nodes import START, A, B, C, nodes
+from tests.builders.node_health import START, A, B, C, nodes
 
 REGION: Final = "topology.kubernetes.io/region"
 ZONE: Final = "topology.kubernetes.io/zone"

@@ -35,7 +35,7 @@ from cluster.resources import LEASES, Resource
 from cluster.server_time import ServerTime
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
-from tests.controller.objects import NAMESPACE, Document
+from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START, Store
 
 PODS: Final = "pods"

@@ -26,9 +26,9 @@ from rules.facts import (
 )
 from rules.request import STATUS, Operation, Request, User
 from rules.rule import Enforcement
+from tests.builders import served_objects
+from tests.builders.served_objects import Document, target_of
 from tests.cases import fact_about
-from tests.controller import objects
-from tests.controller.objects import Document, target_of
 from webhook.gate._recording.request_plan import request_document
 
 START: Final = datetime.fromisoformat("2026-07-01T12:00:00+00:00")
@@ -81,7 +81,7 @@ class Store:
     # --- users ----------------------------------------------------------------------------------
 
     def create_pod(self, name: str, responders: Any = (), **spec: Any) -> None:
-        self.pods[name] = objects.pod(name, next(self._numbers), responders)
+        self.pods[name] = served_objects.pod(name, next(self._numbers), responders)
         self.pods[name]["spec"] |= spec
         self.version += 1
 
@@ -103,7 +103,7 @@ class Store:
     def create_request(self, target: Document, requester: str, intent: str) -> str:
         number = next(self._numbers)
         name = f"request-{number}"
-        self.requests[name] = objects.request(
+        self.requests[name] = served_objects.request(
             name, target, number, format_time(self.now), requester, intent
         )
         self.version += 1
@@ -120,12 +120,12 @@ class Store:
         """Do what the gate does when somebody calls for the eviction of ``pod``."""
         target = target_of(pod)
         reference = PodReference(**target["pod"])
-        document = request_document(objects.NAMESPACE, reference, "jane", self.now)
+        document = request_document(served_objects.NAMESPACE, reference, "jane", self.now)
         name: str = document["metadata"]["name"]
         if name not in self.requests:
             number = next(self._numbers)
             created = format_time(self.now)
-            self.requests[name] = objects.request(
+            self.requests[name] = served_objects.request(
                 name, target, number, created, GATE_REQUESTER, "Eviction"
             )
         self.requests[name]["metadata"]["annotations"] = document["metadata"]["annotations"]
@@ -198,7 +198,7 @@ class Store:
             applied[owner] = document
             if stored is None:
                 number = next(self._numbers)
-                result["metadata"] |= {"uid": objects.uid(number), "generation": 1}
+                result["metadata"] |= {"uid": served_objects.uid(number), "generation": 1}
                 result["metadata"]["creationTimestamp"] = format_time(self.now)
             if result != stored:
                 self.stored[resource][name] = result

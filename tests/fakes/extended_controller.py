@@ -4,7 +4,7 @@ from cluster.key import Key
 from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
-from tests.controller.objects import NAMESPACE
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import Store
 from tests.fakes.minimal_controller import Controller, Item
 

@@ -26,7 +26,7 @@ from cluster.resources import (
 )
 from rules._lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from rules.api import RESPONDERS_ANNOTATION
-from tests.webhook.reviews import NOW, POD_UID, Json, eviction, review
+from tests.builders.reviews import NOW, POD_UID, Json, eviction, review
 from tests.webhook.running import Answer, Running, running
 from webhook.gate.decision import GateMode
 

@@ -11,7 +11,7 @@ from controller.eviction.planning.writes import EVICTIONS, Plan
 from rules.api import ApiType, Eviction
 from rules.decode import decode_model
 from rules.evaluate import ADMITTED
-from tests.controller.objects import NAMESPACE
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import Store
 
 MAX_ROUNDS: Final = 12

@@ -34,8 +34,8 @@ from controller.node_health.planning.pods import NodePod
 from controller.node_health.planning.zones import Health, Node, Zone
 from controller.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from rules._text.times import format_time
-from tests.controller.nodes import AT_ONCE, SECOND, START, A, B
-from tests.controller.objects import Document, uid
+from tests.builders.node_health import AT_ONCE, SECOND, START, A, B
+from tests.builders.served_objects import Document, uid
 
 MARGIN: Final = 10 * SECOND
 """The renew deadline."""

@@ -14,9 +14,9 @@ from cluster.lookups import LookupClient
 from cluster.resources import NODES, PODS, POLICIES
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
+from tests.builders.reviews import NOW, review
 from tests.fakes import gate_cluster as instant
 from tests.fakes import virtual_time
-from tests.webhook.reviews import NOW, review
 from webhook import handler
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import Gate

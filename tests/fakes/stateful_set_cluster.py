@@ -14,13 +14,13 @@ from cluster.lookups import LookupClient
 from cluster.resources import EVENTS, LEASES
 from rules._text.times import format_time
 from rules.evaluate import Policy
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE
+from tests.builders import served_objects
+from tests.builders.reviews import review
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_server import Link, World
 from tests.fakes.gate_cluster import FAILOVER, merged
 from tests.fakes.lagging_watch import GATE, delayed
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
-from tests.webhook.reviews import review
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import Gate
 from webhook.handler import GATE_PATH, ReviewHandlers
@@ -131,7 +131,10 @@ class StatefulWorld(World):
             raise Conflict("already exists")
         with self.change("evictionrequests", name) as store:
             created = format_time(store.now)
-            metadata = {"uid": objects.uid(10_000 + self.version), "creationTimestamp": created}
+            metadata = {
+                "uid": served_objects.uid(10_000 + self.version),
+                "creationTimestamp": created,
+            }
             store.requests[name] = merged(document, {"metadata": metadata | {"generation": 1}})
         return self.find("evictionrequests", name)
 
@@ -143,7 +146,7 @@ class StatefulWorld(World):
             raise Conflict("already exists")
         if version not in (None, version and self.find(HOLDS, name)["metadata"]["resourceVersion"]):
             raise Conflict("the object has been modified")
-        metadata.setdefault("uid", objects.uid(10_000 + self.version))
+        metadata.setdefault("uid", served_objects.uid(10_000 + self.version))
         with self.change(HOLDS, name) as store:
             store.stored[HOLDS][name] = document | {"metadata": metadata}
         return self.find(HOLDS, name)

@@ -4,7 +4,7 @@ import asyncio
 from datetime import timedelta
 
 from rules._lifecycle.request_metadata import DRAIN_REQUESTER
-from tests.controller.objects import target_of
+from tests.builders.served_objects import target_of
 from tests.gate.test_model import DRAIN_SECONDS, play
 
 

@@ -19,7 +19,7 @@ from rules._drain.wait.table import CONDITIONS
 from rules._text.times import format_time
 from rules.decode import decode_model
 from rules.policies import ResponderPolicy
-from tests.controller import objects
+from tests.builders import served_objects
 from tests.fakes.api_server import PODS
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant
 from tests.fakes.stateful_set_cluster import POLICIES
@@ -106,7 +106,9 @@ class Drain:
     def _request(self):
         target = {"pod": {"name": POD, "uid": self.pod["metadata"]["uid"]}}
         now = format_time(instant(BEGIN))
-        self._world.create_request(objects.request("db", target, 0, now, "acme.io/a", "Eviction"))
+        self._world.create_request(
+            served_objects.request("db", target, 0, now, "acme.io/a", "Eviction")
+        )
 
     async def _call_until_admitted(self):
         while await self._usher.answer("jane", POD):  # noqa: ASYNC110 - as kubectl does

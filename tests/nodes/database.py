@@ -6,8 +6,8 @@ import time
 
 import yaml
 
+from tests.builders import app_manifests
 from tests.e2e.waiting import eventually
-from tests.nodes import objects
 from tests.nodes.cluster import TIMEOUT
 from tools.binaries import binary_path
 from tools.nodes.database_images import OPERATOR, POSTGRESQL
@@ -75,7 +75,7 @@ def _client(node):
         {"name": "PGCONNECT_TIMEOUT", "value": "2"},
     ]
     container = {"image": POSTGRESQL, "env": variables}
-    return objects.pod("client", "Writer", container=container, nodeName=node)
+    return app_manifests.pod("client", "Writer", container=container, nodeName=node)
 
 
 class Database:

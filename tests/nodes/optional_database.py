@@ -11,8 +11,8 @@ from contextlib import contextmanager, nullcontext
 
 import pytest
 
+from tests.builders import app_manifests
 from tests.e2e.waiting import eventually, repeatedly
-from tests.nodes import objects
 from tests.nodes.cluster import TIMEOUT, is_ready
 from tests.nodes.database import HOSTNAME, Database, install_operator, on_node
 from tools import ROOT
@@ -65,7 +65,7 @@ def _slow_neighbor(namespace, node):
     preference = [{"weight": 100, "preference": on_node(node)}]
     affinity = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preference}}
     program = ("ColdServer", str(_NEIGHBOR_START_SECONDS))
-    namespace.apply(objects.workload("Deployment", "web", *program, affinity=affinity))
+    namespace.apply(app_manifests.workload("Deployment", "web", *program, affinity=affinity))
     try:
         (pod,) = eventually(lambda: namespace.pods("app=web"), "the neighbor exists")
         name = pod["metadata"]["name"]

@@ -7,10 +7,10 @@ from contextlib import contextmanager
 
 import pytest
 
+from tests.builders import app_manifests
 from tests.docs.upgrade_guide import CANCEL, CHECK, CORDON, DRAIN_HELD, DRAIN_REST, RELEASE, WATCH
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
-from tests.nodes import objects
 from tests.nodes.cluster import SYSTEM, failed_calls, is_ready
 from tests.nodes.terminal import Terminal
 
@@ -51,12 +51,18 @@ def _in_background(terminal, command, exit_codes):
 
 def _start_workloads(cluster, shop, first, second, new):
     """``report`` calls ``db`` on the first node all the time. ``backfill`` may restart."""
-    report = objects.job("report")
-    report["spec"]["template"] = objects.template("report", "Traffic", "db", restartPolicy="Never")
-    backfill = objects.job("backfill")
+    report = app_manifests.job("report")
+    report["spec"]["template"] = app_manifests.template(
+        "report", "Traffic", "db", restartPolicy="Never"
+    )
+    backfill = app_manifests.job("backfill")
     backfill["spec"]["backoffLimit"] = 1
     with cluster.cordoned(second, new):
-        shop.apply(objects.workload("Deployment", "db", "Server"), objects.service("db"), report)
+        shop.apply(
+            app_manifests.workload("Deployment", "db", "Server"),
+            app_manifests.service("db"),
+            report,
+        )
         shop.wait_until_ready(2)
     with cluster.cordoned(first, new):
         shop.apply(backfill)

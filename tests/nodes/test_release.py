@@ -10,10 +10,10 @@ import sys
 
 import pytest
 
+from tests.builders import app_manifests
 from tests.e2e.objects import request
 from tests.e2e.waiting import eventually, repeatedly
 from tests.examples.responding import documents
-from tests.nodes import objects
 from tests.nodes.cluster import SYSTEM, failed_calls, is_ready, restarts
 
 pytestmark = pytest.mark.real_nodes
@@ -36,7 +36,7 @@ _STORE = {"matchLabels": {"app": "store"}}
 _SURGE = {"usher.dev/surge": "true"}
 _GRACEFUL = {
     "lifecycle": {"preStop": {"sleep": {"seconds": 8}}},
-    "readinessProbe": objects.PROBE | {"initialDelaySeconds": 20},
+    "readinessProbe": app_manifests.PROBE | {"initialDelaySeconds": 20},
 }
 """A container that serves until kube-proxy has removed its endpoint, and takes longer to start."""
 _ABSENT_RESPONDER = "absent.example.com/responder"
@@ -160,14 +160,18 @@ def test_node_with_both_leaders_and_every_kind_of_workload_is_drained(cluster, r
         with cluster.cordoned(*others):
             db.apply(
                 *_example_responder("sh -c '/failover.sh; echo at $POD_IP'"),
-                objects.policy("jobs", objects.JOBS, atMost="1h"),
-                objects.job("backup"),
-                objects.workload("StatefulSet", "db", "Server", responder="db.acme.io/failover"),
-                objects.workload("Deployment", "web", "Server", labels=_SURGE, container=_GRACEFUL),
-                objects.workload("Deployment", "control", "Server", container=_GRACEFUL),
-                objects.service("web"),
-                objects.service("control"),
-                objects.pod("traffic", "Traffic", "web", "control", nodeName=others[0]),
+                app_manifests.policy("jobs", app_manifests.JOBS, atMost="1h"),
+                app_manifests.job("backup"),
+                app_manifests.workload(
+                    "StatefulSet", "db", "Server", responder="db.acme.io/failover"
+                ),
+                app_manifests.workload(
+                    "Deployment", "web", "Server", labels=_SURGE, container=_GRACEFUL
+                ),
+                app_manifests.workload("Deployment", "control", "Server", container=_GRACEFUL),
+                app_manifests.service("web"),
+                app_manifests.service("control"),
+                app_manifests.pod("traffic", "Traffic", "web", "control", nodeName=others[0]),
             )
             db.wait_until_ready(7)
         responder = cluster.leader("db", "failover")
@@ -229,15 +233,17 @@ def test_keep_available_loses_no_request_to_a_single_replica_or_a_pair(cluster, 
 
         with cluster.cordoned(*others):
             for namespace, (app, count) in itertools.product((shop, control), replicas.items()):
-                made = objects.workload(
+                made = app_manifests.workload(
                     "Deployment", app, "Server", replicas=count, container=_GRACEFUL
                 )
-                namespace.apply(made, objects.service(app))
+                namespace.apply(made, app_manifests.service(app))
             services = protected + unprotected
-            control.apply(objects.pod("traffic", "ImpatientTraffic", *services, nodeName=others[0]))
+            control.apply(
+                app_manifests.pod("traffic", "ImpatientTraffic", *services, nodeName=others[0])
+            )
             shop.wait_until_ready(3)
             control.wait_until_ready(4)
-        shop.apply(objects.policy("keep-available", {}, atMost="10m", keepAvailable=True))
+        shop.apply(app_manifests.policy("keep-available", {}, atMost="10m", keepAvailable=True))
         eventually(lambda: shop.get("responderpolicy", "keep-available").get("status"), "a status")
         eventually(lambda: all(results("served", services)), "all Services answer")
 
@@ -259,9 +265,9 @@ def _start_store(namespace):
         "labelSelector": _STORE,
     }
     namespace.apply(
-        objects.pod("coordinator", "Coordinator"),
-        objects.service("coordinator"),
-        objects.workload(
+        app_manifests.pod("coordinator", "Coordinator"),
+        app_manifests.service("coordinator"),
+        app_manifests.workload(
             "StatefulSet", "store", "Member", replicas=3, topologySpreadConstraints=[spread]
         ),
     )
@@ -276,8 +282,8 @@ def test_policy_alone_keeps_a_store_available_while_two_nodes_are_drained(cluste
             return namespace.call("coordinator", "state")
 
         probe = {"httpGet": {"port": "admin", "path": "/safe-to-evict"}}
-        store.apply(objects.policy("store", _STORE, atMost="30m", until=probe))
-        control.apply(objects.pdb("store"))
+        store.apply(app_manifests.policy("store", _STORE, atMost="30m", until=probe))
+        control.apply(app_manifests.pdb("store"))
         for each in (store, control):
             _start_store(each)
         for each in (store, control):
@@ -335,11 +341,11 @@ def test_pods_stay_held_through_a_rolling_upgrade_and_a_change_of_topology(clust
     node = cluster.nodes[0]
     with cluster.namespace("upgrade") as app:
         app.apply(
-            objects.job("backup", nodeName=node),
-            objects.pod("db", "Server", responder=_ABSENT_RESPONDER, nodeName=node),
+            app_manifests.job("backup", nodeName=node),
+            app_manifests.pod("db", "Server", responder=_ABSENT_RESPONDER, nodeName=node),
         )
         app.wait_until_ready(2)
-        app.apply(objects.policy("jobs", objects.JOBS, atMost="1h"))
+        app.apply(app_manifests.policy("jobs", app_manifests.JOBS, atMost="1h"))
         with cluster.draining(node, "--force", "--pod-selector=app in (backup, db)") as drain:
 
             def check_held():
@@ -384,9 +390,11 @@ def test_stopped_kubelet_causes_an_eviction_request_until_it_continues(cluster, 
     root = {"securityContext": {"runAsUser": 0}}
     with cluster.namespace("health") as app:
         app.apply(
-            objects.pod("db", "Server", responder=_ABSENT_RESPONDER, nodeName=node),
-            objects.pod("control", "Server", responder=_ABSENT_RESPONDER, nodeName=leader),
-            objects.pod("switch", "KubeletSwitch", nodeName=node, hostPID=True, container=root),
+            app_manifests.pod("db", "Server", responder=_ABSENT_RESPONDER, nodeName=node),
+            app_manifests.pod("control", "Server", responder=_ABSENT_RESPONDER, nodeName=leader),
+            app_manifests.pod(
+                "switch", "KubeletSwitch", nodeName=node, hostPID=True, container=root
+            ),
         )
         app.wait_until_ready(3)
 

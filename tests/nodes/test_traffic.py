@@ -7,8 +7,8 @@ import time
 
 import pytest
 
+from tests.builders import app_manifests
 from tests.e2e.waiting import eventually
-from tests.nodes import objects
 from tests.nodes.cluster import TIMEOUT
 from tests.nodes.test_release import release
 
@@ -35,11 +35,13 @@ class Shop:
                     name = f"{kind}-{size}"
                     options = {"replicas": size, "container": container, "labels": {"tier": "web"}}
                     namespace.apply(
-                        objects.workload("Deployment", name, "SlowServer", **options),
-                        objects.service(name),
+                        app_manifests.workload("Deployment", name, "SlowServer", **options),
+                        app_manifests.service(name),
                     )
             self._wait_until_rolled_out()
-        namespace.apply(objects.pod("client", "SteadyTraffic", *_SERVICES, nodeName=client_node))
+        namespace.apply(
+            app_manifests.pod("client", "SteadyTraffic", *_SERVICES, nodeName=client_node)
+        )
         namespace.wait_until_ready(1, "app=client")
         self.failures()
 
@@ -86,7 +88,9 @@ def test_drain_needs_the_same_probe_and_hook_as_a_rollout_to_lose_no_request(clu
         shop = Shop(cluster, namespace, first, client_node=third)
         plain = shop.drain(first, second)
         rollout = shop.roll_out(second)
-        namespace.apply(objects.policy("keep-available", {}, atMost="10m", keepAvailable=True))
+        namespace.apply(
+            app_manifests.policy("keep-available", {}, atMost="10m", keepAvailable=True)
+        )
         policy = ("responderpolicy", "keep-available")
         eventually(lambda: namespace.get(*policy).get("status"), "the policy has a status")
         protected = shop.drain(second, first)

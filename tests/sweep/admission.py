@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import msgspec
 from aiohttp import web
 
+from tests.builders.reviews import review
 from tests.sweep.messages import StatusError
 from tests.sweep.users import CONTROLLER
-from tests.webhook.reviews import review
 
 PINNED = "pinned"
 """The workload whose eviction an admission policy denies to every user but the controller."""

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.controller.objects import NAMESPACE
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes.stateful_set_cluster import LEASE
 from tests.sweep.messages import parse_request
 from tests.sweep.users import ADMINISTRATOR

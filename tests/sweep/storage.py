@@ -4,7 +4,7 @@ import json
 import random
 from collections import defaultdict
 
-from tests.controller import objects
+from tests.builders import served_objects
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import instant
 from tests.gate.model.availability_api import ClusterApi
@@ -22,8 +22,8 @@ class Storage(ClusterApi):
         self.store.stored = defaultdict(dict, self.store.stored)
         self.watches = []
         self.changed = self._wake_watches
-        labels = {"kubernetes.io/metadata.name": objects.NAMESPACE}
-        self.save("namespaces", {"metadata": {"name": objects.NAMESPACE, "labels": labels}})
+        labels = {"kubernetes.io/metadata.name": served_objects.NAMESPACE}
+        self.save("namespaces", {"metadata": {"name": served_objects.NAMESPACE, "labels": labels}})
 
     def add_policies(self, app, _waits):
         super().add_policies(app, [self._waits[app]] if app in self._waits else [])
@@ -35,7 +35,11 @@ class Storage(ClusterApi):
             store.stored["nodes"][name]["status"] = {"conditions": [ready]}
 
     def put(self, resource, name, **parts):
-        identity = {"name": name, "namespace": objects.NAMESPACE, "uid": f"{resource}-{name}"}
+        identity = {
+            "name": name,
+            "namespace": served_objects.NAMESPACE,
+            "uid": f"{resource}-{name}",
+        }
         super().put(resource, name, **parts | {"metadata": identity | parts.get("metadata", {})})
 
     def _annotations_of(self, uid):
@@ -60,7 +64,7 @@ class Storage(ClusterApi):
         """Return ``new`` with the metadata that only the API server sets."""
         if old is None:
             created = f"{instant(self.seconds):%Y-%m-%dT%H:%M:%SZ}"
-            fields = {"uid": objects.uid(self.version), "creationTimestamp": created}
+            fields = {"uid": served_objects.uid(self.version), "creationTimestamp": created}
             generation = 1
         else:
             kept = ("uid", "creationTimestamp", "resourceVersion")
@@ -71,7 +75,7 @@ class Storage(ClusterApi):
         return new | {"metadata": new["metadata"] | fields | {"generation": generation}}
 
     def save(self, resource, document):
-        metadata = {"uid": objects.uid(self.version)} | document["metadata"]
+        metadata = {"uid": served_objects.uid(self.version)} | document["metadata"]
         metadata.pop("resourceVersion", None)
         name = metadata["name"]
         with self.change(resource, name) as store:

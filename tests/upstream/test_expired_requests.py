@@ -25,7 +25,7 @@ from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._text.times import format_time
 from rules.api import API_VERSION, EvictionRequest
 from rules.decode import decode_model
-from tests.controller.objects import NAMESPACE, target_of
+from tests.builders.served_objects import NAMESPACE, target_of
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended
 from tools.generate import check_scene

@@ -14,8 +14,8 @@ from controller.wait._prober import Prober, _ProbedPod
 from controller.wait._turns import WorkloadTurn
 from rules._drain.hold.record import LAPSE_TIME, EvictionHold
 from rules._rule_parts.mutation import ApiMode
-from tests.controller import objects
-from tests.controller.objects import NAMESPACE
+from tests.builders import served_objects
+from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import START
 
 
@@ -63,7 +63,7 @@ async def test_turn_does_not_pass_on_if_the_pod_watch_has_missed_that_it_was_use
 
 
 def replica(name, number):
-    document = objects.pod(name, number, conditions=[{"type": "Ready", "status": "True"}])
+    document = served_objects.pod(name, number, conditions=[{"type": "Ready", "status": "True"}])
     owner = {"kind": "StatefulSet", "name": "db", "controller": True}
     document["metadata"]["ownerReferences"] = [owner]
     return document

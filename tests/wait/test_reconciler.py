@@ -16,7 +16,7 @@ from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER
 from tests.autoscaler.test_add_on import JOB, RUNNER, in_virtual_time, usher
-from tests.controller.objects import target_of
+from tests.builders.served_objects import target_of
 from tests.controller.program import states
 from tests.fakes.hold_cluster import HoldWorld, NodeLink
 from tests.fakes.stateful_set_cluster import LEASE

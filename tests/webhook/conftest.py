@@ -10,7 +10,7 @@ from aiohttp import web
 from cli import logs
 from cluster.facts import OfflineStateFinder
 from rules.evaluate import Policy
-from tests.webhook.reviews import NOW, encoded
+from tests.builders.reviews import NOW, encoded
 from tests.webhook.running import JSON, Answer, Running, running
 from webhook.gate.endpoint import create_gate
 from webhook.handler import ReviewHandlers

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
-from tests.webhook.reviews import (
+from tests.builders.reviews import (
     creation,
     eviction,
     eviction_request,

@@ -22,8 +22,8 @@ from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
 from cluster.listening import listen
 from cluster.lookups import LookupClient
 from rules.evaluate import Policy
+from tests.builders.reviews import NOW, encoded
 from tests.patience import PATIENCE
-from tests.webhook.reviews import NOW, encoded
 from webhook.app import Server, Shutdown, serve_health
 from webhook.settings import WebhookSettings
 from webhook.tls import ServingCertificate

@@ -10,8 +10,8 @@ from typing import Final
 
 import pytest
 
+from tests.builders.reviews import creation, encoded
 from tests.patience import PATIENCE
-from tests.webhook.reviews import creation, encoded
 from tests.webhook.running import JSON, Site, answer, head
 from tests.webhook.served import Served, served
 

@@ -11,8 +11,8 @@ from rules.catalog import RULES
 from rules.facts import LivePod, Permission, PodLookup
 from rules.request import User
 from rules.rule import DenialReason
+from tests.builders.reviews import UID
 from tests.cases import Case, load_cases
-from tests.webhook.reviews import UID
 from tests.webhook.running import Running, TimeSource, running
 from webhook.review import resource_plural
 

@@ -12,7 +12,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from cryptography.x509.verification import PolicyBuilder, Store
 
 from certs.issue import issue_authority, issue_serving
-from tests.webhook.reviews import NOW
+from tests.builders.reviews import NOW
 
 NAMES = ["usher.very-long-namespace." + "x" * 60 + ".svc", "localhost", "127.0.0.1", "::1"]
 

@@ -26,7 +26,7 @@ from rules.facts import (
     responder_permission,
 )
 from rules.request import User
-from tests.webhook.reviews import POD_UID
+from tests.builders.reviews import POD_UID
 from webhook.metrics import WebhookMetrics
 
 RESPOND = responder_permission("db.acme.io/failover", "db")

@@ -6,9 +6,9 @@ import json
 import pytest
 from structlog.testing import capture_logs
 
+from tests.builders.reviews import review
 from tests.e2e.waiting import eventually
 from tests.fakes.gate_cluster import FAILOVER, World, gated
-from tests.webhook.reviews import review
 
 SECRET = "s3cret" * 6
 EVICTION = review(

@@ -16,7 +16,7 @@ from rules.evaluate import Policy
 from rules.facts import LivePod, Permission, PodLookup
 from rules.request import User
 from rules.rule import Enforcement
-from tests.webhook.reviews import POD_UID, creation, encoded, eviction, heartbeat, review
+from tests.builders.reviews import POD_UID, creation, encoded, eviction, heartbeat, review
 from tests.webhook.running import JSON, Running, TimeSource, answers, eventually, head, running
 
 RESPONDER = "system:serviceaccount:acme:db"

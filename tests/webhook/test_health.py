@@ -13,8 +13,8 @@ from cluster.failures import Unreachable
 from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement
+from tests.builders.reviews import creation, eviction, eviction_request, heartbeat, pod, review
 from tests.patience import PATIENCE
-from tests.webhook.reviews import creation, eviction, eviction_request, heartbeat, pod, review
 from tests.webhook.running import (
     HOST,
     JSON,

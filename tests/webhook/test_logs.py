@@ -10,7 +10,7 @@ import pytest
 import structlog
 
 from cli import logs
-from tests.webhook.reviews import creation, eviction_request, refused_creation, review
+from tests.builders.reviews import creation, eviction_request, refused_creation, review
 from tests.webhook.running import Running, eventually
 
 HOSTILE = (

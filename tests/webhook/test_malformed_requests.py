@@ -4,8 +4,8 @@ from typing import Any, Final
 
 import pytest
 
+from tests.builders.reviews import creation, encoded, eviction_request, heartbeat, review
 from tests.patience import PATIENCE
-from tests.webhook.reviews import creation, encoded, eviction_request, heartbeat, review
 from tests.webhook.running import JSON, Running, answer, answers, head
 
 CREATION: Final = encoded(creation())

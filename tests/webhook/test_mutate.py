@@ -14,10 +14,7 @@ import pytest
 from rules._rule_parts.mutation import ApiMode
 from rules.facts import LivePod, Permission, PodLookup
 from rules.request import User
-from tests.rules.json_patch import apply_patch
-from tests.rules.revising import ANNOTATION, policy
-from tests.webhook.mutation import Mutator
-from tests.webhook.reviews import (
+from tests.builders.reviews import (
     POD_UID,
     UID,
     Json,
@@ -27,6 +24,9 @@ from tests.webhook.reviews import (
     pod,
     review,
 )
+from tests.rules.json_patch import apply_patch
+from tests.rules.revising import ANNOTATION, policy
+from tests.webhook.mutation import Mutator
 from tests.webhook.running import Answer, Running, TimeSource, running
 from tests.webhook.test_malformed_requests import BAD_BODIES
 

@@ -9,7 +9,7 @@ from typing import Final
 
 import pytest
 
-from tests.webhook.reviews import encoded, heartbeat, review
+from tests.builders.reviews import encoded, heartbeat, review
 from tests.webhook.running import Running, eventually, running
 from tests.webhook.test_guard_lookups import RESPONDER, FakeCluster, by
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.builders.reviews import creation
 from tests.patience import PATIENCE
-from tests.webhook.reviews import creation
 from tests.webhook.running import eventually
 from tests.webhook.served import served
 

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from tests.builders.reviews import encoded
 from tests.webhook.mutation import Mutator
-from tests.webhook.reviews import encoded
 from tests.webhook.running import JSON, Running, answer, head
 
 _KEYS = st.sampled_from(

@@ -11,10 +11,10 @@ from aiohttp import web
 
 from rules._text.times import format_time
 from rules.facts import NO_FACTS
+from tests.builders.reviews import NOW, creation, encoded, pod, review
 from tests.cases import load_cases
 from tests.cli.conftest import Usher
 from tests.cli.conftest import usher as usher  # noqa: PLC0414 - a fixture
-from tests.webhook.reviews import NOW, creation, encoded, pod, review
 from tests.webhook.running import eventually, running
 from tests.webhook.test_cases import CaseCluster
 from tests.webhook.test_cases import review as review_of

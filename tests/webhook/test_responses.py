@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tests.webhook.reviews import (
+from tests.builders.reviews import (
     UID,
     creation,
     encoded,

@@ -12,7 +12,7 @@ from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Verdict, Violation
 from rules.field import FieldError, Path, forbidden, invalid, required
 from rules.rule import DenialReason, Enforcement
-from tests.webhook.reviews import NOW, creation, encoded, review
+from tests.builders.reviews import NOW, creation, encoded, review
 from webhook.response import MAX_ANNOTATION, encode, respond, truncate_warnings
 from webhook.review import Review, decode
 

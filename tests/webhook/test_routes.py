@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from tests.webhook.reviews import UID, creation, encoded, refused_creation
+from tests.builders.reviews import UID, creation, encoded, refused_creation
 from tests.webhook.running import JSON
 from webhook.settings import WebhookSettings
 

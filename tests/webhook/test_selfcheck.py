@@ -12,7 +12,7 @@ import pytest
 from cryptography import x509
 
 from certs.issue import PemKeyPair, issue_authority, issue_serving
-from tests.webhook.reviews import creation
+from tests.builders.reviews import creation
 from tests.webhook.running import (
     HOST,
     NAMES,

@@ -13,8 +13,8 @@ from typing import Final
 
 import pytest
 
+from tests.builders.reviews import creation, encoded, eviction_request, review
 from tests.patience import PATIENCE
-from tests.webhook.reviews import creation, encoded, eviction_request, review
 from tests.webhook.running import (
     HOST,
     JSON,

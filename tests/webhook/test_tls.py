@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
-from tests.webhook.reviews import creation, encoded
+from tests.builders.reviews import creation, encoded
 from tests.webhook.running import (
     JSON,
     NAMES,

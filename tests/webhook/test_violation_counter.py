@@ -5,7 +5,7 @@ from prometheus_client import CollectorRegistry
 from cluster.metrics import MetricFactory
 from rules.evaluate import Policy
 from rules.rule import Enforcement
-from tests.webhook.reviews import eviction_request, review
+from tests.builders.reviews import eviction_request, review
 from tests.webhook.running import running
 from webhook._violation_counter import MAX_SERIES, OTHER_NAMESPACES, GuardViolationCounter
 

@@ -6,7 +6,7 @@ import pytest
 
 from cli.settings.serve import ServeOptions
 from rules.facts import NO_FACTS
-from tests.webhook.reviews import NOW, encoded, metadata, review
+from tests.builders.reviews import NOW, encoded, metadata, review
 from webhook.endpoints import ValidatingEndpoint
 from webhook.metrics import WebhookMetrics
 from webhook.review import decode

@@ -11,7 +11,7 @@ import yaml
 
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import KIND_SCHEMAS
-from tests.cli.audit.definitions import KINDS, report_definitions
+from tests.builders.policy_report_crds import KINDS, report_definitions
 from tests.cli.conftest import Run, Usher
 from tests.cli.drain.terminal import Terminal
 from tests.e2e import rbac

@@ -12,9 +12,9 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
+from tests.builders.served_objects import Document
 from tests.cli.conftest import measured
 from tests.controller.memory import eviction, pod, request
-from tests.controller.objects import Document
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from cli.validation.findings import (
     Report,
     Severity,
 )
-from tests.cli.audit.definitions import KINDS, report_definitions
+from tests.builders.policy_report_crds import KINDS, report_definitions
 from tests.cli.conftest import NOW, Usher
 from tests.e2e.objects import eviction
 

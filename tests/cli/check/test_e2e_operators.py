@@ -5,9 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.builders.realistic_cluster import claim
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import ZONE, Pool, is_ready, node_terms
-from tests.cli.check.realistic import claim
 from tests.docs.upgrade_guide import CHECK, UpgradeGuide
 from tests.e2e.waiting import eventually, eventually_reach, repeatedly
 from tests.fakes.programs.cloudnative_pg import Database

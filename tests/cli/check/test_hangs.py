@@ -11,7 +11,7 @@ from controller.surge.deployments import AutoscalerObject, DeploymentObject
 from rules._drain.node import Node
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
-from tests.cli.check.realistic import claim
+from tests.builders.realistic_cluster import claim
 from tests.cli.check.test_operators import UNCERTAIN, last_line, unschedulable, with_counts
 from tests.cli.check.test_replacements import verdict, with_status
 from tools.generate.check_scene import WEBHOOKS, ZONE, cluster, node, pdb, pod, service, volume

@@ -15,8 +15,8 @@ from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
 from controller.surge.deployments import DeploymentObject
 from rules.decode import decode_model
+from tests.builders.realistic_cluster import claim
 from tests.cli.check.pools import node_affinity, node_terms
-from tests.cli.check.realistic import claim
 from tests.cli.check.test_outages import KEEP
 from tests.cli.check.test_room import API, WEB, messages, needs, sized
 from tools.generate.check_scene import HOSTNAME, ZONE, apart, cluster, pdb, pod, policy, volume

@@ -13,7 +13,7 @@ from rules._drain.node import Node
 from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector, ResponderPolicy
-from tests.cli.check.realistic import CNPG, EVICTIONS, LONGHORN, custom_pod, owned
+from tests.builders.realistic_cluster import CNPG, EVICTIONS, LONGHORN, custom_pod, owned
 from tests.cli.check.test_replacements import with_status
 from tools import ROOT
 from tools.generate.check_scene import HOSTNAME, WEBHOOKS, cluster, node, pdb, pod

@@ -8,7 +8,7 @@ from cli._forecast.preflight.workloads import volumes_by_claim
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
-from tests.cli.check.realistic import LONGHORN, claim, custom_pod
+from tests.builders.realistic_cluster import LONGHORN, claim, custom_pod
 from tools.generate.check_scene import (
     HOSTNAME,
     REQUIRED,

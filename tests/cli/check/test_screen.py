@@ -7,7 +7,7 @@ import pytest
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore
-from tests.cli.check.realistic import NEW, OLD, ZONES, claim, realistic_cluster
+from tests.builders.realistic_cluster import NEW, OLD, ZONES, claim, realistic_cluster
 from tests.cli.check.test_hangs import with_unready_pod
 from tests.cli.check.test_operators import unschedulable
 from tests.cli.check.test_report import printed

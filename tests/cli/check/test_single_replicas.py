@@ -7,7 +7,7 @@ from cli._forecast.report.building import build_report
 from controller.surge.deployments import DeploymentObject
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
-from tests.cli.check.realistic import claim
+from tests.builders.realistic_cluster import claim
 from tests.cli.check.test_hangs import disk
 from tests.cli.check.test_outages import KEEP, WEB
 from tests.cli.check.test_report import printed

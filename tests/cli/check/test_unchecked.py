@@ -9,7 +9,7 @@ from cli._forecast.preflight.templates import PodOwner, Templates
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model
-from tests.cli.check.realistic import claim
+from tests.builders.realistic_cluster import claim
 from tests.cli.check.test_report import printed
 from tests.cli.check.test_room import API, GPU, OTHER, WEB, drained, messages, needs, sized
 from tools.generate.check_scene import HOSTNAME, REQUIRED, ZONE, apart, cluster, pod, spread

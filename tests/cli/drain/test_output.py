@@ -13,8 +13,8 @@ from cli.drain import preflight_text, progress_text
 from cli.drain.planning import DrainProgress, DrainState, RemainingPod, drain_progress
 from cli.drain.printer import DrainPrinter
 from cluster.key import Key
+from tests.builders.drained_pods import FAILOVER, NOW, PROXY, annotated, budget, owner, pod
 from tests.cli.conftest import Usher
-from tests.cli.preflight.objects import FAILOVER, NOW, PROXY, annotated, budget, owner, pod
 from tools.generate import status_scene as scene
 
 ROWS: Final = 24

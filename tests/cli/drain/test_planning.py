@@ -28,7 +28,7 @@ from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
 from rules._text.times import ZERO, format_time
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
-from tests.cli.preflight.objects import FAILOVER, NOW, PROXY, owner, pod
+from tests.builders.drained_pods import FAILOVER, NOW, PROXY, owner, pod
 
 DRAIN_SPEC: Final = DrainSpec(("node-1",))
 DEADLINE: Final = NOW + timedelta(minutes=10)

@@ -2,7 +2,7 @@
 
 import yaml
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.model import ANNOTATION, VALID, Slot
 
 OTHER_VALUES = [
@@ -23,8 +23,8 @@ def _values(repository, draw, file):
     shapes = [
         lambda: {"podAnnotations": {ANNOTATION: slot.annotation}},
         lambda: {"controllers": {"main": {"pod": {"annotations": {ANNOTATION: slot.annotation}}}}},
-        lambda: {"extraObjects": [objects.policy("chart", slot)]},
-        lambda: {"extraDeploy": [yaml.safe_dump(objects.policy("chart", slot))]},
+        lambda: {"extraObjects": [gitops_objects.policy("chart", slot)]},
+        lambda: {"extraDeploy": [yaml.safe_dump(gitops_objects.policy("chart", slot))]},
     ]
     other, shape = draw.choice(OTHER_VALUES), draw.choice(shapes)
     return lambda: other | shape()
@@ -42,7 +42,7 @@ def generator_input(repository, draw, name):
 def helm_chart_in_kustomization(repository, draw, name):
     file = f"apps/{name}/values.yaml"
     repository.files[file] = _values(repository, draw, file)
-    chart = {"name": name, "repo": objects.URL, "valuesFile": "values.yaml"}
+    chart = {"name": name, "repo": gitops_objects.URL, "valuesFile": "values.yaml"}
     repository.files[f"apps/{name}/kustomization.yaml"] = lambda: {"helmCharts": [chart]}
 
 
@@ -52,7 +52,7 @@ def argo_cd_values(repository, draw, name):
     helm = draw.choice(
         [lambda: {"values": yaml.safe_dump(values())}, lambda: {"valuesObject": values()}]
     )
-    repository.files[file] = lambda: objects.application(name, chart=name, helm=helm())
+    repository.files[file] = lambda: gitops_objects.application(name, chart=name, helm=helm())
 
 
 ALL = [generator_input, generator_input, helm_chart_in_kustomization, argo_cd_values]

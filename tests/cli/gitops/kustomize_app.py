@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 import yaml
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.model import ANNOTATION, VALID, VARIABLES, Slot
 
 POINTERS = {
@@ -36,7 +36,9 @@ class KustomizeApp:
     def __init__(self, repository, draw, name):
         self.repository, self.draw, self.name = repository, draw, name
         self.kind = draw.choice(list(POINTERS))
-        self.make = objects.deployment if self.kind == "Deployment" else objects.policy
+        self.make = (
+            gitops_objects.deployment if self.kind == "Deployment" else gitops_objects.policy
+        )
         self.tool = draw.choice(["flux", "flux", "flux", "argo", "argo", "kubectl"])
         options = ["", "", "inline", "cluster", "parent"] if self.tool == "flux" else [""]
         self.substitution = draw.choice(options)
@@ -94,7 +96,7 @@ class KustomizeApp:
             slot, fields["transformers"] = self._transformer(path)
             overlay.transformers.append(slot)
         if draw.random() < 0.1:
-            fields["resources"].append(f"{objects.URL}//extra?ref=v1")
+            fields["resources"].append(f"{gitops_objects.URL}//extra?ref=v1")
             self.repository.can_be_built = self.is_certain = False
         self.repository.files[f"{path}/kustomization.yaml"] = lambda: (
             fields | {"patches": [patch() for patch in patches]}
@@ -198,9 +200,13 @@ class KustomizeApp:
             "cluster": {"postBuild": {"substituteFrom": [{"kind": "ConfigMap", "name": "vars"}]}},
         }.get(self.substitution, {})
         written = "set-by-the-overlay" if is_patched else path
-        self.repository.files[file] = lambda: objects.flux(name, written, **fields(), **post_build)
+        self.repository.files[file] = lambda: gitops_objects.flux(
+            name, written, **fields(), **post_build
+        )
         known = {"postBuild": {"substitute": VARIABLES}} if self.substitution else {}
-        self.repository.flux_objects.append(lambda: objects.flux(name, path, **fields(), **known))
+        self.repository.flux_objects.append(
+            lambda: gitops_objects.flux(name, path, **fields(), **known)
+        )
         patch = json.dumps([{"op": "replace", "path": "/spec/path", "value": f"./{path}"}])
         return file, [{"target": {"name": name}, "patch": patch}] if is_patched else []
 
@@ -214,7 +220,7 @@ class KustomizeApp:
         if self.substitution == "parent":
             add = [{"op": "add", "path": "/spec/postBuild", "value": {"substitute": VARIABLES}}]
             patches = [{"target": {"kind": "Kustomization"}, "patch": json.dumps(add)}]
-            root = objects.flux(self.name, folder, patches=patches)
+            root = gitops_objects.flux(self.name, folder, patches=patches)
             self.repository.files[f"clusters/prod/{self.name}.yaml"] = lambda: root
 
     def _argo_cd(self, deployed):
@@ -224,12 +230,12 @@ class KustomizeApp:
                 self._application(directory)
             return
         self.repository.routes += [each.route() for each in deployed]
-        git = {"repoURL": objects.URL, "directories": [{"path": f"{self.parent}/*"}]}
+        git = {"repoURL": gitops_objects.URL, "directories": [{"path": f"{self.parent}/*"}]}
         generator, path = {"git": git}, self.draw.choice(["{{.path.path}}", "{{ path }}"])
         if style == "list":
             elements = [{"env": posixpath.basename(each.path)} for each in deployed]
             generator, path = {"list": {"elements": elements}}, self.parent + "/{{.env}}"
-        found = objects.application_set(self.name, generator, path=path)
+        found = gitops_objects.application_set(self.name, generator, path=path)
         self.repository.files[f"{self.draw.choice(['argo', '.argo'])}/{self.name}.yaml"] = lambda: (
             found
         )
@@ -241,7 +247,7 @@ class KustomizeApp:
         if directory.has_kustomization:
             components, patches, fields = self._additions(file, directory.path)
         self.repository.routes.append(directory.route(components, patches))
-        self.repository.files[file] = lambda: objects.application(
+        self.repository.files[file] = lambda: gitops_objects.application(
             name, path=directory.path, kustomize=fields()
         )
 

@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.charts import OTHER_VALUES
 from tests.cli.gitops.model import ANNOTATION
 from tests.cli.test_repositories import (
@@ -36,11 +36,11 @@ def template(*items):
 @pytest.mark.parametrize(
     "document",
     [
-        objects.application("db", chart="db", helm={"values": VALUES}),
-        objects.application(
+        gitops_objects.application("db", chart="db", helm={"values": VALUES}),
+        gitops_objects.application(
             "db", chart="db", helm={"values": "kind: Deployment\nspec: {}\n" + VALUES}
         ),
-        objects.application("db", chart="db", helm={"parameters": [PARAMETER]}),
+        gitops_objects.application("db", chart="db", helm={"parameters": [PARAMETER]}),
         {"apiVersion": "helm.cattle.io/v1", "kind": "HelmChart", "spec": {"valuesContent": VALUES}},
         {"apiVersion": "v1", "kind": "ConfigMap", "data": {"values.yaml": VALUES}},
         {"extraDeploy": [INVALID_DEPLOYMENT]},

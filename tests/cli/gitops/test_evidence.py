@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.test_repositories import (
     COMPONENT,
     DEPLOYMENT,
@@ -42,16 +42,18 @@ def corrected_base(usher):
 
 
 def flux(path, **spec):
-    return json.dumps(objects.flux("apps", path, **spec))
+    return json.dumps(gitops_objects.flux("apps", path, **spec))
 
 
 def directories(*entries):
-    generator = {"git": {"repoURL": objects.URL, "directories": list(entries)}}
-    return json.dumps(objects.application_set("apps", generator, path="{{ .path.path }}"))
+    generator = {"git": {"repoURL": gitops_objects.URL, "directories": list(entries)}}
+    return json.dumps(gitops_objects.application_set("apps", generator, path="{{ .path.path }}"))
 
 
 def elements(path, /, **element):
-    return json.dumps(objects.application_set("a", {"list": {"elements": [element]}}, path=path))
+    return json.dumps(
+        gitops_objects.application_set("a", {"list": {"elements": [element]}}, path=path)
+    )
 
 
 def path_patch(extra=""):
@@ -70,12 +72,14 @@ MAY_DEPLOY_THE_BASE = {
     "flux-artifact-of-a-subdirectory": {"c/a.yaml": flux("web/base", **OCI)},
     "flux-in-hidden-directory": {".flux/a.yaml": flux("apps/web/base")},
     "flux-path-from-an-overlay": path_patch(),
-    "flux-path-from-an-unbuilt-overlay": path_patch(f", {objects.URL}"),
+    "flux-path-from-an-unbuilt-overlay": path_patch(f", {gitops_objects.URL}"),
     "git-generator": {"a.yaml": directories({"path": "apps/*/*"})},
     "list-generator": {"a.yaml": elements("apps/web/{{env}}", env="base")},
     "path-from-a-list": {"a.yaml": elements("{{path}}", path="apps/web/base")},
     "recursive-directory": {
-        "a.yaml": json.dumps(objects.application("a", path="apps", directory={"recurse": True}))
+        "a.yaml": json.dumps(
+            gitops_objects.application("a", path="apps", directory={"recurse": True})
+        )
     },
     "source-hydrator": {"a.yaml": "sourceHydrator: {drySource: {repoURL: a, path: apps/web/base}}"},
     "chart-values": {"v.yaml": "apps: {web: {source: {repoURL: a, path: apps/web/base}}}"},
@@ -88,9 +92,11 @@ MAY_DEPLOY_THE_BASE = {
     "workflow": {".github/a.yaml": "run: kustomize build apps/web/base | kubectl apply -f -\n"},
     "skaffold": {"skaffold.yaml": "apiVersion: skaffold/v4\npaths:\n  - apps/web/base\n"},
     "remote-base": {
-        "x/kustomization.yaml": f"resources: ['{objects.URL}//apps/web/base?ref=main']"
+        "x/kustomization.yaml": f"resources: ['{gitops_objects.URL}//apps/web/base?ref=main']"
     },
-    "unbuilt-overlay": {"x/kustomization.yaml": f"resources: [../apps/web/base, {objects.URL}]"},
+    "unbuilt-overlay": {
+        "x/kustomization.yaml": f"resources: [../apps/web/base, {gitops_objects.URL}]"
+    },
 }
 DEPLOY_ONLY_THE_OVERLAY = {
     "nothing": {},
@@ -103,7 +109,9 @@ DEPLOY_ONLY_THE_OVERLAY = {
     },
     "list-generator": {"a.yaml": elements("apps/{{app}}/prod", app="web")},
     "script": {"deploy.sh": 'kubectl apply -k apps/web/prod\nkubectl apply -f "$file"\n'},
-    "unbuilt-user": {"x/kustomization.yaml": f"resources: [../apps/web/prod, {objects.URL}]"},
+    "unbuilt-user": {
+        "x/kustomization.yaml": f"resources: [../apps/web/prod, {gitops_objects.URL}]"
+    },
 }
 
 
@@ -133,7 +141,7 @@ def test_corrected_base_in_a_submodule_passes(usher, corrected_base):
 def test_patch_that_an_application_set_must_render_is_a_warning(usher):
     write_base(POLICY, "apps/db")
     patch = "- {op: replace, path: /spec/wait/atMost, value: '{{ .values.wait }}'}"
-    found = objects.application_set(
+    found = gitops_objects.application_set(
         "apps",
         {"git": {"directories": [{"path": "apps/*"}]}},
         path="{{ .path.path }}",
@@ -209,8 +217,10 @@ def test_namespace_flag_does_not_apply_to_an_unselected_overlay(usher):
 @pytest.mark.parametrize(
     "application",
     [
-        objects.flux("apps", "app", components=["../c", "../gone"], ignoreMissingComponents=True),
-        objects.application(
+        gitops_objects.flux(
+            "apps", "app", components=["../c", "../gone"], ignoreMissingComponents=True
+        ),
+        gitops_objects.application(
             "app",
             path="app",
             kustomize={"components": ["../c", "../gone"], "ignoreMissingComponents": True},
@@ -240,7 +250,7 @@ def test_flux_patches_a_directory_without_a_kustomization(usher, path):
 
 def test_argo_cd_source_file_replaces_the_applications_patches(usher):
     write_base(INCOMPLETE_POLICY, "app")
-    application = objects.application(
+    application = gitops_objects.application(
         "a", path="app", kustomize={"patches": [{"patch": POLICY_PATCH}]}
     )
     write({"a.yaml": json.dumps(application)})
@@ -283,8 +293,8 @@ def test_file_outside_the_repository_is_not_read(usher, monkeypatch):
     assert "../../outside/bad.yaml is outside the repository" in report["notices"][0]
 
 
-REMOTE = f"resources: [db.yaml, {objects.URL}]\n"
-HELM = f"resources: [db.yaml]\nhelmCharts: [{{name: a, repo: '{objects.URL}'}}]\n"
+REMOTE = f"resources: [db.yaml, {gitops_objects.URL}]\n"
+HELM = f"resources: [db.yaml]\nhelmCharts: [{{name: a, repo: '{gitops_objects.URL}'}}]\n"
 REPLICAS = inline_patch("Deployment", "- {op: add, path: /spec/replicas, value: 2}")
 
 

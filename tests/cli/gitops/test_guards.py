@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from cli.validation._repository import build
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.test_repositories import INVALID_DEPLOYMENT, POLICY, validate, write, write_base
 
 SECRET = "only-outside"
@@ -166,7 +166,9 @@ def test_kustomize_gets_no_file_from_outside(usher, repository, field, path):
 )
 @pytest.mark.parametrize("name", ["policy.yaml", "kustomization.yaml"])
 def test_link_out_of_the_repository_is_not_read(usher, repository, monkeypatch, arguments, name):
-    write({"argo.yaml": json.dumps(objects.application("a", path="app")), "app/a.yaml": "a: b"})
+    write(
+        {"argo.yaml": json.dumps(gitops_objects.application("a", path="app")), "app/a.yaml": "a: b"}
+    )
     Path("app", name).symlink_to(f"../../outside/{name}")
     opened = []
     monkeypatch.setattr(

@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.runs import FLAG, POLICY, RESPONDERS, validate, write
 
 CHANGE = "- {op: replace, path: /spec/wait/atMost, value: 1h}"
@@ -24,11 +24,11 @@ def files_with_patch(target):
     text = yaml.safe_dump(patches)
     return {
         "release.yaml": json.dumps({"spec": {"postRenderers": [{"kustomize": patches}]}}),
-        "tenant.yaml": json.dumps(objects.flux("app", "elsewhere", **patches)),
+        "tenant.yaml": json.dumps(gitops_objects.flux("app", "elsewhere", **patches)),
         "string.yaml": json.dumps({"data": {"a": text}}),
         "template.yaml": f"{{{{ if .a }}}}\n{text}",
         "program.jsonnet": json.dumps(patches, indent=2),
-        "remote/kustomization.yaml": f"resources: [{objects.URL}]\n{text}",
+        "remote/kustomization.yaml": f"resources: [{gitops_objects.URL}]\n{text}",
     }
 
 
@@ -56,9 +56,14 @@ def test_patch_is_judged_only_by_a_build_that_has_its_kind(
     usher, standalone_kustomize, field, patch
 ):
     patches = {field: [{"target": TARGETS[0] | {"name": "db"}, "patch": patch}]}
-    write({"flux.yaml": json.dumps(objects.flux("app", "app", **patches)), "app/a.yaml": POLICY})
+    write(
+        {
+            "flux.yaml": json.dumps(gitops_objects.flux("app", "app", **patches)),
+            "app/a.yaml": POLICY,
+        }
+    )
     assert validate(usher, FLAG, ".")[:2] == (0, [])
-    write({"tenant.yaml": json.dumps(objects.flux("tenant", "elsewhere", **patches))})
+    write({"tenant.yaml": json.dumps(gitops_objects.flux("tenant", "elsewhere", **patches))})
     assert validate(usher, FLAG, ".")[:2] == (1, ["tenant.yaml:1 note checked-mentions"])
     write(
         {"tenant.yaml": "", "app/a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"}

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from cli.validation._repository import build, selection
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.runs import FLAG, HOOK, POLICY, validate, with_reserved_priority, write
 
 INVALID = with_reserved_priority(POLICY)
@@ -87,7 +87,7 @@ def test_nothing_is_built_unless_the_repository_mentions_usher(
             "kustomization.yaml": json.dumps(
                 {"resources": ["flux.yaml", "pod.yaml"], "patches": [patch]}
             ),
-            "flux.yaml": json.dumps(objects.flux("app", "app")),
+            "flux.yaml": json.dumps(gitops_objects.flux("app", "app")),
             "pod.yaml": "{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {1: a}}}",
             "README.md": POLICY,
         }

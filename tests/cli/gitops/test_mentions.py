@@ -11,7 +11,7 @@ import yaml
 
 from cli.validation._repository import scan
 from cli.validation._repository.tree import Tree
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.runs import FLAG, HOOK, printed_flags
 from tests.cli.gitops.wrappers import ANNOTATION, draw_file
 from tests.cli.test_repositories import (
@@ -253,7 +253,7 @@ def test_template_fails_if_it_is_piped_or_deployed_without_rendering(usher, text
     write({"app/db.yaml": text})
     assert unchecked(usher)
     assert usher("validate", "-", stdin=text).exit_code in (1, 2)
-    write({"argo.yaml": json.dumps(objects.application("db", path="app"))})
+    write({"argo.yaml": json.dumps(gitops_objects.application("db", path="app"))})
     assert usher("validate", ".").exit_code in (1, 2)
 
 
@@ -266,7 +266,7 @@ def test_function_call_in_place_of_an_annotation_is_unchecked(usher):
 
 
 def test_variable_that_flux_has_no_value_for_is_unchecked(usher):
-    flux = objects.flux("app", "app", postBuild={"substitute": {"A": "a"}})
+    flux = gitops_objects.flux("app", "app", postBuild={"substitute": {"A": "a"}})
     write({"flux.yaml": json.dumps(flux), "app/db.yaml": POLICY.replace("10m", "10m${B}")})
     assert unchecked(usher) == ["app/db.yaml:1"]
 
@@ -275,7 +275,7 @@ def test_variable_that_flux_has_no_value_for_is_unchecked(usher):
 class TestWithKustomize:
     def test_patch_is_judged_by_its_build_or_else_unchecked(self, usher):
         write_base(POLICY, "app")
-        flux = objects.flux("app", "app", patches=[{"patch": POLICY_PATCH}])
+        flux = gitops_objects.flux("app", "app", patches=[{"patch": POLICY_PATCH}])
         write({"flux.yaml": json.dumps(flux)})
         assert unchecked(usher) == []
         write({"flux.yaml": json.dumps(flux).replace("./app", "./in-another-repository")})
@@ -325,7 +325,9 @@ def test_application_sets_with_the_same_path_look_it_up_once(usher, monkeypatch,
     counts = []
     for sets in (1, 10):
         for number in range(sets):
-            found = objects.application_set(f"a{number}", {"git": generator}, path="{{path}}")
+            found = gitops_objects.application_set(
+                f"a{number}", {"git": generator}, path="{{path}}"
+            )
             write({f"argo/{number}.yaml": json.dumps(found)})
         lookups.clear()
         assert validate(usher, ".")[:2] == (0, [])

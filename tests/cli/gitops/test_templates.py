@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.runs import POLICY, RESPONDERS, validate, with_reserved_priority, write
 from tests.cli.gitops.wrappers import ANNOTATION
 
@@ -114,5 +114,7 @@ def test_values_of_a_commented_template_and_other_documents_are_still_judged(ush
 )
 def test_template_that_is_applied_as_written_fails(usher, text, code):
     assert usher("validate", "-", stdin=text).exit_code == code
-    write({"app/a.yaml": text, "argo.yaml": json.dumps(objects.application("db", path="app"))})
+    write(
+        {"app/a.yaml": text, "argo.yaml": json.dumps(gitops_objects.application("db", path="app"))}
+    )
     assert validate(usher, ".")[0] == code

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from cluster.files.content import MAX_BYTES
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.runs import FLAG, HOOK, POLICY, validate, write
 from tools import ROOT
 
@@ -84,7 +84,7 @@ def test_mention_in_another_encoding_is_not_missed(usher, encoding, name, code):
 def test_encrypted_manifest_is_unchecked(usher):
     Path("a.yaml").write_bytes(b"\0{{ a }}" + bytes(range(256)))
     assert validate(usher, FLAG, ".")[:2] == (1, ["a.yaml:1 note checked-mentions"])
-    write({"argo.yaml": json.dumps(objects.application("db", path="."))})
+    write({"argo.yaml": json.dumps(gitops_objects.application("db", path="."))})
     for arguments in (["."], [*HOOK, "argo.yaml"]):
         assert validate(usher, FLAG, "--allow-unchecked", "a.yaml", *arguments)[0] == 0
     write({"kustomization.yaml": "resources: [a.yaml]"})
@@ -104,7 +104,7 @@ def test_missing_permission_is_reported(usher, path, code, names):
         dict.fromkeys(["a.json", "closed/inner/a.yaml", "listable/a.cue", "listable/inner/a"], "{}")
     )
     for number, folder in enumerate(["closed/inner", "listable"]):
-        write({f"flux/{number}.yaml": json.dumps(objects.flux("app", folder))})
+        write({f"flux/{number}.yaml": json.dumps(gitops_objects.flux("app", folder))})
     modes = {"a.json": 0, "closed": 0, "listable": 0o444}
     for name, mode in modes.items():
         Path(name).chmod(mode)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.cli.gitops import objects
+from tests.builders import gitops_objects
 from tests.cli.gitops.generator import FLUX_CRD
 from tests.cli.test_repositories import (
     INVALID,
@@ -31,7 +31,7 @@ def deployment(annotation):
 
 def deploy(text, post_build=None, folder="app"):
     spec = {"postBuild": post_build} if post_build else {}
-    flux = json.dumps(objects.flux(folder, folder, **spec))
+    flux = json.dumps(gitops_objects.flux(folder, folder, **spec))
     write({f"{folder}/db.yaml": text, f"clusters/{folder}.yaml": flux})
 
 
@@ -124,8 +124,8 @@ def test_flux_post_build_is_honored_if_the_parent_is_in_a_subdirectory_of_an_oci
     source = {"kind": "OCIRepository", "name": "cluster"}
     patch = json.dumps([{"op": "add", "path": "/spec/postBuild", "value": FROM_CLUSTER}])
     patches = [{"target": {"name": "app"}, "patch": patch}]
-    root = objects.flux("root", "clusters", sourceRef=source, patches=patches)
-    child = objects.flux("app", "app", sourceRef=source)
+    root = gitops_objects.flux("root", "clusters", sourceRef=source, patches=patches)
+    child = gitops_objects.flux("app", "app", sourceRef=source)
     write({"k8s/root.yaml": json.dumps(root), "k8s/clusters/app.yaml": json.dumps(child)})
     write({"k8s/app/db.yaml": deployment(NAME)})
     assert result(usher) == (0, ["note prefixed-keys"])
@@ -137,7 +137,9 @@ def test_flux_post_build_that_a_parent_kustomization_adds_by_patch_is_honored(
 ):
     deploy(deployment(NAME))
     patch = json.dumps([{"op": "add", "path": "/spec/postBuild", "value": FROM_CLUSTER}])
-    root = objects.flux("root", "clusters", patches=[{"target": {"name": "app"}, "patch": patch}])
+    root = gitops_objects.flux(
+        "root", "clusters", patches=[{"target": {"name": "app"}, "patch": patch}]
+    )
     write({"root.yaml": json.dumps(root)})
     assert result(usher, path) == (0, ["note prefixed-keys"])
 
@@ -147,10 +149,10 @@ def test_variable_in_a_flux_patch_passes_if_the_parent_kustomization_substitutes
     usher, standalone_kustomize, post_build
 ):
     patch = "- {op: replace, path: /spec/wait/atMost, value: '${WAIT}'}"
-    child = objects.flux("app", "app", patches=[{"target": {"name": "db"}, "patch": patch}])
+    child = gitops_objects.flux("app", "app", patches=[{"target": {"name": "db"}, "patch": patch}])
     write({"app/db.yaml": POLICY, "clusters/app.yaml": json.dumps(child)})
     assert result(usher)[0] == 1
-    write({"root.yaml": json.dumps(objects.flux("root", "clusters", postBuild=post_build))})
+    write({"root.yaml": json.dumps(gitops_objects.flux("root", "clusters", postBuild=post_build))})
     assert result(usher)[0] == 0
 
 
@@ -159,6 +161,8 @@ def test_flux_substitutions_reach_a_base_even_if_the_kustomization_path_has_a_va
     usher, standalone_kustomize, path
 ):
     write_base(deployment(NAME))
-    flux = objects.flux("app", "envs/${ENV}", postBuild={"substitute": {"DOMAIN": "acme.io"}})
+    flux = gitops_objects.flux(
+        "app", "envs/${ENV}", postBuild={"substitute": {"DOMAIN": "acme.io"}}
+    )
     write({"envs/prod/kustomization.yaml": "resources: [../../base]", "a.yaml": json.dumps(flux)})
     assert result(usher, path) == (0, [])

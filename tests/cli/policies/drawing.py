@@ -1,6 +1,6 @@
 """Random policies and pods, from so few labels and responders that they often collide."""
 
-from tests.cli.policies.objects import cluster_policy, policy, workload
+from tests.builders.policy_manifests import cluster_policy, policy, workload
 
 KEYS, VALUES = ("app", "tier", "acme.io/team"), ("a", "b", "")
 NAMES = [f"r{number}.acme.io/drain" for number in range(14)]

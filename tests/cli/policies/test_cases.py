@@ -12,7 +12,7 @@ import yaml
 from cli.cases import _legacy
 from cli.cases.running import Result, run_cases
 from rules.evaluate import Policy
-from tests.cli.policies.objects import (
+from tests.builders.policy_manifests import (
     API_VERSIONS,
     BACKUP,
     BUDGET,

@@ -7,7 +7,7 @@ import pytest
 
 from cli.manifests.objects import valid_manifests
 from cli.validation._policies.workloads import find_workloads
-from tests.cli.policies.objects import labeled, workload
+from tests.builders.policy_manifests import labeled, workload
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
 from tools.controlplane import ControlPlane, Mode, NoToolchainError

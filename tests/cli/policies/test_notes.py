@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.policies.objects import (
+from tests.builders.policy_manifests import (
     API_VERSIONS,
     BACKUP,
     BUDGET,

@@ -19,7 +19,7 @@ from rules._rule_parts.mutation import ApiMode
 from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from tests.cli.preflight.objects import (
+from tests.builders.drained_pods import (
     FAILOVER,
     NOW,
     PROXY,

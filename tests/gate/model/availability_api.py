@@ -6,7 +6,7 @@ from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
 from rules._text.times import format_time
-from tests.controller import objects
+from tests.builders import served_objects
 from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import HoldWorld, NodeLink, instant
@@ -37,7 +37,7 @@ class ClusterApi(HoldWorld):
         self._publish()
 
     def uid_of(self, pod):
-        return objects.uid(1_000_000 + self.cluster.pods.index(pod))
+        return served_objects.uid(1_000_000 + self.cluster.pods.index(pod))
 
     def find(self, resource, name):
         """A tied pod's claim and its local volume both have the name of its node."""
@@ -252,7 +252,7 @@ def _owned_by(kind, name):
 def _pod_document(pod, now):
     spec = pod.spec
     responders = [(FAILOVER, 9000)] if spec.has_responder else []
-    document = objects.pod(pod.name, 0, responders, **_pod_status(pod))
+    document = served_objects.pod(pod.name, 0, responders, **_pod_status(pod))
     document["spec"]["nodeName"] = pod.node.name if pod.node else ""
     document["spec"]["restartPolicy"] = "Always" if spec.is_service else "Never"
     if pod.is_tied:

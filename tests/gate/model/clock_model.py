@@ -13,7 +13,7 @@ from functools import partial
 
 from cluster.failures import TooManyRequests, TooManyRequestsCause
 from rules._text.times import format_time
-from tests.controller import objects
+from tests.builders import served_objects
 from tests.fakes.hold_cluster import BEGIN, DISABLED, HoldWorld, instant, seconds_of
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, LEASE
 from tests.gate.model.clock_judge import REQUEST_RETRY, ScheduleJudge
@@ -200,7 +200,7 @@ class Model:
         now = format_time(instant(world.seconds))
         target = {"pod": {"name": schedule.name, "uid": schedule.uid}}
         intent = "Withdrawn" if is_queued else "Eviction"
-        document = objects.request(name, target, 0, now, "drain.usher.dev/node", intent)
+        document = served_objects.request(name, target, 0, now, "drain.usher.dev/node", intent)
         times = {"usher.dev/queued-time": now, "usher.dev/last-call-time": now}
         document["metadata"]["annotations"] = (
             {"usher.dev/slots": "true", **times} if is_queued else {}

@@ -24,9 +24,9 @@ from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
 from rules.facts import EVICT_ONLY_ANNOTATION
 from rules.request import Operation, Request
+from tests.builders.reviews import NOW, POD_UID, Json, metadata, review
 from tests.fakes.gate_cluster import FAILOVER, World, call, ended, gated, under_way
 from tests.patience import PATIENCE
-from tests.webhook.reviews import NOW, POD_UID, Json, metadata, review
 from tests.webhook.running import Answer, Running, eventually
 from webhook.gate._recording import background, request_writer
 from webhook.gate._recording.background import MAX_CONCURRENT_WRITES

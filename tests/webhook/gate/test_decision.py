@@ -10,7 +10,7 @@ from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod,
 from rules.evaluate import Policy
 from rules.facts import LivePod, PodToEvict
 from rules.request import User
-from tests.webhook.reviews import NOW, POD_UID
+from tests.builders.reviews import NOW, POD_UID
 from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import (
     Answer,

@@ -20,7 +20,7 @@ from rules.api import (
     PodReference,
     Target,
 )
-from tests.webhook.reviews import NOW, POD_UID
+from tests.builders.reviews import NOW, POD_UID
 from webhook.gate.decision import ClassifiedPod, EvictionState, PodState
 from webhook.gate.messages import held_event_message, skipped_responders_warning, waiting_message
 from webhook.gate.progress import GateProgress, gate_progress, read_gate_request

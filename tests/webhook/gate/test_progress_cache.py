@@ -7,8 +7,8 @@ from prometheus_client import Counter
 from rules._lifecycle.old_hold_format import HELD_LABEL
 from rules.api import PodReference
 from rules.request import User
+from tests.builders.reviews import NOW, POD_UID
 from tests.fakes.gate_cluster import World, ended
-from tests.webhook.reviews import NOW, POD_UID
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._recording.request_plan import plan_write, request_document
 from webhook.gate.cache import GateCache

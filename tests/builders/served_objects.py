@@ -1,4 +1,4 @@
-"""Builders for objects as an API server would serve them."""
+"""Pods, EvictionRequests and Evictions as an API server would serve them."""
 
 from typing import Any, Final
 

@@ -1,4 +1,4 @@
-"""The objects of a generated repository."""
+"""The workloads, policies, and Flux and Argo CD objects of a generated repository."""
 
 from tests.cli.gitops.model import ANNOTATION, Slot
 

@@ -1,4 +1,4 @@
-"""Builders for nodes, pods and cluster snapshots."""
+"""Nodes, pods and cluster snapshots for the planner of node health."""
 
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta

@@ -1,4 +1,4 @@
-"""Manifests for workloads that run the programs of ``apps.py``."""
+"""Manifests for workloads that run the programs of ``tests/nodes/apps.py``."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Builders for the pods, PDBs and Evictions of a drain."""
+"""The pods and PDBs of a drain, as the preflight checks see them."""
 
 import json
 from datetime import UTC, datetime

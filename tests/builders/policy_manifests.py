@@ -1,4 +1,4 @@
-"""Small policies and workloads."""
+"""Small policies and workloads for ``usher validate`` and ``usher test``."""
 
 import json
 from pathlib import Path
