@@ -2,56 +2,18 @@
 
 import asyncio
 import random
-from contextlib import asynccontextmanager
 from datetime import timedelta
-from functools import partial, wraps
 
 import pytest
 
-from cluster.work_queue import WorkQueue
-from controller import app
-from controller.metrics import Metrics
 from rules._rule_parts.installation import Installation
 from tests.autoscaler.pool import CANDIDATE, PAUSED
+from tests.autoscaler.simulated import JOB, MARKS, RUNNER, in_virtual_time, marks, usher
 from tests.builders.served_objects import NAMESPACE
-from tests.fakes import virtual_time
 from tests.fakes.gate_cluster import FAILOVER
-from tests.fakes.hold_cluster import DISABLED, OWNER, TO_BE_DELETED, HoldWorld, NodeLink
-from tests.fakes.stateful_set_cluster import Replica
+from tests.fakes.hold_cluster import DISABLED, TO_BE_DELETED, HoldWorld
 
-JOB = {"atMost": "10m"}
-RUNNER = JOB | {"while": {"matchLabels": {"busy": "true"}}}
-MARKS = {DISABLED: "true", OWNER: "true"}
 OTHER_TAINT = {"key": "acme.io/team", "value": "a", "effect": "NoSchedule"}
-
-
-def in_virtual_time(test):
-    @wraps(test)
-    def run(**arguments):
-        async def main():
-            with pytest.MonkeyPatch.context() as patch:
-                clock = asyncio.get_running_loop().time
-                patch.setattr(app, "WorkQueue", partial(WorkQueue, clock))
-                await test(**arguments)
-
-        virtual_time.run(main(), "controller", "cluster", "webhook")
-
-    return run
-
-
-@asynccontextmanager
-async def usher(world, lease=None, **settings):
-    """Run the gate and a controller, and yield the gate."""
-    options = {"workers": 2, "stand_down": False, "annotate_held_nodes": True} | settings
-    link = NodeLink(world, 0)
-    replica = Replica(world, wait_probes="wait" in settings and settings["wait"].probes)
-    controller = app.Controller(link, app.Settings(None, "c", lease, **options), Metrics())
-    async with asyncio.TaskGroup() as group:
-        tasks = list(map(group.create_task, (controller.watch_and_reconcile(), replica.gate.run())))
-        await asyncio.sleep(5)
-        yield replica
-        for task in tasks:
-            task.cancel()
 
 
 async def attempt(world, gate, name):
@@ -62,10 +24,6 @@ async def attempt(world, gate, name):
     await asyncio.sleep(10)
     world.mark_for_deletion(name, is_marked=False)
     return code
-
-
-def marks(world, name):
-    return world.annotations(name), world.taints(name)
 
 
 def warnings(world):

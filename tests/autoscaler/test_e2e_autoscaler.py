@@ -7,7 +7,7 @@ import pytest
 
 from rules._text.times import parse_time
 from tests.autoscaler.pool import BUSY, CANDIDATE, DISABLED, OWNER, PAUSED, TO_BE_DELETED, Pool
-from tests.compat.test_stored_holds import RECORDED, hold_document
+from tests.compat.recorded_holds import RECORDED, hold_document
 from tests.controller.rights import CONTROLLER
 from tests.e2e.times import now, shifted
 from tests.e2e.waiting import eventually

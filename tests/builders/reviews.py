@@ -12,6 +12,7 @@ UID: Final = "705ab4f5-6393-11e8-b7cc-42010a800002"
 POD_UID: Final = "272ce49c-7064-51e5-0c98-57dd86b50043"
 
 Json = dict[str, Any]
+RESPONDER = "system:serviceaccount:acme:db"
 
 
 def metadata(name: str = "pod-1-web-0") -> Json:
@@ -142,3 +143,8 @@ def heartbeat(time: str = "2026-07-01T12:00:00Z", **changes: Any) -> Json:
 
 def encoded(document: Any) -> bytes:
     return json.dumps(document).encode()
+
+
+def by(name: str, document: Any, *groups: str) -> Any:
+    document["request"]["userInfo"] = {"username": name, "groups": list(groups)}
+    return document

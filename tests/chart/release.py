@@ -7,8 +7,7 @@ from typing import Any, Final
 
 from certs.contents import decode_bundle
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster, Result
-from tests.e2e.objects import eviction, request
-from tests.e2e.test_writes import finished_at_once
+from tests.e2e.objects import eviction, finished_at_once, request
 from tests.e2e.waiting import eventually
 from tools.controlplane.identities import SUPERUSER
 from tools.generate.rendering import REGISTRY

@@ -26,8 +26,8 @@ from tests.controlplane.availability import skip_or_fail
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH, Answer, Object
 from tests.e2e.cluster import Cluster, running_cluster
+from tests.e2e.mutating import ASK, add_policy
 from tests.e2e.objects import FIRST, SECOND, pod
-from tests.e2e.test_mutations import ASK, add_policy
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.cloudnative_pg import OPERATOR, PATCH_PODS
 from tests.gate.scene import Webhook

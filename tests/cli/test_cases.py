@@ -6,10 +6,10 @@ from xml.etree import ElementTree as ET
 import pytest
 import xmlschema
 
+from tests.builders.yaml_manifests import ROLE
 from tests.cli.conftest import Usher
-from tests.cli.test_output import SCHEMAS
-from tests.cli.test_patches import STORED
-from tests.cli.test_validate_operations import ROLE
+from tests.cli.output_schemas import SCHEMAS
+from tests.cli.protocol_page import STORED
 
 TABLE = """\
 now: "2026-07-01T12:02:05Z"

@@ -15,8 +15,8 @@ import xmlschema
 import yaml
 
 from cli.main import usher as group
+from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, REQUEST
 from tests.cli.conftest import Usher
-from tests.cli.test_validate import EVICTION, HEARTBEAT, REQUEST
 
 pytestmark = pytest.mark.slow
 

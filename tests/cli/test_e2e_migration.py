@@ -31,8 +31,8 @@ from tests.controller.rights import RESPONDERS
 from tests.e2e import rbac
 from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster
+from tests.e2e.mutating import ASK, LABEL, WEBHOOK_USER, add_policy, configuration
 from tests.e2e.objects import pod
-from tests.e2e.test_mutations import ASK, LABEL, WEBHOOK_USER, add_policy, configuration
 from tests.e2e.usher import running_usher
 from tests.e2e.waiting import eventually
 from tools.controlplane import Mode

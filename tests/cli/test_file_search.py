@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from cli.manifests.sources import search
+from tests.builders.yaml_manifests import REQUEST
 from tests.cli.conftest import Usher
-from tests.cli.test_validate import REQUEST
 
 BROKEN = REQUEST.replace("intent: Eviction", "intent: x")
 # Root can read everything unless it drops its capabilities.

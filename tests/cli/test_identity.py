@@ -15,9 +15,9 @@ from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts, LivePod, Lookup, LookupResult
 from rules.request import Operation, Request, User
+from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, REQUEST
 from tests.cases import fact_about
 from tests.cli.conftest import NOW, Run, Usher
-from tests.cli.test_validate import EVICTION, HEARTBEAT, REQUEST
 
 RBAC = """\
 apiVersion: rbac.authorization.k8s.io/v1

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 import pytest
 
+from tests.builders.ready_nodes import node
 from tests.cli.conftest import Usher
-from tests.cli.test_nodes_outages import node
 
 COUNTED: Final = {"observedGeneration": 1, "currentHealthy": 1, "desiredHealthy": 2}
 

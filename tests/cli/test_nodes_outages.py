@@ -7,21 +7,11 @@ from typing import Any, Final
 import pytest
 import yaml
 
+from tests.builders.ready_nodes import node
 from tests.cli.conftest import Usher
 
 START: Final = "2026-07-01T12:00:00Z"
 EXCLUDED: Final = {"node.kubernetes.io/exclude-disruption": "true"}
-
-
-def node(zone: str, name: str, **labels: str) -> dict[str, Any]:
-    ready = {"type": "Ready", "status": "True", "lastTransitionTime": "2026-07-01T10:00:00Z"}
-    known = {"topology.kubernetes.io/region": "eu-1", "topology.kubernetes.io/zone": zone}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": f"{zone}-{name}", "labels": known | labels},
-        "status": {"conditions": [ready]},
-    }
 
 
 def workers(number: int) -> list[dict[str, Any]]:

@@ -10,7 +10,7 @@ from typing import Final
 
 import pytest
 
-from tests.cli.test_nodes import NODES, NOW, PODS, dump
+from tests.builders.node_dump import NODES, NOW, PODS, dump
 
 pytestmark = pytest.mark.slow
 

@@ -14,10 +14,11 @@ import pytest
 import xmlschema
 
 from cli.reference import rule_docs
+from tests.builders.repositories import INVALID_DEPLOYMENT
 from tests.cli.conftest import NOW, Usher
-from tests.cli.test_repositories import INVALID_DEPLOYMENT, write
+from tests.cli.gitops.runs import write
+from tests.cli.output_schemas import SCHEMAS
 
-SCHEMAS: Final = Path(__file__).parent / "schemas"
 ROOT: Final = Path(__file__).parents[2]
 
 MANIFESTS: Final = {

@@ -13,17 +13,11 @@ from cli.patching.json_patch import apply_json_patch, merge
 from cli.patching.manifest import schema_of
 from cli.patching.server_side_apply import apply
 from tests.cli.conftest import Run, Usher
+from tests.cli.protocol_page import PAGE, STORED
 
-PAGE = (Path(__file__).parents[2] / "docs" / "responder-protocol.md").read_text(encoding="utf-8")
 NOW = "2026-07-01T12:02:05Z"
 
 
-def _printed(mark: str) -> str:
-    """The YAML block of the page that begins with ``mark``."""
-    return mark + PAGE.partition(f"```yaml\n{mark}")[2].partition("```")[0]
-
-
-STORED = _printed("# stored.yaml")
 REPORT = (
     "apiVersion: lifecycle.k8s.io/v1alpha1\nkind: Eviction\n"
     + PAGE.partition("```yaml\napiVersion: lifecycle.k8s.io/v1alpha1\nkind: Eviction\n")[

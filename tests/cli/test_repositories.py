@@ -1,6 +1,5 @@
 """``usher validate`` checks what a repository would apply, with the real Kustomize."""
 
-import json
 import threading
 from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
@@ -8,40 +7,20 @@ from pathlib import Path
 
 import pytest
 
+from tests.builders.repositories import (
+    COMPONENT,
+    DEPLOYMENT,
+    INCOMPLETE_POLICY,
+    INVALID_DEPLOYMENT,
+    JSON_PATCH,
+    POLICY,
+    POLICY_PATCH,
+    VALID,
+    inline_patch,
+    write_base,
+)
 from tests.cli.gitops.runs import validate, write
 
-POLICY = """\
-apiVersion: usher.dev/v1alpha1
-kind: ResponderPolicy
-metadata: {name: db}
-spec:
-  podSelector: {matchLabels: {app: db}}
-  wait:
-    atMost: 10m
-    minAge: 5m
-"""
-INCOMPLETE_POLICY = POLICY.replace("    atMost: 10m\n", "")
-POLICY_PATCH = POLICY[: POLICY.index("spec:")] + "spec:\n  wait: {atMost: 1h}\n"
-DEPLOYMENT = """\
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: db}
-spec:
-  template:
-    metadata:
-      labels: {app: db}
-      annotations: {team: shop}
-    spec: {containers: [{name: db, image: db}]}
-"""
-VALID = """'[{"name": "db.acme.io/failover", "priority": 11000}]'"""
-INVALID = VALID.replace("db.acme.io/", "")
-INVALID_DEPLOYMENT = DEPLOYMENT.replace("team: shop", f"usher.dev/eviction-responders: {INVALID}")
-JSON_PATCH = f"""\
-- op: add
-  path: /spec/template/metadata/annotations/usher.dev~1eviction-responders
-  value: {INVALID}
-"""
-COMPONENT = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
 OVERLAY = "resources: [../base]\nnamePrefix: prod-\n"
 UNBUILT_OVERLAY = "prod/kustomization.yaml:1 note checked-mentions"
 FLUX = """\
@@ -52,17 +31,9 @@ spec: {path: ./apps, postBuild: {substitute: {WAIT: 1h}}}
 """
 
 
-def write_base(text, folder="base"):
-    write({f"{folder}/kustomization.yaml": "resources: [db.yaml]\n", f"{folder}/db.yaml": text})
-
-
 def write_overlay(patch, folder="prod"):
     kustomization = OVERLAY + "patches: [{path: patch.yaml}]\n"
     write({f"{folder}/kustomization.yaml": kustomization, f"{folder}/patch.yaml": patch})
-
-
-def inline_patch(kind, patch):
-    return f"patches:\n- target: {{kind: {kind}}}\n  patch: {json.dumps(patch)}\n"
 
 
 @pytest.mark.parametrize(

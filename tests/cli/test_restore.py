@@ -5,67 +5,24 @@ tests/cli/test_e2e_migration.py runs them on a real cluster.
 
 import json
 import re
-import threading
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Final
 
 import click
 import pytest
-import yaml
 
 from cli.main import usher as group
 from controller.eviction.planning.restoration import decode_backup_object, plan_restoration
 from rules.decode import DecodeError
+from tests.builders.exported_objects import API_VERSION, TIMESTAMP, eviction, request
 from tests.cli.conftest import Usher, usher
+from tests.fakes.restore_api_server import api
 
 __all__ = ["usher"]
 
-UID: Final = "11111111-2222-3333-4444-555555555555"
-_API: Final = "lifecycle.k8s.io/v1alpha1"
-_TIME: Final = "2026-07-01T12:00:00Z"
-
 
 def condition(type_: str, reason: str, status: str = "True") -> dict[str, str]:
-    return {"type": type_, "status": status, "reason": reason, "lastTransitionTime": _TIME}
-
-
-def request(
-    name: str, *conditions: Mapping[str, str], intent: str = "Eviction", **metadata: Any
-) -> dict[str, Any]:
-    return {
-        "apiVersion": _API,
-        "kind": "EvictionRequest",
-        "metadata": {
-            "name": name,
-            "namespace": "db",
-            "uid": f"uid-of-{name}",
-            "generation": 2,
-            "creationTimestamp": _TIME,
-            **metadata,
-        },
-        "spec": {
-            "target": {"pod": {"name": "web-0", "uid": UID}},
-            "requester": "drain.acme.io/nodes",
-            "intent": intent,
-        },
-        "status": {"observedGeneration": 2, "conditions": list(conditions)},
-    }
-
-
-def eviction(
-    *conditions: Mapping[str, str], uid: str = UID, states: Mapping[str, str] | None = None
-) -> dict[str, Any]:
-    responders = [{"name": n, "priority": 9, "state": s} for n, s in (states or {}).items()]
-    return {
-        "apiVersion": _API,
-        "kind": "Eviction",
-        "metadata": {"name": "pod-3-web-0", "namespace": "db"},
-        "spec": {"target": {"pod": {"name": "web-0", "uid": uid}}},
-        "status": {"conditions": list(conditions), "targetResponders": responders},
-    }
+    return {"type": type_, "status": status, "reason": reason, "lastTransitionTime": TIMESTAMP}
 
 
 ENDED: Final = condition("TargetEvicted", "PodDeleted")
@@ -83,7 +40,7 @@ ENDED: Final = condition("TargetEvicted", "PodDeleted")
         (request("a", condition("Failed", "EvictionInvalid")), "has ended"),
         # Its spec has changed since, so it must be reconciled again.
         (request("a", ENDED, generation=3), ""),
-        (request("a", deletionTimestamp=_TIME), "was being deleted"),
+        (request("a", deletionTimestamp=TIMESTAMP), "was being deleted"),
         (eviction(ENDED), "has ended"),
         (eviction(condition("Failed", "NoFurtherResponder")), "has ended"),
         (eviction(), "it has no active EvictionRequest"),
@@ -107,7 +64,7 @@ def test_user_metadata_and_spec_are_restored_and_server_fields_dropped() -> None
     document = request("a", **own)
     (found,) = plan_restoration([document])
     assert found.create == {
-        "apiVersion": _API,
+        "apiVersion": API_VERSION,
         "kind": "EvictionRequest",
         "metadata": {"name": "a", "namespace": "db", **own},
         "spec": document["spec"],
@@ -150,64 +107,6 @@ def test_object_of_another_kind_or_version_fails_to_decode(document: Any) -> Non
 
 
 # --- the commands -------------------------------------------------------------------------------
-
-
-class _Api(BaseHTTPRequestHandler):
-    """An API server that fails as it is told."""
-
-    answers: Iterator[int]
-    """The statuses of creations, one after the other."""
-    list_status: int = 200
-    made: list[str]
-
-    def do_GET(self) -> None:
-        self._answer(self.list_status if self.path.split("?")[0].endswith("s") else 404)
-
-    def do_POST(self) -> None:
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        status = next(self.answers)
-        if status == 201 and "dryRun" not in self.path:
-            self.made.append(body["metadata"]["name"])
-        self._answer(status)
-
-    def _answer(self, status: int) -> None:
-        message = {403: 'evictionrequests is forbidden: User "u" cannot create', 422: "is invalid"}
-        body = {"items": [], "metadata": {}, "message": message.get(status, f"said {status}")}
-        content = json.dumps(body).encode()
-        self.send_response(status)
-        self.send_header("Content-Length", str(len(content)))
-        self.end_headers()
-        self.wfile.write(content)
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
-@contextmanager
-def api(*statuses: int, listing: int = 200) -> Iterator[list[str]]:
-    """Run an API server for the kubeconfig ``k``. Yield the names of the created objects."""
-    members = {"answers": iter(statuses), "list_status": listing, "made": []}
-    handler = type("Handler", (_Api,), members)
-    server = ThreadingHTTPServer(("127.0.0.1", 0), handler)
-    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
-    thread.start()
-    config = {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "current-context": "c",
-        "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
-        "clusters": [
-            {"name": "c", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}
-        ],
-        "users": [{"name": "u", "user": {"token": "secret"}}],
-    }
-    Path("k").write_text(yaml.safe_dump(config))
-    try:
-        yield handler.made
-    finally:
-        server.shutdown()
-        thread.join()
-        server.server_close()
 
 
 @pytest.fixture

@@ -24,6 +24,7 @@ from rules._lifecycle.progress import (
     STUCK_TERMINATING_PREFIX,
 )
 from rules.api import EVICTOR, Condition, EvictionStatus
+from tests.cli.status_screen import drawn
 from tools.generate.status_scene import (
     EVICTIONS,
     FAILOVER,
@@ -39,13 +40,6 @@ from tools.generate.status_scene import (
     request,
     uid,
 )
-
-
-def drawn(shown: Overview, width: int, *, color: bool = False) -> str:
-    file = StringIO()
-    console = Console(file=file, width=width, force_terminal=color, no_color=not color)
-    console.print(render(shown))
-    return file.getvalue()
 
 
 def test_each_pod_gets_the_phase_of_its_eviction() -> None:

@@ -29,7 +29,7 @@ from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules.api import API_VERSION, EVICTOR, PodReference
 from rules.decode import decode_model
 from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER, ResponderPolicy
-from tests.cli.test_status import drawn
+from tests.cli.status_screen import drawn
 from tools.generate import check_scene
 from tools.generate.status_scene import (
     FAILOVER,

@@ -11,8 +11,9 @@ import pytest
 
 from cluster.files.documents import read_document
 from rules._drain.disruption import pdbs
-from tests.cli.test_nodes import NOW, dump, node, pods
-from tests.cli.test_restore import api, eviction, request
+from tests.builders.exported_objects import eviction, request
+from tests.builders.node_dump import NOW, dump, node, pods
+from tests.fakes.restore_api_server import api
 
 CONTROLS = "x\x1b]0;title\x07\n::error::forged"
 ESCAPED = r"x\x1b]0;title\x07\x0a::error::forged"

@@ -8,41 +8,8 @@ import pytest
 
 from rules.api import Pod as PodShape
 from rules.decode import KIND_SCHEMAS
+from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, POD, REQUEST
 from tests.cli.conftest import NOW, Run, Usher
-
-REQUEST = """\
-apiVersion: lifecycle.k8s.io/v1alpha1
-kind: EvictionRequest
-metadata:
-  name: drain-db-0
-spec:
-  target:
-    pod: {name: db-0, uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}
-  requester: ops.acme.io/drain
-  intent: Eviction
-"""
-EVICTION = """\
-apiVersion: lifecycle.k8s.io/v1alpha1
-kind: Eviction
-metadata: {name: pod-1-db-0, namespace: shop, generation: 1}
-spec:
-  target: {pod: {name: db-0, uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}
-status:
-  targetResponders:
-  - {name: db.acme.io/failover, priority: 10000, state: Active}
-  responders:
-  - name: db.acme.io/failover
-    startTime: 2026-07-01T11:55:00Z
-"""
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata: {name: db-0}
-spec:
-  containers: []
-  evictionResponders:
-  - {name: db.acme.io/failover, priority: 10000}
-"""
 
 
 def _write(content: str, name: str = "file.yaml") -> str:
@@ -566,9 +533,6 @@ def test_invalid_old_object_is_reported_in_its_own_file(usher: Usher, old: str, 
     assert run.exit_code == 2
     (finding,) = json.loads(run.stdout)["findings"]
     assert (finding["file"], finding["rule"]) == ("old.yaml", rule)
-
-
-HEARTBEAT = EVICTION.replace("11:55:00Z", "11:55:00Z\n    heartbeatTime: 2026-07-01T12:00:00Z")
 
 
 def test_status_subresource_validates_status_and_ignores_spec(usher: Usher) -> None:

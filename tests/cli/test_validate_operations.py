@@ -10,8 +10,8 @@ import pytest
 from cli.validation.stored_status import validate_stored_status
 from rules.evaluate import evaluate
 from rules.request import STATUS, Operation
+from tests.builders.yaml_manifests import EVICTION, POD, REQUEST, ROLE
 from tests.cli.conftest import NOW, Run, Usher
-from tests.cli.test_validate import EVICTION, POD, REQUEST
 from tests.vectors import BUILT_IN_ONLY, admission_vectors, as_request
 
 
@@ -111,20 +111,6 @@ def test_stored_objects_need_no_user_identity(usher: Usher) -> None:
 
 
 # --- deletions ----------------------------------------------------------------------------------
-
-ROLE = """\
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {name: drainer, namespace: default}
-rules:
-- {apiGroups: [lifecycle.k8s.io], resources: [evictionrequesters], verbs: [request]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: {name: drainer, namespace: default}
-subjects: [{kind: User, name: jane, apiGroup: rbac.authorization.k8s.io}]
-roleRef: {kind: Role, name: drainer, apiGroup: rbac.authorization.k8s.io}
-"""
 
 
 def test_deletion_is_checked_against_requester_identity(usher: Usher) -> None:

@@ -10,7 +10,7 @@ from typing import Final
 import pytest
 from packaging.requirements import Requirement
 
-from tests.cli.test_validate import REQUEST
+from tests.builders.yaml_manifests import REQUEST
 from tests.examples.shell import ROOT
 
 _MISSING: Final = ("fcntl", "grp", "pwd", "resource", "termios", "uvloop")

@@ -9,9 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.builders import gitops_objects
-from tests.cli.conftest import NOW
-from tests.cli.gitops.generator import FLUX_CRD
-from tests.cli.test_repositories import (
+from tests.builders.repositories import (
     DEPLOYMENT,
     INCOMPLETE_POLICY,
     INVALID,
@@ -21,7 +19,9 @@ from tests.cli.test_repositories import (
     VALID,
     inline_patch,
 )
-from tests.cli.test_validate import REQUEST
+from tests.builders.yaml_manifests import REQUEST
+from tests.cli.conftest import NOW
+from tests.cli.gitops.generator import FLUX_CRD
 from tests.compat import RELEASED
 from tests.compat.exit_codes import (
     LAST_TWO,

@@ -21,7 +21,6 @@ from datetime import timedelta
 from unittest.mock import AsyncMock, Mock
 
 import jsonschema_rs
-import msgspec
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
@@ -57,32 +56,11 @@ from rules.request_metadata import AUTOSCALER_ANNOTATION
 from rules.states import condition_of
 from rules.times import parse_time
 from tests.compat import RELEASED, RELEASES, every_release
+from tests.compat.recorded_objects import assert_nothing_lost, lines, stored
+from tests.fakes.keda_cluster import KedaWorld
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader
-from tests.surge.test_keda import KedaWorld
 from tools.generate.rendering import render
 from webhook.gate.progress import read_gate_request
-
-
-def lines(release, file):
-    return [json.loads(line) for line in (RELEASED / release / file).read_text().splitlines()]
-
-
-def stored(release, kind, name=""):
-    objects = lines(release, "export.jsonl") + lines(release, "objects.jsonl")
-    found = [each for each in objects if each["kind"] == kind and name in each["metadata"]["name"]]
-    assert found
-    return found
-
-
-def leaves(value, path=()):
-    if isinstance(value, dict | list | tuple):
-        items = value.items() if isinstance(value, dict) else enumerate(value)
-        return {leaf for key, item in items for leaf in leaves(item, (*path, key))}
-    return {(path, value)} if value else set()
-
-
-def assert_nothing_lost(document, decoded):
-    assert leaves(document) <= leaves(msgspec.to_builtins(decoded))
 
 
 @every_release

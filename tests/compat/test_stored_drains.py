@@ -19,12 +19,10 @@ node of its own, and is named after what happened to it:
 
 import asyncio
 import json
-import random
 import re
 from contextlib import asynccontextmanager, nullcontext
-from datetime import datetime, timedelta
+from datetime import timedelta
 from functools import partial
-from typing import NamedTuple
 
 import pytest
 
@@ -33,14 +31,11 @@ from controller.wait.add_on import WaitSettings
 from rules._drain.hold.record import EvictionHold, Phase
 from rules.decode import decode_model
 from rules.times import format_time, parse_time
-from tests.autoscaler import test_add_on
+from tests.autoscaler import simulated
 from tests.autoscaler.pool import PAUSED
-from tests.autoscaler.test_add_on import MARKS, in_virtual_time, marks, usher
-from tests.builders.served_objects import NAMESPACE
-from tests.compat import RELEASED
-from tests.compat.test_stored_data import assert_nothing_lost
-from tests.fakes.api_store import START
-from tests.fakes.hold_cluster import HoldWorld
+from tests.autoscaler.simulated import MARKS, in_virtual_time, marks, usher
+from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
+from tests.compat.recorded_objects import assert_nothing_lost
 from tests.fakes.stateful_set_cluster import Replica
 
 PHASES = {
@@ -61,25 +56,6 @@ PHASES = {
     "paused": Phase.WAITING,
     "paused-young": Phase.WAITING,
 }
-CALLER = "admin"
-"""The user of every recorded call."""
-
-
-class Snapshot(NamedTuple):
-    """A file with the objects of one namespace, all read at ``time``."""
-
-    file: str
-    namespace: str
-    time: datetime
-
-    @property
-    def release(self):
-        return self.file.partition("/")[0]
-
-    def documents(self):
-        """Return the recorded objects, moved to the simulated cluster's only namespace."""
-        text = (RELEASED / self.file).read_text().replace(self.namespace, NAMESPACE)
-        return [json.loads(line) for line in text.splitlines()]
 
 
 SNAPSHOTS = (
@@ -92,53 +68,11 @@ SNAPSHOTS = (
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 
 
-def pod_of(document):
-    """Return the name of the pod that an object belongs to, or "" if it serves all pods."""
-    match document["kind"]:
-        case "EvictionHold":
-            return document["spec"]["pod"]["name"]
-        case "Eviction" | "EvictionRequest":
-            return document["spec"]["target"]["pod"]["name"]
-        case "Pod" | "Node":
-            return document["metadata"]["name"].removesuffix(f".{NAMESPACE}")
-    return ""
-
-
 def hold_document(snapshot, pod):
     (document,) = (
         e for e in snapshot.documents() if (e["kind"], pod_of(e)) == ("EvictionHold", pod)
     )
     return document
-
-
-class WorldWithVolumes(HoldWorld):
-    def __init__(self, chance):
-        super().__init__(chance)
-        for resource in ("persistentvolumeclaims", "persistentvolumes"):
-            self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
-
-
-class RecordedCluster:
-    """The simulated cluster with recorded objects, from the time of the recording."""
-
-    def __init__(self, documents, time):
-        self.world = WorldWithVolumes(random.Random(1))
-        self.gate = None
-        self.world.jumped = time - START - timedelta(seconds=self.world.seconds)
-        with self.world.change() as store:
-            for each in documents:
-                resource = f"{each['kind'].lower()}s".replace("policys", "policies")
-                objects = store.pods if resource == "pods" else store.stored[resource]
-                del each["metadata"]["resourceVersion"]
-                each["metadata"].setdefault("generation", 1)  # the simulation increments it
-                objects[each["metadata"]["name"]] = each
-
-    @property
-    def now(self):
-        return START + timedelta(seconds=self.world.seconds) + self.world.jumped
-
-    async def sleep_until(self, time):
-        await asyncio.sleep((time - self.now).total_seconds())
 
 
 class Takeover(RecordedCluster):
@@ -172,7 +106,7 @@ async def taken_over(snapshot, pod, probe_problem="it answered 503"):
         patch.setattr(_http_probe, "ask", ask)
         # The pod recorded with 773fa55d and later has a loopback address.
         patch.setattr(_http_probe, "_pod_address", lambda _: "pod")
-        patch.setattr(test_add_on, "Replica", partial(Replica, wait_probes=True))
+        patch.setattr(simulated, "Replica", partial(Replica, wait_probes=True))
         async with usher(takeover.world, wait=WaitSettings(probes=True)) as takeover.gate:
             yield takeover
 

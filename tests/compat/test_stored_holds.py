@@ -23,10 +23,9 @@ from rules._drain.hold.autoscaler import OWNER_ANNOTATION, SCALE_DOWN_DISABLED, 
 from rules._drain.hold.record import EvictionHold, Phase
 from rules.api import ObjectMeta
 from rules.decode import decode_model
-from rules.times import parse_time
-from tests.compat.test_stored_data import assert_nothing_lost, lines
+from tests.compat.recorded_holds import documents, hold_document
+from tests.compat.recorded_objects import assert_nothing_lost
 
-RECORDED = parse_time("2026-12-26T08:49:19Z")
 PHASES = {
     "waiting": Phase.WAITING,
     "young": Phase.WAITING,
@@ -44,15 +43,6 @@ PHASES = {
     "abandoned-then-tainted": Phase.ABANDONED,
 }
 DEFERRED = [name for name in PHASES if "tainted" in name]
-
-
-def documents(kind):
-    return [each for each in lines("472f305a", "holds.jsonl") if each["kind"] == kind]
-
-
-def hold_document(pod):
-    (document,) = (each for each in documents("EvictionHold") if each["spec"]["pod"]["name"] == pod)
-    return document
 
 
 def node_document(pod):

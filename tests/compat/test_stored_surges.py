@@ -9,10 +9,10 @@ from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
 from controller.surge._field_owners import FieldOwner, field_owners
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
-from tests.compat.test_stored_data import stored
-from tests.compat.test_stored_workloads import FORMAT_9, FORMAT_10, since_format_8
+from tests.compat.recorded_objects import stored
+from tests.compat.recorded_workloads import FORMAT_9, FORMAT_10, since_format_8
+from tests.fakes.keda_cluster import ManagedWorld
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
-from tests.surge.test_keda import ManagedWorld
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 DELAY = "cluster-autoscaler.kubernetes.io/pod-scale-up-delay"

@@ -15,9 +15,9 @@ import pytest
 
 from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.times import parse_time
-from tests.autoscaler.test_add_on import in_virtual_time, usher
-from tests.compat.test_stored_drains import Snapshot, pod_of
-from tests.compat.test_stored_workloads import FORMAT_8, RETRY_SECONDS, Drain
+from tests.autoscaler.simulated import in_virtual_time, usher
+from tests.compat.recorded_cluster import Snapshot, pod_of
+from tests.compat.recorded_workloads import FORMAT_8, RETRY_SECONDS, Drain
 
 OTHER_PODS = 5
 

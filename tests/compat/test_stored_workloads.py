@@ -44,7 +44,6 @@ from datetime import timedelta
 import pytest
 
 from cluster.key import Key
-from cluster.resources import CONFIG_MAPS
 from controller.eviction.planning.writes import status_write
 from controller.surge.reconciler import SurgeSettings
 from rules._lifecycle.controller_failure import FAILURE_CONDITION, controller_failure
@@ -52,54 +51,26 @@ from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from rules.times import parse_time
-from tests.autoscaler.test_add_on import in_virtual_time, usher
-from tests.compat.test_stored_data import assert_nothing_lost
-from tests.compat.test_stored_drains import CALLER, RecordedCluster, Snapshot, pod_of
+from tests.autoscaler.simulated import in_virtual_time, usher
+from tests.compat.recorded_cluster import Snapshot
+from tests.compat.recorded_objects import assert_nothing_lost
+from tests.compat.recorded_workloads import (
+    FORMAT_8,
+    FORMAT_9,
+    FORMAT_10,
+    RETRY_SECONDS,
+    Drain,
+    since_format_8,
+)
 from tests.controller.program import states
 from tests.fakes.surge_cluster import STATE_CONFIG_MAP
 
 FORMAT_7 = Snapshot("a20ca2d8/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-28T04:10:08Z"))
-FORMAT_8 = Snapshot("773fa55d/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-29T01:31:26Z"))
-FORMAT_9 = Snapshot("9c0103e5/workloads.jsonl", "crd-1-30-2", parse_time("2026-12-29T15:48:03Z"))
-FORMAT_10 = Snapshot("29065d37/workloads.jsonl", "crd-1-30-2", parse_time("2026-12-31T11:28:29Z"))
 FAILURE = Snapshot("29065d37/failure.jsonl", "crd-1-30-3", parse_time("2026-12-31T11:28:30Z"))
-RETRY_SECONDS = 5
 
 every_format = pytest.mark.parametrize(
     "snapshot", [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10], ids=lambda each: each.release
 )
-since_format_8 = pytest.mark.parametrize(
-    "snapshot", [FORMAT_8, FORMAT_9, FORMAT_10], ids=lambda each: each.release
-)
-
-
-class Drain(RecordedCluster):
-    """The simulated cluster with one recorded workload."""
-
-    def __init__(self, snapshot, workload):
-        owners = ("", "spare", workload)  # replacements run on the node "spare"
-        documents = [
-            each for each in snapshot.documents() if pod_of(each).partition("-")[0] in owners
-        ]
-        holds = [each for each in documents if each["kind"] == "EvictionHold"]
-        self.uids = {pod_of(each): each["spec"]["pod"]["uid"] for each in holds}
-        self.recorded = {pod_of(each): each["status"] for each in holds}
-        self.pods = [pod for pod, status in self.recorded.items() if status["phase"] != "Gone"]
-        super().__init__(documents, snapshot.time)
-        self.world.store.stored[CONFIG_MAPS.name] = {}
-
-    async def admits(self, pod):
-        return await self.gate.admit(CALLER, pod, self.uids[pod]) == 200
-
-    async def expect_held(self, pods, until, retry_seconds=RETRY_SECONDS):
-        """Retry as kubectl does. Every call must be denied, and no limit may move."""
-        while self.now < until:
-            for pod in pods:
-                assert not await self.admits(pod), f"{pod} was admitted at {self.now}"
-                status = self.world.hold_status(self.uids[pod])
-                for field in ("phase", "limitTime"):
-                    assert status[field] == self.recorded[pod][field]
-            await asyncio.sleep(retry_seconds)
 
 
 @asynccontextmanager

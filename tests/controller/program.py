@@ -53,6 +53,7 @@ _GROUPS: Final = {
     "horizontalpodautoscalers": "autoscaling/v2",
 }
 """Resource → group and version, where it is not the core group."""
+LEASE: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/usher-controller"
 
 
 class Program:

@@ -25,9 +25,10 @@ from rules._text.times import format_time
 from rules.api import EVICTOR
 from tests.builders import served_objects
 from tests.builders.served_objects import Document, target_of
+from tests.controller.fast_loop import TICK, Controller, FastQueue, run_until
 from tests.controller.program import reasons, states
-from tests.controller.test_loop import TICK, Controller, FastQueue, Model, run_until
 from tests.fakes.api_store import START, Store
+from tests.fakes.failing_api_server import Model
 
 HOURS = timedelta(hours=5)
 RESPONDER = "db.acme.io/failover"

@@ -7,8 +7,7 @@ import pytest
 
 from cluster.controller_lease import PAUSED
 from rules.api import EVICTOR
-from tests.controller.program import Program, Users, cluster, now_timestamp, running, states
-from tests.controller.test_e2e_takeover import LEASE
+from tests.controller.program import LEASE, Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import Cluster
 from tests.e2e.times import ago

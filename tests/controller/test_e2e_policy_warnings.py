@@ -17,7 +17,7 @@ from tests.controlplane.availability import skip_or_fail
 from tests.e2e.cluster import running_cluster
 from tests.e2e.usher import Usher
 from tests.e2e.waiting import eventually
-from tests.examples.test_policies import EXAMPLES
+from tests.examples.manifests import EXAMPLES
 from tests.gate.scene import controlled
 from tools.controlplane import Mode, NoToolchainError
 from tools.generate.rendering import render

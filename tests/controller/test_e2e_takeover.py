@@ -8,7 +8,7 @@ import pytest
 
 from cluster.leader_election import ElectionTimings
 from rules.api import EVICTOR
-from tests.controller.program import Program, Users, cluster, now_timestamp, running, states
+from tests.controller.program import LEASE, Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 
@@ -18,7 +18,6 @@ pytestmark = pytest.mark.e2e
 RESPONDER: Final = "db.acme.io/failover"
 NEXT: Final = "mesh.example.com/drain"
 FAST_PODS: Final = 20
-LEASE: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/usher-controller"
 LONGEST_SECONDS: Final = 20
 """The longest allowed takeover."""
 

@@ -3,8 +3,6 @@
 from datetime import timedelta
 from typing import Any, Final
 
-from cluster.key import Key
-from controller.eviction.planning.snapshot import Snapshot
 from controller.evictor.planning import (
     FIRST_BACKOFF,
     FIRST_REPORT_DELAY,
@@ -14,69 +12,18 @@ from controller.evictor.planning import (
     AttemptResult,
     EvictionAttempts,
     EvictorPlan,
-    plan_evictor,
     recover_attempts,
-    responder_status_write,
-    status_admission_request,
 )
 from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
 from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
 from rules._text.times import format_time
-from rules.api import EVICTOR, MAX_MESSAGE, Intent, ResponderStatus
-from rules.decode import decode_model
-from rules.evaluate import evaluate
+from rules.api import MAX_MESSAGE
 from tests.builders import served_objects
-from tests.builders.served_objects import NAMESPACE, Document
+from tests.controller.evictor_scene import Scene
 from tests.fakes.api_store import START
 
-KEY: Final = Key(NAMESPACE, "pod-1-web")
 SECOND: Final = timedelta(seconds=1)
 REFUSAL: Final = "Cannot evict pod. The disruption budget web needs 3 healthy pods."
-
-
-class Scene:
-    """A pod whose evictor is Active since START, as documents that tests change."""
-
-    def __init__(self) -> None:
-        self.pod = served_objects.pod("web", 1)
-        target = served_objects.target_of(self.pod)
-        start = format_time(START)
-        self.request = served_objects.request("drain", target, 2, start, "a.io/b", Intent.EVICTION)
-        self.eviction = served_objects.eviction(KEY.name, target, 3, start)
-        self.report: Document = {"name": EVICTOR, "startTime": start}
-        self.target: Document = {"name": EVICTOR, "priority": 100, "state": "Active"}
-        self.eviction["status"] = {
-            "observedGeneration": 1,
-            "targetResponders": [self.target],
-            "responders": [self.report],
-        }
-        self.pods = [self.pod]
-
-    def snapshot(self) -> Snapshot:
-        return decode_model(
-            Snapshot,
-            {
-                "pods": self.pods,
-                "evictions": [self.eviction],
-                "evictionRequests": [self.request],
-            },
-        )
-
-    def plan(self, after: timedelta, attempts: EvictionAttempts | None = None) -> EvictorPlan:
-        """The plan; its report is one that the rules admit without a warning."""
-        snapshot, now = self.snapshot(), START + after
-        plan = plan_evictor(KEY, snapshot, now, attempts)
-        if plan.report is not None:
-            request = status_admission_request(KEY, plan.report, snapshot, now)
-            assert request is not None
-            assert evaluate(request).violations == ()
-        return plan
-
-    def store(self, report: ResponderStatus | None) -> None:
-        """Send the report."""
-        assert report is not None
-        (entry,) = responder_status_write(KEY, report).apply["status"]["responders"]
-        self.report.update(entry)
 
 
 def test_evictor_evicts_as_soon_as_it_is_active() -> None:

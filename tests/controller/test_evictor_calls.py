@@ -39,7 +39,7 @@ from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
 from tests.builders.served_objects import NAMESPACE, Document
-from tests.controller.test_evictor import KEY, Scene
+from tests.controller.evictor_scene import KEY, Scene
 from tests.fakes.api_store import START
 
 ITEM: Final = WorkItem(EVICTOR, KEY, "")

@@ -13,8 +13,8 @@ from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules._text.times import format_time
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.policies import SURGE_RESPONDER
+from tests.builders.slot_candidates import budget, pod
 from tests.fakes.api_store import START
-from tests.rules.test_slots import budget, pod
 
 BEHIND_A = "pod a of StatefulSet/db is being evicted first"
 

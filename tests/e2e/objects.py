@@ -83,3 +83,11 @@ def initial_status() -> Object:
             condition("Failed", "False", "AwaitingEviction"),
         ],
     }
+
+
+def finished_at_once() -> Object:
+    """A first status that only the webhook refuses (``first-sync``)."""
+    return {
+        "targetResponders": [{"name": EVICTOR, "priority": EVICTOR_PRIORITY, "state": "Active"}],
+        "responders": [{"name": EVICTOR, "startTime": ago(), "completionTime": ago()}],
+    }

@@ -8,8 +8,7 @@ import pytest
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, path_of
 from tests.e2e.load import load
-from tests.e2e.objects import condition, eviction, initial_status, pod, request
-from tests.e2e.test_writes import finished_at_once
+from tests.e2e.objects import condition, eviction, finished_at_once, initial_status, pod, request
 from tests.e2e.usher import WEBHOOK, Usher, registered, running_usher
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.load_balancer import running_service

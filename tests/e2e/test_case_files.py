@@ -9,7 +9,7 @@ from rules.evaluate import evaluate
 from tests.cases import Case, Wanted, load_cases
 from tests.e2e import cases
 from tests.e2e.cluster import Cluster
-from tests.rules.test_cases import as_request
+from tests.rules.case_requests import as_request
 from tests.skips import deselect_if
 
 pytestmark = pytest.mark.e2e

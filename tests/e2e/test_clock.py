@@ -7,7 +7,7 @@ import pytest
 from rules._lifecycle.states import CLOCK_SKEW
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
-from tests.e2e.test_identity import KEEP, RESPONDER, WEBHOOK_USER, Change, Scene, first_report
+from tests.e2e.identity_scene import KEEP, RESPONDER, WEBHOOK_USER, Change, Scene, first_report
 from tests.e2e.times import ago
 from tests.e2e.usher import registered, running_usher
 

@@ -1,6 +1,5 @@
 """What ``/mutate`` does to writes on real API servers, in each mode."""
 
-import base64
 import json
 import os
 import random
@@ -15,70 +14,19 @@ from cli.cases.running import run_cases
 from cli.cases.schema import CaseTable
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
-from rules.policies import POLICY_API_VERSION, POLICY_GROUP
+from rules.policies import POLICY_API_VERSION
 from tests.cli.policies.drawing import draw_labels, draw_pod, draw_policies
 from tests.e2e import rbac
 from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster, path_of
+from tests.e2e.mutating import ASK, LABEL, POLICY_API, WEBHOOK_USER, add_policy, configuration
 from tests.e2e.objects import FIRST, SECOND, eviction, pod, request
-from tests.e2e.usher import Usher, running_usher
+from tests.e2e.usher import running_usher
 from tests.e2e.waiting import eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
-WEBHOOK_USER: Final = "viewer"
-ASK: Final[list[Object]] = [
-    {"apiGroups": [""], "resources": ["pods", "namespaces"], "verbs": ["get"]},
-    {
-        "apiGroups": [POLICY_GROUP],
-        "resources": ["responderpolicies", "clusterresponderpolicies"],
-        "verbs": ["list"],
-    },
-    {
-        "apiGroups": ["lifecycle.k8s.io"],
-        "resources": ["evictions"],
-        "resourceNames": ["usher-probe"],
-        "verbs": ["get"],
-    },
-]
-"""All that mutations need, as docs/webhook.md has it."""
-RULES: Final[list[Object]] = [
-    {
-        "apiGroups": ["lifecycle.k8s.io"],
-        "apiVersions": ["v1alpha1"],
-        "operations": ["CREATE", "UPDATE"],
-        "resources": ["evictionrequests", "evictions/status"],
-    },
-    {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]},
-]
-LABEL: Final = "usher.dev/mutated"
-_POLICIES: Final = f"/apis/{POLICY_API_VERSION}"
 _CONFIGURATIONS: Final = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
-
-
-def configuration(usher: Usher) -> Object:
-    bundle = base64.b64encode(usher.authority.pem_key_pair.certificate).decode()
-    return {
-        "apiVersion": "admissionregistration.k8s.io/v1",
-        "kind": "MutatingWebhookConfiguration",
-        "metadata": {"name": "usher"},
-        "webhooks": [
-            {
-                "name": "mutate.usher.dev",
-                "admissionReviewVersions": ["v1"],
-                "clientConfig": {
-                    "url": f"https://localhost:{usher.port}/mutate",
-                    "caBundle": bundle,
-                },
-                "failurePolicy": "Fail",  # so that a failure shows
-                "namespaceSelector": {"matchExpressions": [{"key": LABEL, "operator": "Exists"}]},
-                "reinvocationPolicy": "IfNeeded",
-                "rules": RULES,
-                "sideEffects": "None",
-                "timeoutSeconds": 10,
-            }
-        ],
-    }
 
 
 @pytest.fixture(scope="module")
@@ -101,24 +49,6 @@ def namespace(mutating: Cluster) -> str:
     add_policy(mutating, "databases", (FIRST, 10000), namespace=found)
     eventually(lambda: registered(mutating, found, pod("probe"), "?dryRun=All"), "pods are changed")
     return found
-
-
-def add_policy(
-    cluster: Cluster, name: str, *responders: tuple[str, int], namespace: str = "", **spec: Object
-) -> None:
-    place = f"namespaces/{namespace}/responderpolicies" if namespace else "clusterresponderpolicies"
-    document = {
-        "apiVersion": POLICY_API_VERSION,
-        "kind": "ResponderPolicy" if namespace else "ClusterResponderPolicy",
-        "metadata": {"name": name},
-        "spec": {
-            "podSelector": {},
-            "responders": [{"name": each, "priority": priority} for each, priority in responders],
-            **spec,
-        },
-    }
-    answer = cluster.api("POST", f"{_POLICIES}/{place}", document)
-    assert answer.ok, answer.message
 
 
 def registered(cluster: Cluster, namespace: str, document: Object, query: str = "") -> list[Object]:
@@ -268,5 +198,5 @@ def test_crd_rejects_invalid_policies_without_the_webhook(
         "metadata": {"name": "broken"},
         "spec": {"podSelector": {}, **broken},
     }
-    answer = mutating.api("POST", f"{_POLICIES}/clusterresponderpolicies?dryRun=All", document)
+    answer = mutating.api("POST", f"{POLICY_API}/clusterresponderpolicies?dryRun=All", document)
     assert answer.code == 422, answer.message

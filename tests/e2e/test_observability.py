@@ -7,8 +7,7 @@ import pytest
 
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, path_of
-from tests.e2e.objects import REQUESTER, eviction, initial_status, pod
-from tests.e2e.test_writes import finished_at_once
+from tests.e2e.objects import REQUESTER, eviction, finished_at_once, initial_status, pod
 from tests.e2e.usher import WEBHOOK, Usher
 from tests.e2e.waiting import eventually
 

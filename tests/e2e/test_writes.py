@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from rules.api import EVICTOR, EVICTOR_PRIORITY
+from rules.api import EVICTOR
 from tests.e2e.api import JSON_PATCH, MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, path_of, resource_of
-from tests.e2e.objects import FIRST, condition, eviction, initial_status, request
+from tests.e2e.objects import FIRST, condition, eviction, finished_at_once, initial_status, request
 from tests.e2e.times import ago
 from tests.e2e.usher import WEBHOOK
 
@@ -83,14 +83,6 @@ def test_a_dry_run_reaches_the_webhook(cluster: Cluster, namespace: str) -> None
         *("--dry-run=server", "-p", json.dumps({"status": finished_at_once()})),
     )
     assert "status.responders[0].completionTime: Forbidden" in result.stderr
-
-
-def finished_at_once() -> Object:
-    """A first status that only the webhook refuses (``first-sync``)."""
-    return {
-        "targetResponders": [{"name": EVICTOR, "priority": EVICTOR_PRIORITY, "state": "Active"}],
-        "responders": [{"name": EVICTOR, "startTime": ago(), "completionTime": ago()}],
-    }
 
 
 def test_patch_is_validated_by_the_resulting_object(cluster: Cluster, namespace: str) -> None:

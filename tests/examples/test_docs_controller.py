@@ -5,18 +5,12 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-import yaml
-
 from tests.controller.rights import PERMISSIONS, UPSTREAM_PROBE
 from tests.e2e.api import Object
-from tests.examples.shell import ROOT, blocks, page, role_example, run_shell
+from tests.examples.manifests import rights
+from tests.examples.shell import ROOT, blocks, page, run_shell
 
 PAGE: Final = page("controller.md")
-
-
-def rights() -> list[Object]:
-    """The manifest that the page links to."""
-    return list(yaml.safe_load_all(role_example("controller")))
 
 
 def test_documented_rbac_rules_match_the_controllers_permissions() -> None:

@@ -7,9 +7,9 @@ import pytest
 from tests.controller.program import running
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
+from tests.examples.manifests import rights
 from tests.examples.responding import EXAMPLES, NAME, Database
 from tests.examples.shell import blocks, page, run_shell
-from tests.examples.test_docs_controller import rights
 from tools.controlplane import binary_path
 
 pytestmark = pytest.mark.e2e

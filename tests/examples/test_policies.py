@@ -2,9 +2,8 @@
 
 import yaml
 
-from tests.examples.shell import ROOT, blocks, page
-
-EXAMPLES = sorted((ROOT / "examples/policies").glob("*.yaml"))
+from tests.examples.manifests import EXAMPLES
+from tests.examples.shell import blocks, page
 
 
 def test_every_policy_in_the_manual_is_also_in_the_examples_folder():

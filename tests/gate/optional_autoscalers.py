@@ -7,7 +7,7 @@ from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.karpenter import running
 from tests.gate.replicas import WITH_RESPONDER, Replicas
-from tests.gate.test_e2e_descheduler import cluster
+from tests.gate.scheduled_cluster import cluster
 
 __all__ = ["cluster"]
 

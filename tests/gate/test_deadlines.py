@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from rules._lifecycle.request_metadata import DRAIN_REQUESTER
 from tests.builders.served_objects import target_of
-from tests.gate.test_model import DRAIN_SECONDS, play
+from tests.gate.model.responder_model import DRAIN_SECONDS, play
 
 
 async def miss_deadline(model, seconds_ago):

@@ -1,31 +1,17 @@
 """The real descheduler, restarted for each cycle as its chart does by default."""
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
 from tests.gate.descheduler import run_descheduler
 from tests.gate.replicas import WITH_RESPONDER, Replicas
-from tests.gate.scene import controlled, gated
-from tools.controlplane import Mode
+from tests.gate.scheduled_cluster import cluster
 
+__all__ = ["cluster"]
 pytestmark = [pytest.mark.e2e, pytest.mark.needs_go]
 
 _IN_BACKGROUND = {"descheduler.alpha.kubernetes.io/request-evict-only": "true"}
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with (
-        gated(Mode.CRD, workloads=True) as (cluster, _),
-        controlled(cluster, tmp_path_factory.mktemp("controller")),
-    ):
-        cluster.plane.start_scheduler()
-        cluster.plane.add_node("node-a")
-        cluster.plane.add_node("node-b")
-        yield cluster
 
 
 def run_cycle(replicas: Replicas, *flags: str) -> str:

@@ -5,29 +5,16 @@ from itertools import pairwise
 
 import pytest
 
-from tests.gate.model import availability_model
 from tests.gate.model.availability_api import ClusterApi
+from tests.gate.model.availability_scenes import JOB, NODE, drain
 from tests.gate.model.availability_schedules import (
     SPARE,
     BalancerSpec,
     Ban,
     DrainSpec,
     Fault,
-    Scene,
     WorkloadSpec,
 )
-
-NODE = "node-0"
-JOB = WorkloadSpec("job", "Job", (NODE,), at_most=60, busy_seconds=150)
-
-
-def drain(*workloads, drains=None, **options):
-    """Play a scene that must need no exception, and return its workloads by name."""
-    scene = Scene(workloads, drains or (DrainSpec(NODE),), **options)
-    result = availability_model.run(0, scene)
-    assert not result.violations, result.report()
-    assert not result.exceptions, result.report()
-    return result.cluster.workloads
 
 
 def test_last_ready_of_two_replicas_is_evicted_after_a_held_job_despite_its_own_time_limit():

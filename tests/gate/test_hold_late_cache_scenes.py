@@ -8,6 +8,7 @@ from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, GateLink
 from tests.gate.model import availability_model
+from tests.gate.model.availability_scenes import JOB, NODE, drain
 from tests.gate.model.availability_schedules import (
     NEVER,
     SPARE,
@@ -17,7 +18,6 @@ from tests.gate.model.availability_schedules import (
     Scene,
     WorkloadSpec,
 )
-from tests.gate.test_hold_availability_scenes import JOB, NODE, drain
 
 
 def stall(resource, process=CONTROLLER, start=-5):

@@ -10,7 +10,7 @@ import pytest
 from tests.builders import app_manifests
 from tests.e2e.waiting import eventually
 from tests.nodes.cluster import TIMEOUT
-from tests.nodes.test_release import release
+from tests.nodes.release import release
 
 __all__ = ["release"]
 pytestmark = pytest.mark.real_nodes

@@ -17,7 +17,7 @@ from rules.evaluate import evaluate
 from rules.facts import Facts, LivePod
 from rules.mutate import MUTATIONS, MutationPolicy
 from rules.request import Request
-from tests.property.test_decode import DOCUMENTS
+from tests.property.strategies import DOCUMENTS
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, UID, Json, facts, policy, read, request, revise
 from tests.vectors import BUILT_IN_ONLY

@@ -4,7 +4,7 @@ import dataclasses
 
 from rules.evaluate import evaluate
 from tests.cases import load_cases
-from tests.rules.test_cases import as_request
+from tests.rules.case_requests import as_request
 
 RULE = "single-line-messages"
 

@@ -16,7 +16,7 @@ from rules._drain.disruption.workload_protection import (
     opts_out_of_surge,
 )
 from rules._drain.hold.node import DELETED_NODE
-from rules._drain.hold.phases import Attempt, Step, decide_hold, record_attempt, rests_on_pdb
+from rules._drain.hold.phases import decide_hold, rests_on_pdb
 from rules._drain.hold.pod_view import ObservedPod, waiting_pod
 from rules._drain.hold.record import Phase, WorkloadStatus
 from rules._drain.hold.review import Observation, review_hold
@@ -30,36 +30,19 @@ from rules._drain.hold.workload_answer import (
     wants_turn,
 )
 from rules.api import OwnerReference, Pod
-from rules.decode import decode_model
 from rules.facts import LivePod, PodToEvict
-from rules.policies import ResponderPolicy
-from tests.rules.test_holds import MINUTE, NEW, OPEN, PATIENCE, SECOND, at, inputs, stored
-
-KEEP = decode_model(
-    ResponderPolicy,
-    {
-        "metadata": {"name": "keep"},
-        "spec": {"podSelector": {}, "wait": {"atMost": "10m", "keepAvailable": True}},
-    },
+from tests.builders.availability_holds import (
+    KEEP,
+    NO_ROOM,
+    SURGED,
+    TURN,
+    WEB,
+    answered,
+    called,
+    serving,
 )
-WEB = "Deployment/web"
-TURN = WorkloadAnswer(WEB, Protection.TURNS, has_turn=True, size=2)
-NO_ROOM = WorkloadAnswer(WEB, Protection.TURNS, problem="pod web-1 is unavailable")
-SURGED = WorkloadAnswer(WEB, Protection.SURGE)
-
-
-def serving(*others, **changes):
-    plain = inputs(KEEP, *others, **changes)
-    return plain._replace(pod=plain.pod._replace(workload="its workload"))
-
-
-def called(seen, hold=NEW, minutes=0):
-    return stored(record_attempt(hold, Attempt(Step.ADMIT, seen, "jane"), at(minutes)))
-
-
-def answered(answer, seen=None):
-    seen = seen or serving()
-    return record_answer(called(seen), answer, seen, at(0))
+from tests.builders.holds import NEW, OPEN, PATIENCE, SECOND, at, inputs
+from tests.builders.wait_policies import MINUTE
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from rules.evaluate import MAX_VIOLATIONS, Policy, Validation, evaluate, validat
 from rules.request import Operation
 from rules.rule import DenialReason, Enforcement
 from tests.cases import Case, load_cases
-from tests.rules.test_cases import as_request
+from tests.rules.case_requests import as_request
 
 BY_ID = {case.id: case for case in load_cases()}
 HEARTBEAT = BY_ID["heartbeat-spacing: five seconds apart"]

@@ -8,7 +8,7 @@ import pytest
 
 from rules.evaluate import Validation
 from tests.cases import change
-from tests.rules.test_cases import CASES, as_request, facts_for
+from tests.rules.case_requests import CASES, as_request, facts_for
 
 TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 

@@ -20,13 +20,11 @@ from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from tests.rules.test_holds import (
+from tests.builders.holds import (
     CORDONED,
     GIVEN_UP,
-    MINUTE,
     NEW,
     OPEN,
-    START,
     at,
     call,
     inputs,
@@ -36,6 +34,7 @@ from tests.rules.test_holds import (
     request,
     review,
 )
+from tests.builders.wait_policies import MINUTE, START
 
 DRAINED = NodeState(NodeDrainState.AUTOSCALER)
 LONG_JOB = inputs(policy("job", atMost="9h"), node=OPEN)

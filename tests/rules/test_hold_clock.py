@@ -9,10 +9,9 @@ from rules._drain.hold.decoding import decode_hold
 from rules._drain.hold.phases import Step, decide_hold
 from rules._drain.hold.probes import ProbeResult, needed_probes, record_probe
 from rules._drain.hold.record import Clocks
-from tests.rules.test_holds import (
+from tests.builders.holds import (
     CORDONED,
     GIVEN_UP,
-    MINUTE,
     NEW,
     OPEN,
     REQUESTED,
@@ -28,6 +27,7 @@ from tests.rules.test_holds import (
     retry,
     review,
 )
+from tests.builders.wait_policies import MINUTE
 
 BUSY, IDLE = inputs("busy"), inputs("busy", busy=False)
 DAY = 24 * 60

@@ -13,7 +13,8 @@ from rules._drain.hold.drain import (
 from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
 from rules.api import EvictionRequest, ObjectMeta
-from tests.rules.test_holds import PATIENCE, START, at
+from tests.builders.holds import PATIENCE, at
+from tests.builders.wait_policies import START
 
 CORDONED = {CORDONED_NODE_ANNOTATION: "node-1"}
 AUTOSCALER = CORDONED | {AUTOSCALER_ANNOTATION: "true"}

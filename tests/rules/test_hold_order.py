@@ -16,8 +16,9 @@ from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules.api import Eviction, EvictionRequest, PodReference
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
-from tests.rules.test_availability import NO_ROOM, SURGED, TURN, answered, called, serving
-from tests.rules.test_holds import MINUTE, OPEN, SECOND, at, inputs
+from tests.builders.availability_holds import NO_ROOM, SURGED, TURN, answered, called, serving
+from tests.builders.holds import OPEN, SECOND, at, inputs
+from tests.builders.wait_policies import MINUTE
 
 ALONE = WorkloadAnswer("StatefulSet/db", Protection.NONE)
 OTHER = new_hold("shop", PodReference(name="other", uid="other"), "node-1")

@@ -28,7 +28,8 @@ from rules.api import (
 )
 from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER
-from tests.rules.test_holds import NEW, START, at, call, inputs, limit, review
+from tests.builders.holds import NEW, at, call, inputs, limit, review
+from tests.builders.wait_policies import START
 
 STARTED = {WAIT_START_ANNOTATION: format_time(at(-60))}
 CALLED = dict.fromkeys((CALL_TIME_ANNOTATION, f"{CALLER_PREFIX}0"), format_time(at(-1)))

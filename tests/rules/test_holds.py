@@ -3,111 +3,53 @@
 from datetime import timedelta
 
 import pytest
-from msgspec.structs import replace
 
 from rules._drain.hold.conditions import ContainerSpec, StatusWithInitContainers, unmet_conditions
 from rules._drain.hold.limits import hold_to_limit, longest_wait
 from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
 from rules._drain.hold.phases import (
-    Attempt,
     HoldInputs,
-    Source,
     Step,
     decide_hold,
     next_phase,
-    record_attempt,
 )
 from rules._drain.hold.pod_view import ObservedPod, waiting_pod
-from rules._drain.hold.probes import ProbeResult, needed_probes, record_probe
-from rules._drain.hold.record import RELEASE_ANNOTATION, Phase, is_recent, new_hold
+from rules._drain.hold.probes import needed_probes
+from rules._drain.hold.record import RELEASE_ANNOTATION, Phase, is_recent
 from rules._drain.hold.responders import has_disruption_started
 from rules._drain.hold.review import Observation, OpenRequests, review_hold
 from rules._drain.node import Node, NodeDrainState
-from rules._drain.wait.condition import WaitingPod
 from rules._text.times import format_time
-from rules.api import EVICTOR, Eviction, Pod, PodReference
+from rules.api import EVICTOR, Eviction, Pod
 from rules.decode import decode_model
 from rules.facts import LivePod, PodToEvict
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, HttpGet, ResponderPolicy
-from tests.rules.test_wait_planning import MINUTE, START
-
-SECOND = timedelta(seconds=1)
-PATIENCE = 20 * MINUTE
-GIVEN_UP = 25
-"""The minutes after a recorded call at which it is certain that none came for ``PATIENCE``."""
-REQUESTED = OpenRequests(awaits_responders=True)
-CORDONED, OPEN = NodeState(NodeDrainState.CORDONED), NodeState(NodeDrainState.NONE)
-NEW = new_hold("shop", PodReference(name="runner", uid="uid"), "node-1")
-WAITS = {
-    "busy": {"atMost": "4h", "while": {"matchLabels": {"busy": "true"}}},
-    "job": {"atMost": "1h"},
-    "old": {"atMost": "9h", "minAge": "5h"},
-    "window": {"atMost": "20h", "windows": [{"from": "18:00", "for": "3h"}]},
-    "probe": {"atMost": "30m", "until": {"httpGet": {"port": "admin"}}},
-}
-
-
-def policy(name, **changes):
-    spec = {"podSelector": {}, "wait": WAITS[name] | changes}
-    return decode_model(ResponderPolicy, {"metadata": {"name": name}, "spec": spec})
-
-
-def inputs(*policies, busy=True, node=CORDONED, **changes):
-    policies = [policy(each) if isinstance(each, str) else each for each in policies]
-    return HoldInputs(WaitingPod(START, {"busy": str(busy).lower()}, policies), node, **changes)
-
-
-def at(minutes):
-    return START + minutes * MINUTE
-
-
-def stored(hold):
-    return replace(hold, metadata=replace(hold.metadata, resource_version="1"))
-
-
-def call(hold, seen, minutes=0, step=Step.ADMIT, caller="jane", source=Source.CALL):
-    changed = record_attempt(hold, Attempt(step, seen, caller, source), at(minutes))
-    return changed if changed is hold else stored(changed)
-
-
-def retry(hold, seen, first, last):
-    """Call once an hour from minute ``first``, and at minute ``last``."""
-    for minutes in (*range(first, last, 60), last):
-        hold = call(hold, seen, minutes)
-    return hold
-
-
-def request(hold, seen, minutes=0):
-    return call(hold, seen, minutes, Step.PROCEED, "ops.acme.io/drain", Source.REQUEST)
-
-
-def review(hold, minutes, seen=None, patience=PATIENCE, **observed):
-    observation = Observation(seen or inputs(), **observed)
-    return review_hold(hold, observation, patience, at(minutes)).hold
-
-
-def responding(minutes):
-    """The gate's request while the responders work, with its last call."""
-    return OpenRequests(awaits_responders=True, gate_call=at(minutes))
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, HttpGet
+from tests.builders.holds import (
+    CORDONED,
+    GIVEN_UP,
+    NEW,
+    OPEN,
+    PATIENCE,
+    REQUESTED,
+    SECOND,
+    WAITS,
+    at,
+    call,
+    inputs,
+    limit,
+    overridden,
+    policy,
+    probe,
+    request,
+    responding,
+    retry,
+    review,
+)
+from tests.builders.wait_policies import MINUTE, START
 
 
 def finished(minutes):
     return OpenRequests(awaits_responders=False, gate_call=at(minutes))
-
-
-def probe(hold, minutes, problem=""):
-    return record_probe(hold, ProbeResult(problem, at(minutes), is_met=not problem))
-
-
-def limit(hold, seen, minutes):
-    """The minute at which a call at ``minutes`` is told that the hold ends, or None."""
-    until = decide_hold(hold, seen, at(minutes)).until
-    return until and (until - START) / MINUTE
-
-
-def overridden(hold):
-    annotations = {RELEASE_ANNOTATION: "true"}
-    return replace(hold, metadata=replace(hold.metadata, annotations=annotations))
 
 
 # --- phases -------------------------------------------------------------------------------------

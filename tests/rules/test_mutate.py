@@ -24,7 +24,8 @@ from rules.facts import (
     PoliciesLookup,
 )
 from rules.mutate import MUTATIONS, UNCHANGED, MutationPolicy, MutationRun
-from tests.cases import change, load_cases
+from tests.builders.mutation_inputs import EVICTION, REQUEST, request_without_uid, with_requesters
+from tests.cases import change
 from tests.rules.revising import (
     ANNOTATION,
     CRD,
@@ -40,9 +41,6 @@ from tests.rules.revising import (
     revised_pod,
 )
 
-BY_ID = {case.id: case for case in load_cases()}
-REQUEST = BY_ID["target-exists: a pod that runs"].object
-EVICTION = BY_ID["heartbeat-spacing: five seconds apart"].object
 POD: Json = {"metadata": {"name": "db-0", "labels": {"app": "db"}}, "spec": {"containers": []}}
 FAILOVER = ("db.acme.io/failover", 10000)
 DRAIN = ("mesh.example.com/drain", 5000)
@@ -102,10 +100,6 @@ def test_object_in_an_invalid_namespace_is_not_mutated(name: str, namespace: str
 # fill-target-uid
 
 
-def request_without_uid(**changes: Any) -> Json:
-    return change(REQUEST, changes.get("set", {}), changes.get("unset", ["spec.target.pod.uid"]))
-
-
 def test_missing_uid_is_filled_in_from_the_live_pod() -> None:
     document = request_without_uid()
     revision = revise(
@@ -162,14 +156,6 @@ def test_filling_in_a_uid_requires_the_pod_lookup() -> None:
 
 
 # trim-requesters
-
-
-def with_requesters(*intents: str) -> Json:
-    requesters = [
-        {"name": f"r{number}.acme.io/drain", "intent": intent, "x-unknown": number}
-        for number, intent in enumerate(intents)
-    ]
-    return change(EVICTION, {"status.requesters": requesters})
 
 
 def trimmed(document: Json, old: Json = EVICTION) -> list[int] | None:

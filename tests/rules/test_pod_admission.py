@@ -18,9 +18,9 @@ from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
 from rules.policies import ResponderPolicy
 from rules.rule import Enforcement
+from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import load_cases
 from tests.rules.revising import policy, request
-from tests.rules.test_reapplied import ADDED, FIRST, SECOND, annotated, with_field
 
 NOW = datetime(2026, 7, 1, tzinfo=UTC)
 GUARDS = ("response-budget", "managing-priority")

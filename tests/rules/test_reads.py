@@ -30,7 +30,7 @@ from rules.request import Operation, Request, ValidatedObject
 from rules.rule import Rule
 from tests.cases import load_cases
 from tests.differential.generator import Generator
-from tests.rules.test_cases import as_request as request_of_case
+from tests.rules.case_requests import as_request as request_of_case
 from tests.vectors import admission_vectors
 from tests.vectors import as_request as request_of_vector
 

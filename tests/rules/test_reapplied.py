@@ -9,27 +9,16 @@ from rules._rule_parts.patch import render
 from rules.evaluate import evaluate
 from rules.facts import NO_FACTS
 from rules.mutate import UNCHANGED, MutationPolicy
+from tests.builders.mutation_inputs import EVICTION, REQUEST, request_without_uid, with_requesters
+from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import change
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, CRD, NATIVE, facts, policy, request, revise
-from tests.rules.test_mutate import EVICTION, REQUEST, request_without_uid, with_requesters
 
-FIRST = {"name": "db.acme.io/failover", "priority": 10000}
-SECOND = {"name": "db.acme.io/backup", "priority": 9000}
-ADDED = ("mesh.acme.io/drain", 5000)
 MESH = facts(
     policy("other", ("x.io/y", 2000), podSelector={"matchLabels": {"a": "b"}}),
     policy("mesh", ADDED),
 )
-
-
-def annotated(*entries):
-    annotations = {"annotations": {ANNOTATION: json.dumps(entries)}} if entries else {}
-    return {"metadata": {"name": "db-0", **annotations}, "spec": {}}
-
-
-def with_field(*entries):
-    return {"metadata": {"name": "db-0"}, "spec": {"evictionResponders": list(entries)}}
 
 
 def created(manifest, mode, known=MESH, *, has_count=True):

@@ -9,8 +9,7 @@ from rules._drain.disruption.pdb_outlook import (
     needs_always_allow,
     recount,
 )
-from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
-from rules._drain.disruption.slots import EvictionCandidate, find_blocker, workload_of
+from rules._drain.disruption.slots import find_blocker, workload_of
 from rules._drain.node import NodeDrainState, node_drain_state
 from rules._lifecycle.delete_options import DeleteOptions, encode_options, requested_options
 from rules._lifecycle.request_metadata import (
@@ -23,27 +22,8 @@ from rules._lifecycle.request_metadata import (
 from rules._lifecycle.slot_requests import is_backing_off, refusal_count
 from rules._text.times import ZERO
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
-from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-
-DB = "db.acme.io/failover"
-
-
-def pod(name="db-0", responders=(DB,), workload="StatefulSet/db", *, draining=False, **changes):
-    facts = {name: changes.pop(name) for name in EvictionCandidate._fields if name in changes}
-    guarded = PodForPdbCheck("shop", {"app": "db"}, "Running", is_ready=True)._replace(**changes)
-    return EvictionCandidate(name, guarded, responders, workload, draining, **facts)
-
-
-def budget(healthy, desired, name="db", policy="", *, opt_in="", **status):
-    counts = {"currentHealthy": healthy, "desiredHealthy": desired, "expectedPods": 5}
-    counts |= {"disruptionsAllowed": max(healthy - desired, 0), "observedGeneration": 1}
-    spec = {"selector": {"matchLabels": {"app": "db"}}, "unhealthyPodEvictionPolicy": policy}
-    metadata = {"name": name, "namespace": "shop", "generation": 1}
-    metadata["annotations"] = {UNBLOCK_ANNOTATION: opt_in}
-    return decode_model(
-        DisruptionBudget, {"metadata": metadata, "spec": spec, "status": counts | status}
-    )
+from tests.builders.slot_candidates import DB, budget, pod
 
 
 @pytest.mark.parametrize(

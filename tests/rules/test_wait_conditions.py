@@ -11,7 +11,7 @@ from rules._drain.hold.record import Clocks
 from rules._drain.wait.condition import WaitingPod
 from rules.api import ResponderStatus
 from rules.policies import WAIT_RESPONDER, HttpGet
-from tests.rules.test_wait_planning import BUSY, CAP, MINUTE, START, policy
+from tests.builders.wait_policies import BUSY, CAP, MINUTE, START, policy
 
 ANNOTATED = {"whileAnnotated": True}
 UNTIL = {"until": {"httpGet": {"port": "admin", "path": "/safe"}}}

@@ -11,24 +11,15 @@ from rules._drain.hold.windows import next_open_time
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules._text.times import parse_time
 from rules.api import ResponderStatus
-from rules.decode import decode_model
 from rules.policies import (
     WAIT_RESPONDER,
     ClusterResponderPolicy,
     MaintenanceWindow,
     ResponderPolicy,
 )
+from tests.builders.wait_policies import BUSY, CAP, MINUTE, START, policy
 
-START = parse_time("2026-07-01T12:00:00Z")
-MINUTE = timedelta(minutes=1)
-CAP = 600 * MINUTE
-BUSY = {"matchLabels": {"busy": "true"}}
 IDLE = {"matchLabels": {"busy": "false"}}
-
-
-def policy(wait, kind=ResponderPolicy):
-    spec = {"podSelector": {}, "wait": {"atMost": "4h", **wait}}
-    return decode_model(kind, {"metadata": {"name": "ci"}, "spec": spec})
 
 
 def pod(*policies):

@@ -39,6 +39,8 @@ _STUCK: Final = {
     ],
 }
 _POLL_SECONDS: Final = 0.1
+NO_LEADER_ELECTION = ("--no-leader-elect", "--lease-namespace", NAMESPACE, "--surge")
+"""So that no controller waits for the Lease of a killed one."""
 
 
 class Scheduler:

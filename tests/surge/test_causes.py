@@ -20,15 +20,20 @@ from controller.surge.model import (
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.hold.limits import WaitDecision
 from rules.decode import decode_model
-from tests.surge.test_handover import break_pod, converge, surging
-from tests.surge.test_plan import PATIENCE, START, UNREADY, World
+from tests.fakes.surge_deployment import PATIENCE, START, UNREADY, World
+from tests.surge.planner_scenes import (
+    HELD,
+    MINUTE,
+    NO_ROOM,
+    REFUSED,
+    REVERTED,
+    after_failed_replacement,
+    break_pod,
+    converge,
+    surging,
+)
 
-MINUTE = timedelta(minutes=1)
-REFUSED = {"refusing_pdb": "web", "refused_since": START - MINUTE}
-HELD = {"hold": "a policy holds the pod"}
-NO_ROOM = ReplacementProblem(FailureReason.UNSCHEDULABLE, "Insufficient cpu")
 QUOTA = ReplacementProblem(FailureReason.NOT_CREATED, "exceeded quota")
-REVERTED = ReplacementProblem(FailureReason.AUTOSCALER, "gitops keeps reverting spec.replicas")
 ROLLOUT = "1 of 2 pods are new"
 
 
@@ -178,20 +183,6 @@ def test_surge_is_tried_only_once_for_a_pod_that_a_responder_took_out_of_service
     world.now += PATIENCE
     assert bool(converge(world).given_up) != is_ready
     assert set(world.pods) == {"web-2" if is_ready else "web-1"}
-
-
-def after_failed_replacement():
-    """Return a world whose surge is undone, but stored until its next attempt."""
-    world = World(1, autoscaler=Autoscaler(1, 3), turn_facts={"web-1": REFUSED})
-    world.ask("web-1")
-    converge(world)
-    assert (world.replicas, world.autoscaler) == (2, Autoscaler(2, 3))
-    world.facts["interference"] = REVERTED
-    converge(world)
-    del world.facts["interference"]
-    assert (world.replicas, world.autoscaler) == (1, Autoscaler(1, 3))
-    assert world.surge is not None
-    return world
 
 
 @pytest.mark.parametrize("minimum", [1, 2], ids=["replicas", "minReplicas"])

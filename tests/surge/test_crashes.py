@@ -11,6 +11,7 @@ import pytest
 from cluster.failures import Forbidden, NotFound, Unreachable
 from controller.surge.model import FailureReason
 from tests.fakes.surge_cluster import CrashError, Leader, World
+from tests.surge.reconciling import assert_no_trace
 
 WRITES = 7
 """The writes of one pod's replacement: state, mark, replicas; state, replicas; state.
@@ -18,14 +19,6 @@ WRITES = 7
 This is one more than their number, for the case without a crash.
 """
 MANY = 100
-
-
-def assert_no_trace(world: World) -> None:
-    """Assert that the surge has left no trace."""
-    assert world.left() == []
-    assert {name: world.replicas(name) for name in world.users} == world.users
-    assert {name: world.ready(name) for name in world.users} == world.users
-    assert world.least == world.users
 
 
 @pytest.mark.parametrize("is_made", [False, True], ids=["before", "after"])

@@ -39,13 +39,11 @@ from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
 from tests.fakes.programs.metrics_server import autoscale
 from tests.gate.scene import controlled
-from tests.surge.bed import MEMORY, Shop, surging
+from tests.surge.bed import MEMORY, NO_LEADER_ELECTION, Shop, surging
 from tools.generate.rendering import NAMESPACE
 
 pytestmark = pytest.mark.e2e
 MANY = 20
-NO_LEADER_ELECTION = ("--no-leader-elect", "--lease-namespace", NAMESPACE, "--surge")
-"""So that no controller waits for the Lease of a killed one."""
 
 
 @pytest.fixture(scope="module")

@@ -16,9 +16,8 @@ from tests.fakes.programs.metrics_server import (
     serve_metrics,
 )
 from tests.gate.scene import controlled, gated
-from tests.surge.bed import VALUES
-from tests.surge.test_e2e_failures import NO_LEADER_ELECTION
-from tests.surge.test_e2e_handover import UNSCHEDULED, Scene
+from tests.surge.bed import NO_LEADER_ELECTION, VALUES
+from tests.surge.handover_scene import UNSCHEDULED, Scene
 from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e

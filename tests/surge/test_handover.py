@@ -8,28 +8,8 @@ import pytest
 from controller.surge.model import FailureReason, ReplacementProblem, TopologySpread
 from controller.surge.store import StoredSurge
 from rules.decode import read
-from tests.surge.test_plan import UNREADY, World
-
-
-def break_pod(world, name, trouble=UNREADY):
-    world.pods[name] = world.pods[name]._replace(is_available=False, trouble=trouble)
-
-
-def surging(replicas, *pods, max_surge=1):
-    world = World(replicas, max_surge)
-    world.ask(*pods)
-    world.settle()
-    world.fill()
-    return world
-
-
-def converge(world, *, ready=False):
-    for _ in range(12):
-        world.settle()
-        world.fill()
-        if ready:
-            world.make_ready()
-    return world.settle()
+from tests.fakes.surge_deployment import World
+from tests.surge.planner_scenes import break_pod, converge, surging
 
 
 @pytest.mark.parametrize("seed", range(200))

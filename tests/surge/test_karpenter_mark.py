@@ -18,7 +18,7 @@ from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from rules._text.times import format_time
 from rules.api import EvictionRequest, ObjectMeta
 from tests.fakes.surge_cluster import NAMESPACE, CrashError, Leader, World
-from tests.surge.test_reconciler import start_turn
+from tests.surge.reconciling import start_turn
 
 START = datetime(2026, 7, 1, 11, tzinfo=UTC)
 NOW = START + timedelta(hours=1)

@@ -2,7 +2,7 @@
 
 from controller.surge._pdbs import PdbMargin, violated_pdb
 from controller.surge.model import FIRST_TO_GO, ReplacementPhase
-from tests.surge.test_handover import converge, surging
+from tests.surge.planner_scenes import converge, surging
 
 
 def test_violated_pdb_blocks_only_the_removal_of_its_own_pods():

@@ -17,7 +17,7 @@ from controller.surge.responder import SdkEvictionClient
 from controller.surge.store import SurgeStore
 from rules.policies import SURGE_RESPONDER
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
-from tests.surge.test_reconciler import start_turn
+from tests.surge.reconciling import start_turn
 
 OLD, NEW = "web-rs-1", "web-rs-2"
 READY = [{"type": "Ready", "status": "True"}]

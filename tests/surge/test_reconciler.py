@@ -1,6 +1,5 @@
 """What the reconciler adds to a plan: heartbeats, remembered failures and passing rejections."""
 
-import asyncio
 import json
 import subprocess
 import sys
@@ -16,17 +15,10 @@ from controller.surge.store import SurgeStore
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
+from tests.surge.reconciling import start_turn
 from tools.generate.chart_values import DEFAULTS
 
 PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
-
-
-async def start_turn(leader, pod="web-rs-1"):
-    leader._wanted = (pod,)
-    await leader.reconciler.run_responder()
-    await leader.work()
-    await asyncio.sleep(0)
-    return leader.turns[pod]
 
 
 async def test_surge_sends_heartbeats_while_a_policy_holds_the_pod():

@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from controller.surge.model import FailureReason, ReplacementProblem, Replica
-from tests.surge.test_handover import break_pod, converge
-from tests.surge.test_plan import PATIENCE, UNREADY, World
+from tests.fakes.surge_deployment import PATIENCE, UNREADY, World
+from tests.surge.planner_scenes import break_pod, converge
 
 OLD, REPLACEMENT, OF_ROLLOUT = "web-1", "web-2", "bad-1"
 PAUSED = ReplacementProblem(FailureReason.UNSUPPORTED, "Deployment web is paused")

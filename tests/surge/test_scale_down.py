@@ -10,9 +10,9 @@ from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
 from controller.surge.model import Autoscaler, SetReplicas
 from tests.fakes import surge_cluster as api
-from tests.surge.test_handover import break_pod, converge, surging
-from tests.surge.test_plan import PATIENCE, World
-from tests.surge.test_reconciler import start_turn
+from tests.fakes.surge_deployment import PATIENCE, World
+from tests.surge.planner_scenes import break_pod, converge, surging
+from tests.surge.reconciling import start_turn
 
 
 def test_old_pod_stays_without_a_timeout_while_the_pdb_needs_it():

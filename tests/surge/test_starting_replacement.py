@@ -5,9 +5,8 @@ import random
 import pytest
 
 from controller.surge.model import Autoscaler, FailureReason, ReplacementProblem, TopologySpread
-from tests.surge.test_causes import HELD, NO_ROOM, REFUSED
-from tests.surge.test_handover import break_pod, converge, surging
-from tests.surge.test_plan import PATIENCE, UNREADY, World
+from tests.fakes.surge_deployment import PATIENCE, UNREADY, World
+from tests.surge.planner_scenes import HELD, NO_ROOM, REFUSED, break_pod, converge, surging
 
 CRASHING = ReplacementProblem(FailureReason.NOT_READY, "CrashLoopBackOff")
 

@@ -9,9 +9,9 @@ from controller.eviction.planning._policy_responders import policy_responders
 from controller.wait._turns import WorkloadTurn
 from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from tests.rules.test_availability import KEEP, WEB
-from tests.rules.test_holds import policy
-from tests.wait.test_probe_turns import at
+from tests.builders.availability_holds import KEEP, WEB
+from tests.builders.holds import policy
+from tests.wait.times import at
 
 
 def workload(names, unavailable="", missing=0, new=""):

@@ -7,13 +7,10 @@ import pytest
 
 from controller.wait._turns import WorkloadState, WorkloadTurn
 from rules._drain.hold.record import PROBE_LIFETIME
-from tests.rules.test_wait_planning import START
+from tests.builders.wait_policies import START
+from tests.wait.times import at
 
 ALL = WorkloadState(frozenset("abc"), ready=3)
-
-
-def at(seconds):
-    return START + timedelta(seconds=seconds)
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from rules._lifecycle.controller_failure import controller_failure
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER
-from tests.autoscaler.test_add_on import JOB, RUNNER, in_virtual_time, usher
+from tests.autoscaler.simulated import JOB, RUNNER, in_virtual_time, usher
 from tests.builders.served_objects import target_of
 from tests.controller.program import states
 from tests.fakes.hold_cluster import HoldWorld, NodeLink

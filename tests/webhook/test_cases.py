@@ -1,62 +1,18 @@
 """Every case of ``tests/cases`` over HTTP: verdict, causes, warnings and audit annotations."""
 
 import json
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 import pytest
 
 from rules._drain.warnings.policies import EFFECTIVE_POLICY
 from rules.catalog import RULES
-from rules.facts import LivePod, Permission, PodLookup
-from rules.request import User
 from rules.rule import DenialReason
+from tests.builders.case_reviews import review
 from tests.builders.reviews import UID
 from tests.cases import Case, load_cases
-from tests.webhook.running import Running, TimeSource, running
-from webhook.review import resource_plural
-
-
-def review(case: Case) -> dict[str, Any]:
-    """The AdmissionReview with which an API server would ask about ``case``."""
-    group, _, version = case.object["apiVersion"].rpartition("/")
-    kind = case.object["kind"]
-    named = {"group": group, "version": version}
-    return {
-        "apiVersion": "admission.k8s.io/v1",
-        "kind": "AdmissionReview",
-        "request": {
-            "uid": UID,
-            "kind": {**named, "kind": kind},
-            "resource": {**named, "resource": resource_plural(kind)},
-            "subResource": case.subresource,
-            "operation": case.operation,
-            "name": case.object["metadata"].get("name", ""),
-            "namespace": "default",
-            "userInfo": {"username": case.user.name, "groups": list(case.user.groups)},
-            "object": None if case.operation == "DELETE" else case.object,
-            "oldObject": case.old_object,
-            "options": None,
-        },
-    }
-
-
-class CaseCluster(TimeSource):
-    """Answers as ``case`` says."""
-
-    case: Case
-
-    async def has_permission(self, user: User, permission: Permission, name: str) -> bool:
-        assert (user.name, user.groups) == (self.case.user.name, self.case.user.groups)
-        return bool(self.case.fact(permission._replace(names=(name,))))
-
-    async def find_pod(self, lookup: PodLookup) -> LivePod | None:
-        answer = self.case.fact(lookup)
-        return answer if isinstance(answer, LivePod) else None
-
-    async def list_pods(self, namespace: str) -> Mapping[str, str]:
-        assert namespace == "default"
-        return {pod.uid: name for name, pod in self.case.live_pods.items()}
+from tests.fakes.case_lookups import CaseCluster
+from tests.webhook.running import Running, running
 
 
 @pytest.fixture(scope="module")

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from tests.builders.reviews import creation, encoded, heartbeat
+from tests.fakes.guard_lookups import FakeCluster
 from tests.patience import PATIENCE
 from tests.webhook.running import HOST, JSON, Running, answer, eventually, head, running
 from tests.webhook.served import served
-from tests.webhook.test_guard_lookups import FakeCluster
 
 _MAX_IDLE_CONNECTIONS = 2
 

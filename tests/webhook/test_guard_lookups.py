@@ -1,10 +1,8 @@
 """The guards' cluster lookups: which are made, which are cached, and what happens if they fail."""
 
-import asyncio
 import io
 import json
-import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,50 +11,21 @@ from typing import Any
 import pytest
 
 from rules.evaluate import Policy
-from rules.facts import LivePod, Permission, PodLookup
+from rules.facts import LivePod
 from rules.request import User
 from rules.rule import Enforcement
-from tests.builders.reviews import POD_UID, creation, encoded, eviction, heartbeat, review
-from tests.webhook.running import JSON, Running, TimeSource, answers, eventually, head, running
-
-RESPONDER = "system:serviceaccount:acme:db"
-
-
-class FakeCluster(TimeSource):
-    """Answers from attributes, and notes what it was asked."""
-
-    def __init__(self) -> None:
-        self.granted: set[str] = set()
-        self.pods: dict[str, LivePod] = {}
-        self.reviews: list[str] = []
-        self.lookups: list[str] = []
-        self.lists: list[str] = []
-        self.users: list[User] = []
-        self.broken = False
-        self.answering = threading.Event()
-        self.answering.set()
-
-    async def has_permission(self, user: User, permission: Permission, name: str) -> bool:
-        self.reviews.append(f"{permission.verb} {name}")
-        self.users.append(user)
-        await self._come()
-        return name in self.granted
-
-    async def find_pod(self, lookup: PodLookup) -> LivePod | None:
-        self.lookups.append(lookup.name)
-        await self._come()
-        return self.pods.get(lookup.name)
-
-    async def list_pods(self, namespace: str) -> Mapping[str, str]:
-        self.lists.append(namespace)
-        await self._come()
-        return {pod.uid: name for name, pod in self.pods.items()}
-
-    async def _come(self) -> None:
-        while not self.answering.is_set():  # noqa: ASYNC110 - another thread sets it
-            await asyncio.sleep(0.01)
-        if self.broken:
-            raise ConnectionError("connection refused")
+from tests.builders.reviews import (
+    POD_UID,
+    RESPONDER,
+    by,
+    creation,
+    encoded,
+    eviction,
+    heartbeat,
+    review,
+)
+from tests.fakes.guard_lookups import FakeCluster
+from tests.webhook.running import JSON, Running, answers, eventually, head, running
 
 
 @pytest.fixture
@@ -68,11 +37,6 @@ def cluster() -> FakeCluster:
 def site(tmp_path: Path, cluster: FakeCluster) -> Iterator[Running]:
     with running(tmp_path, cluster=cluster) as site:
         yield site
-
-
-def by(name: str, document: Any, *groups: str) -> Any:
-    document["request"]["userInfo"] = {"username": name, "groups": list(groups)}
-    return document
 
 
 def ended() -> Any:

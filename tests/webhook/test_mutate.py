@@ -14,6 +14,7 @@ import pytest
 from rules._rule_parts.mutation import ApiMode
 from rules.facts import LivePod, Permission, PodLookup
 from rules.request import User
+from tests.builders.malformed_reviews import BAD_BODIES
 from tests.builders.reviews import (
     POD_UID,
     UID,
@@ -28,7 +29,6 @@ from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, policy
 from tests.webhook.mutation import Mutator
 from tests.webhook.running import Answer, Running, TimeSource, running
-from tests.webhook.test_malformed_requests import BAD_BODIES
 
 POD = ("", "v1", "Pod")
 EVICTION = ("lifecycle.k8s.io", "v1alpha1", "Eviction")

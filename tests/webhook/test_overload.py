@@ -9,9 +9,9 @@ from typing import Final
 
 import pytest
 
-from tests.builders.reviews import encoded, heartbeat, review
+from tests.builders.reviews import RESPONDER, by, encoded, heartbeat, review
+from tests.fakes.guard_lookups import FakeCluster
 from tests.webhook.running import Running, eventually, running
-from tests.webhook.test_guard_lookups import RESPONDER, FakeCluster, by
 
 _CONCURRENCY: Final = 8
 _BURST: Final = 60

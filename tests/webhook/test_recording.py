@@ -11,13 +11,13 @@ from aiohttp import web
 
 from rules._text.times import format_time
 from rules.facts import NO_FACTS
+from tests.builders.case_reviews import review as review_of
 from tests.builders.reviews import NOW, creation, encoded, pod, review
 from tests.cases import load_cases
 from tests.cli.conftest import Usher
 from tests.cli.conftest import usher as usher  # noqa: PLC0414 - a fixture
+from tests.fakes.case_lookups import CaseCluster
 from tests.webhook.running import eventually, running
-from tests.webhook.test_cases import CaseCluster
-from tests.webhook.test_cases import review as review_of
 from webhook.metrics import WebhookMetrics
 from webhook.recording.entry import RequestAndResponse, encode_entry
 from webhook.recording.recorder import Recorder, append

@@ -4,8 +4,8 @@ import pytest
 
 from cli._forecast.report.building import build_report
 from cli.status.leadership import Leadership
-from tests.cli.check.test_hangs import deployment
-from tests.cli.check.test_outages import unready
+from tests.builders.forecast_objects import deployment
+from tests.cli.check.scenes.outages import unready
 from tools.generate.check_scene import cluster, node, pdb, pod, policy
 from tools.generate.status_scene import LEASE
 

@@ -15,7 +15,7 @@ from rules._admission.prediction import describe_pod_admission
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
 from rules.rule import Enforcement
-from tests.cli.check.test_report import printed
+from tests.cli.check.printing import printed
 from tools.generate.check_scene import cluster, node, pdb, pod, policy
 
 WEB, DB, JOB = "shop/Deployment/web", "shop/StatefulSet/db", "shop/Job/export"

@@ -14,7 +14,7 @@ from cluster.failures import Gone
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool
-from tests.cli.check.test_e2e_permissions import account, chart_role, kubeconfig_of
+from tests.cli.check.users import account, chart_role, kubeconfig_of
 from tests.controller.rights import STRANGER
 from tests.e2e import rbac
 from tests.e2e.waiting import eventually

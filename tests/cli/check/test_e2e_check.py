@@ -12,10 +12,10 @@ import pytest
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
+from tests.cli.check.users import run
 from tests.controller.program import reasons
 from tests.controller.rights import ONCALL, STRANGER
 from tests.e2e import rbac
-from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND
 from tests.gate.tools import KubectlDrain
@@ -129,12 +129,6 @@ PLANTED = {
     ),
 }
 CASES = HEALTHY | PLANTED
-
-
-def run(cluster, *arguments, identity="admin"):
-    kubeconfig = str(cluster.plane.kubeconfig(identity))
-    command = [*usher_command(), *arguments, "--kubeconfig", kubeconfig]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
 def build(cluster, cases):

@@ -9,7 +9,7 @@ from cli._forecast.objects.hold_storage import REQUEST_COUNT
 from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Bed, Workload, serving, without_usher
 from tests.cli.check.pools import Pool
-from tests.cli.check.test_e2e_check import run
+from tests.cli.check.users import run
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.operators import owner

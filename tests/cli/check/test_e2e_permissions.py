@@ -9,13 +9,13 @@ import pytest
 import yaml
 
 from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER
+from tests.builders.node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
 from tests.cli.check.bed import Workload, installed, without_usher
 from tests.cli.check.pools import Pool, node_terms
-from tests.cli.check.test_node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
+from tests.cli.check.users import account, chart_role, kubeconfig_of
 from tests.e2e import rbac
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST
-from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
 
@@ -80,11 +80,6 @@ def scene(cluster):
     return pool
 
 
-def chart_role(name):
-    (role,) = (each for each in render({}).all("ClusterRole") if each["metadata"]["name"] == name)
-    return role["rules"]
-
-
 def example_role(name):
     return next(yaml.safe_load_all((EXAMPLES / name).read_text()))["rules"]
 
@@ -96,21 +91,6 @@ def single_permissions(rules):
         for resource in rule["resources"]
         for verb in rule["verbs"]
     ]
-
-
-def kubeconfig_of(cluster, user):
-    document = json.loads(cluster.plane.kubeconfig().read_text())
-    accounts = "/api/v1/namespaces/default/serviceaccounts"
-    assert cluster.api("POST", accounts, {"metadata": {"name": user}}).ok
-    answer = cluster.api("POST", f"{accounts}/{user}/token", {"spec": {}})
-    document["users"][0]["user"] = {"token": answer.body["status"]["token"]}
-    path = cluster.plane.folder / f"{user}.kubeconfig"
-    path.write_text(json.dumps(document))
-    return path
-
-
-def account(user):
-    return f"system:serviceaccount:default:{user}"
 
 
 @pytest.mark.exhaustive  # the other tests here, and drain/test_e2e_permissions.py, use the roles

@@ -29,7 +29,7 @@ from tests.cli.check.pools import (
     is_ready,
     node_terms,
 )
-from tests.cli.check.test_e2e_check import run
+from tests.cli.check.users import run
 from tests.controller.program import now_timestamp, states
 from tests.e2e.times import shifted
 from tests.e2e.waiting import eventually

@@ -2,42 +2,31 @@
 
 import pytest
 
-from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.report.building import build_report
 from cli.status._remaining import remaining_pods
-from cluster._registration.webhooks import Webhook
-from controller.surge.deployments import AutoscalerObject, DeploymentObject
+from controller.surge.deployments import AutoscalerObject
 from rules._drain.node import Node
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
+from tests.builders.forecast_objects import (
+    deployment,
+    disk,
+    pod_webhook,
+    unready,
+    unschedulable,
+    with_counts,
+    with_unready_pod,
+)
 from tests.builders.realistic_cluster import claim
-from tests.cli.check.test_operators import UNCERTAIN, last_line, unschedulable, with_counts
-from tests.cli.check.test_replacements import verdict, with_status
+from tests.cli.check.printing import UNCERTAIN, last_line
+from tests.cli.check.scenes.hangs import DB, GUARD, NODES, WEB
+from tests.cli.check.scenes.replacements import verdict
 from tools.generate.check_scene import WEBHOOKS, ZONE, cluster, node, pdb, pod, service, volume
 from tools.generate.status_scene import before
 
-WEB, DB, GUARD = "shop/Deployment/web", "shop/StatefulSet/db", "shop/Deployment/guard"
-NODES = (node("node-1"), node("node-2"))
 GPU = "example.com/gpu"
 FITS = ("evicted", [])
-
-
-def unready(one):
-    return with_status(one, conditions=())
-
-
-def with_unready_pod(budget):
-    status = budget.status
-    healthy, allowed = status.current_healthy - 1, max(status.disruptions_allowed - 1, 0)
-    return with_counts(budget, current_healthy=healthy, disruptions_allowed=allowed)
-
-
-def pod_webhook(**fields):
-    rule = {"operations": ["CREATE"], "apiGroups": [""], "resources": ["pods"]}
-    service = {"service": {"namespace": "shop", "name": "guard"}}
-    document = {"name": "guard.acme.io", "failurePolicy": "Fail", "rules": [rule]}
-    return decode_model(Webhook, document | {"clientConfig": service} | fields)
 
 
 def guarded(*objects, nodes=("node-1",), **fields):
@@ -179,19 +168,10 @@ def test_remedy_for_a_zonal_volume_does_not_advise_relaxing_a_constraint():
     assert build_report(state, ["node-1"]).problems[0].remedy == "add a node that fits"
 
 
-def deployment(status=None, **spec):
-    document = {"metadata": {"name": "web", "namespace": "shop"}, "spec": spec}
-    return {"deployments": [decode_model(DeploymentObject, document | {"status": status or {}})]}
-
-
 def autoscaler(maximum):
     spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": maximum}
     document = {"metadata": {"name": "web", "namespace": "shop"}, "spec": spec}
     return {"autoscalers": [decode_model(AutoscalerObject, document)]}
-
-
-def disk(mode, **source):
-    return {"volumes": {("shop", "data"): PersistentVolume(spec={"accessModes": [mode], **source})}}
 
 
 QUOTA = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}

@@ -3,7 +3,6 @@
 from datetime import timedelta
 
 import pytest
-import yaml
 
 from cli._forecast.objects.autoscalers import (
     NodeAutoscalers,
@@ -15,38 +14,21 @@ from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
 from controller.surge.deployments import DeploymentObject
 from rules.decode import decode_model
+from tests.builders.forecast_objects import needs, sized
+from tests.builders.node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.pools import node_affinity, node_terms
-from tests.cli.check.test_outages import KEEP
-from tests.cli.check.test_room import API, WEB, messages, needs, sized
+from tests.cli.check.scenes.outages import KEEP
+from tests.cli.check.scenes.room import API, WEB, messages
 from tools.generate.check_scene import HOSTNAME, ZONE, apart, cluster, pdb, pod, policy, volume
 from tools.generate.status_scene import NOW
 
-IN_POOL = {"karpenter.sh/nodepool": "main"}
 PORT = {"containers": [{"ports": [{"hostPort": 80}]}]}
-READY = {"conditions": [{"type": "Ready", "status": "True"}]}
 MIG = "https://www.googleapis.com/compute/v1/projects/p/zones/z/instanceGroups/gke-c-main-1a2b-grp"
-
-
-def node_pool(status=READY, metadata=None, **spec):
-    used = {"resources": {"cpu": "4", "nodes": "1"}}
-    return {"metadata": {"name": "main"} | (metadata or {}), "spec": spec, "status": used | status}
 
 
 def karpenter(*pools):
     return NodeAutoscalers([decode_model(NodePool, each) for each in pools])
-
-
-def node_group(name, size, max_size, scale_up="NoActivity"):
-    counts = {"nodeCounts": {"registered": {"total": size, "ready": size}}}
-    health = {"status": "Healthy", "cloudProviderTarget": size, "maxSize": max_size, **counts}
-    return {"name": name, "health": health, "scaleUp": {"status": scale_up}}
-
-
-def autoscaler_status(time, *groups, health="Healthy"):
-    written = f"{time:%Y-%m-%d %H:%M:%S}.123456789 +0000 UTC"
-    status = {"autoscalerStatus": "Running", "clusterWide": {"health": {"status": health}}}
-    return yaml.safe_dump(status | {"time": written, "nodeGroups": groups})
 
 
 def check(autoscalers, *objects, old=None, **changes):

@@ -6,15 +6,14 @@ from msgspec import structs
 
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.report.building import build_report
-from cli._forecast.report.text import render
 from cli.status._remaining import remaining_pods
 from cluster._registration.webhooks import Webhook, WebhookRule
 from rules._drain.node import Node
-from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector, ResponderPolicy
+from tests.builders.forecast_objects import unschedulable, with_counts, with_status
 from tests.builders.realistic_cluster import CNPG, EVICTIONS, LONGHORN, custom_pod, owned
-from tests.cli.check.test_replacements import with_status
+from tests.cli.check.printing import UNCERTAIN, last_line
 from tools import ROOT
 from tools.generate.check_scene import HOSTNAME, WEBHOOKS, cluster, node, pdb, pod
 from tools.generate.status_scene import FAILOVER, before
@@ -26,11 +25,6 @@ ACME = "acme.io/v1"
 CNPG_PDB = owned(CLOSED, CNPG, "Cluster", "db")
 SPILO = {"app": "db", "application": "spilo"}
 PDB_EDITS = ("minAvailable", "maxUnavailable", "AlwaysAllow", "annotate", "replace the PDB")
-UNCERTAIN = "Nothing to fix, but the check cannot rule out a hang."
-
-
-def last_line(report):
-    return render(report).plain.splitlines()[-1]
 
 
 @pytest.mark.parametrize(
@@ -120,12 +114,6 @@ def instance(number, role, *responders):
     labels |= {"app": "db"} if role == "primary" else {}
     owner = {"apiVersion": CNPG, "kind": "Cluster", "name": "db", "controller": True}
     return pod(POSTGRES, number, *responders, labels=labels, ownerReferences=[owner])
-
-
-def unschedulable(one, message="0/2 nodes are available"):
-    condition = Condition(type="PodScheduled", reason="Unschedulable", message=message)
-    one = structs.replace(one, spec=structs.replace(one.spec, node_name=""))
-    return with_status(one, phase="Pending", conditions=(condition,))
 
 
 STANDBY = instance(1, "replica")
@@ -248,10 +236,6 @@ def test_cloudnativepg_policy_is_recommended_until_one_covers_the_switchover():
     assert is_recommended(STANDBY, shipped("[primary]"))
     assert not is_recommended(STANDBY, shipped("[primary, unhealthy]"))
     assert not is_recommended()
-
-
-def with_counts(budget, **counts):
-    return structs.replace(budget, status=structs.replace(budget.status, **counts))
 
 
 @pytest.mark.parametrize("expected", [2, 3], ids=["third pod not created", "all pods exist"])

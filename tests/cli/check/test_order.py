@@ -11,9 +11,9 @@ from cli._forecast.preflight.predicted_protection import with_workload_sizes
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model
-from tests.cli.check.test_hangs import deployment
-from tests.cli.check.test_outages import DB, DNS, KEEP, NODES, WEB, pair, remedies, unready
-from tests.cli.check.test_platforms import CRITICAL, EKS, GKE, KARPENTER, findings
+from tests.builders.forecast_objects import deployment
+from tests.cli.check.scenes.outages import DB, DNS, KEEP, NODES, WEB, pair, remedies, unready
+from tests.cli.check.scenes.platforms import CRITICAL, EKS, GKE, KARPENTER, findings
 from tools.generate.check_scene import HOSTNAME, cluster, node, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER
 

@@ -4,7 +4,6 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
-from msgspec import structs
 
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
@@ -12,31 +11,15 @@ from cluster._registration.probe import GateAnswer, Probe
 from cluster._upstream import UpstreamState
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER
-from tests.cli.check.test_hangs import deployment
-from tests.cli.check.test_report import printed
-from tools.generate.check_scene import WEBHOOKS, cluster, node, pdb, pod, policy
-
-WEB, DB, DNS = "shop/Deployment/web", "shop/StatefulSet/db", "kube-system/Deployment/dns"
-KEEP = {"atMost": "10m", "keepAvailable": True}
-NODES = (node("node-1"), node("node-2"), node("node-3"))
-POOL = ("node-1", "node-2")
-
-
-def pair(workload, second="node-2"):
-    return pod(workload, 0), pod(workload, 1, node=second)
-
-
-def unready(ready):
-    return structs.replace(ready, status=structs.replace(ready.status, conditions=()))
+from tests.builders.forecast_objects import deployment
+from tests.cli.check.printing import printed
+from tests.cli.check.scenes.outages import DB, DNS, KEEP, NODES, WEB, pair, remedies, unready
+from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
 
 
 def with_settings(state, **changes):
     settings = state.context.settings._replace(**changes)
     return replace(state, context=replace(state.context, settings=settings))
-
-
-def remedies(state, nodes=POOL):
-    return [each["remedy"] for each in report_json(build_report(state, nodes))["outages"]]
 
 
 @pytest.mark.parametrize(

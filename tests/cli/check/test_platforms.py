@@ -2,56 +2,33 @@
 
 import re
 from dataclasses import replace
-from datetime import timedelta
 
 import pytest
 
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
-from cli.status.leadership import read_leader_status
 from rules._drain.hold.record import EvictionHold, HoldStatus, Phase
-from rules._drain.node import Node
-from rules.decode import decode_model
+from tests.cli.check.scenes.platforms import CRITICAL, EKS, GKE, KARPENTER, findings, node, report
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.platforms import current_tables, with_table
-from tools.generate.status_scene import FAILOVER, LEASE, NOW, lease
+from tools.generate.status_scene import FAILOVER, NOW
 
 JOB, DNS, AGENT = "ci/Job/train", "ci/Deployment/dns", "ci/DaemonSet/agent"
 DB = "shop/StatefulSet/db"
 GRACE = {"terminationGracePeriodSeconds": 30}
-CRITICAL = {"priorityClassName": "system-cluster-critical"}
-EKS = {"labels": {"eks.amazonaws.com/nodegroup": "a"}}
-GKE = {"labels": {"cloud.google.com/gke-nodepool": "a"}}
 AKS = {"labels": {"kubernetes.azure.com/agentpool": "a"}}
 GARDENER = {"labels": {"node.gardener.cloud/machine-name": "a"}}
 TALOS = {"os_image": "Talos (v1.13.4)"}
 KOPS = {"labels": {"kops.k8s.io/instancegroup": "a"}}
 CLUSTER_API = {"annotations": {"cluster.x-k8s.io/machine": "a"}}
-KARPENTER = {"labels": {"karpenter.sh/nodepool": "a"}}
 AUTO_MODE = {"labels": {**KARPENTER["labels"], "eks.amazonaws.com/compute-type": "auto"}}
 RANCHER = CLUSTER_API | {"labels": {"rke.cattle.io/machine": "a"}}
 OPENSHIFT = {"annotations": {"machineconfiguration.openshift.io/currentConfig": "rendered-a"}}
 
 
-def node(name="node-1", os_image="Debian GNU/Linux 13 (trixie)", **metadata):
-    status = {"nodeInfo": {"osImage": os_image}}
-    return decode_model(Node, {"metadata": {"name": name, **metadata}, "status": status})
-
-
 def holds(workload, at_most):
     return policy(workload, wait={"atMost": at_most})
-
-
-def report(platform, *objects, limit=None, wait_limit="24h"):
-    leadership = read_leader_status(LEASE, lease(**{"usher.dev/wait-limit": wait_limit}), NOW)
-    state = cluster(node(**platform), node("spare"), *objects, leadership=leadership)
-    return build_report(state, limit=limit and timedelta(seconds=limit))
-
-
-def findings(*arguments, **options):
-    found = report(*arguments, **options)
-    return [each for each in (*found.problems, *found.notes) if each.name != "daemon-set-pod"]
 
 
 def names(*arguments, **options):

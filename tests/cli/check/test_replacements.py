@@ -1,14 +1,15 @@
 """Replacements that fit no node, without a cluster. test_e2e_random.py asks the real scheduler."""
 
 import pytest
-from msgspec import structs
 
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.workloads import volumes_by_claim
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
+from tests.builders.forecast_objects import with_status
 from tests.builders.realistic_cluster import LONGHORN, claim, custom_pod
+from tests.cli.check.scenes.replacements import DB, OTHER, WEB, verdict
 from tools.generate.check_scene import (
     HOSTNAME,
     REQUIRED,
@@ -23,7 +24,6 @@ from tools.generate.check_scene import (
 )
 from tools.generate.status_scene import FAILOVER, before
 
-WEB, DB, OTHER = "shop/Deployment/web", "shop/StatefulSet/db", "other/Deployment/proxy"
 OLD = node("node-1", {"disk": "ssd", "cores": "8", ZONE: "a"})
 GPU = {"key": "gpu", "value": "a100", "effect": "NoSchedule"}
 CLAIM = {"volumes": [{"persistentVolumeClaim": {"claimName": "data"}}]}
@@ -47,12 +47,6 @@ def affinity(*lists, **kind):
 
 def port(number=80, **more):
     return {"containers": [{"ports": [{"hostPort": number, **more}]}]}
-
-
-def verdict(*objects, nodes=("node-1",), workload=WEB, **changes):
-    report = build_report(cluster(*objects, **changes), nodes)
-    (found,) = (each for each in report.workloads if f"{each.namespace}/{each.name}" == workload)
-    return found.outcome, [each.name for each in report.problems + report.notes]
 
 
 @pytest.mark.parametrize(
@@ -388,10 +382,6 @@ def test_per_node_pod_of_a_custom_controller_is_not_reported():
     assert problems(custom_pod("a/DaemonSet/logs", "apps.kruise.io/v1alpha1", **pinned(0))) == []
     assert problems(custom_pod("a/InstanceManager/im", LONGHORN, **pinned(0))) == []
     assert problems(pod("a/Deployment/rook-ceph-exporter", **pinned(0))) == []
-
-
-def with_status(one, **status):
-    return structs.replace(one, status=structs.replace(one.status, **status))
 
 
 def test_unready_pod_does_not_count_against_the_allowed_disruptions():

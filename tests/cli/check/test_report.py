@@ -3,21 +3,19 @@
 import json
 from dataclasses import replace
 from datetime import timedelta
-from io import StringIO
 
 import pytest
-from rich.console import Console
 
 from cli._forecast.objects.settings import ControllerSettings
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
-from cli._forecast.report.text import render
 from cli.status.leadership import Leadership, read_leader_status
 from cluster._registration.probe import GateAnswer, Probe, read_gate_answer
 from cluster._registration.webhooks import Webhook
 from cluster.controller_lease import PAUSED
 from rules.api import MIRROR_ANNOTATION
 from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
+from tests.cli.check.printing import printed
 from tests.examples.shell import page
 from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, lease
@@ -36,12 +34,6 @@ def names(state, *arguments):
 
 def notes(state, *arguments):
     return [note.name for note in build_report(state, *arguments).notes]
-
-
-def printed(report, width=80, **options):
-    file = StringIO()
-    Console(file=file, width=width, soft_wrap=True).print(render(report, width, **options))
-    return file.getvalue()
 
 
 def leader(**arguments):

@@ -3,36 +3,15 @@
 import random
 
 import pytest
-from msgspec import structs
 
 from cli._forecast.report.building import build_report
-from tests.cli.check.test_outages import KEEP
-from tests.cli.check.test_report import printed
-from tools.generate.check_scene import ZONE, apart, cluster, node, pdb, pod, policy
+from tests.builders.forecast_objects import needs, sized
+from tests.cli.check.printing import printed
+from tests.cli.check.scenes.outages import KEEP
+from tests.cli.check.scenes.room import API, DISK, GPU, OTHER, PAGES, WEB, drained, messages
+from tools.generate.check_scene import ZONE, apart, cluster, pdb, pod, policy
 
-WEB, API, OTHER = (f"shop/Deployment/{name}" for name in ("web", "api", "other"))
-GPU, DISK, PAGES = "acme.io/gpu", "ephemeral-storage", "hugepages-2Mi"
 SIDECAR = {"restartPolicy": "Always", "resources": {"requests": {"cpu": "1"}}}
-
-
-def sized(name, cpu="4", labels=None, allocatable=None, **spec):
-    found = node(name, labels, **spec)
-    resources = {"cpu": cpu, "memory": "16Gi", "pods": "110"} | (allocatable or {})
-    return structs.replace(found, status=structs.replace(found.status, allocatable=resources))
-
-
-def needs(cpu="1", more=None, **spec):
-    amounts = {"cpu": cpu} | (more or {})
-    return {"containers": [{"resources": {"requests": amounts, "limits": amounts}}], **spec}
-
-
-def messages(report, name):
-    found = (each for each in report.problems + report.notes if each.name == name)
-    return {subject: each.message for each in found for subject in each.subjects}
-
-
-def drained(*objects, **changes):
-    return build_report(cluster(sized("node-1", "16"), *objects, **changes), ["node-1"])
 
 
 def test_full_cluster_names_the_missing_room_and_the_wait():

@@ -7,10 +7,9 @@ import pytest
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore
+from tests.builders.forecast_objects import unschedulable, with_unready_pod
 from tests.builders.realistic_cluster import NEW, OLD, ZONES, claim, realistic_cluster
-from tests.cli.check.test_hangs import with_unready_pod
-from tests.cli.check.test_operators import unschedulable
-from tests.cli.check.test_report import printed
+from tests.cli.check.printing import printed
 from tools.generate.check_scene import ZONE, apart, cluster, node, pdb, pod, policy, spread, volume
 from tools.generate.status_scene import FAILOVER
 

@@ -7,11 +7,10 @@ from cli._forecast.report.building import build_report
 from controller.surge.deployments import DeploymentObject
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
+from tests.builders.forecast_objects import OPERATOR, disk
 from tests.builders.realistic_cluster import claim
-from tests.cli.check.test_hangs import disk
-from tests.cli.check.test_outages import KEEP, WEB
-from tests.cli.check.test_report import printed
-from tests.cli.check.test_surge_autoscalers import OPERATOR
+from tests.cli.check.printing import printed
+from tests.cli.check.scenes.outages import KEEP, WEB
 from tools.generate.check_scene import ZONE, apart, cluster, node, pdb, pod, policy
 
 API = "shop/Deployment/api"

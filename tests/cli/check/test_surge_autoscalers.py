@@ -7,10 +7,10 @@ from cli._forecast.report.building import build_report
 from controller.surge.deployments import AutoscalerObject
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
+from tests.builders.forecast_objects import OPERATOR
 from tools.generate.check_scene import cluster, pdb, pod
 
 WEB = "shop/Deployment/web"
-OPERATOR = {"apiVersion": "acme.io/v1", "kind": "App", "name": "web", "controller": True}
 KEDA = OPERATOR | {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject"}
 
 

@@ -9,9 +9,10 @@ from cli._forecast.preflight.templates import PodOwner, Templates
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from rules.decode import decode_model
+from tests.builders.forecast_objects import needs, sized
 from tests.builders.realistic_cluster import claim
-from tests.cli.check.test_report import printed
-from tests.cli.check.test_room import API, GPU, OTHER, WEB, drained, messages, needs, sized
+from tests.cli.check.printing import printed
+from tests.cli.check.scenes.room import API, GPU, OTHER, WEB, drained, messages
 from tools.generate.check_scene import HOSTNAME, REQUIRED, ZONE, apart, cluster, pod, spread
 
 DB = "shop/StatefulSet/db"

@@ -7,7 +7,7 @@ import xmlschema
 from cli.conformance.output import as_junit
 from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from cli.conformance.running import ScenarioResult
-from tests.cli.test_output import SCHEMAS
+from tests.cli.output_schemas import SCHEMAS
 
 _RESULTS: Final = (
     ScenarioResult(

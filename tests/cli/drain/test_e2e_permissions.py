@@ -4,80 +4,41 @@ import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final
 
 import pytest
-import yaml
 
 from rules.policies import POLICY_API_VERSION
 from tests.cli.drain.bed import Bed
+from tests.cli.drain.drainer_role import (
+    ALL_PERMISSIONS,
+    FOR_VOLUMES,
+    RULES,
+    Permission,
+    account_with_rules,
+)
 from tests.controller.program import prepared_cluster, running
-from tests.e2e.api import Object
-from tests.e2e.cluster import Cluster
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
-from tests.examples.shell import ROOT
 from tools.controlplane import Mode
 
 pytestmark = pytest.mark.e2e
 
-RBAC: Final = "/apis/rbac.authorization.k8s.io/v1"
-ACCOUNTS: Final = "/api/v1/namespaces/default/serviceaccounts"
 LABEL: Final = "pool"
 _PARALLEL_RUNS: Final = 3
 
 
-def _drainer() -> list[Object]:
-    """The rules of the role, as the chart has them."""
-    documents = yaml.safe_load_all((ROOT / "charts/kustomize/base/rights.yaml").read_bytes())
-    (role,) = (each for each in documents if each["metadata"]["name"] == "usher-drainer")
-    rules: list[Object] = role["rules"]
-    return rules
-
-
-class Permission(NamedTuple):
-    """One permission, and its position in the role."""
-
-    rule: int
-    resource: str
-    verb: str
-
-    def __str__(self) -> str:
-        return f"{self.verb} {self.resource}"
-
-    def taken_from(self, rules: list[Object]) -> list[Object]:
-        """``rules`` without it."""
-        verbs = [verb for verb in rules[self.rule]["verbs"] if verb != self.verb]
-        changed = {**rules[self.rule], "verbs": verbs}
-        return [
-            each
-            for each in (*rules[: self.rule], changed, *rules[self.rule + 1 :])
-            if each["verbs"]
-        ]
-
-
-RULES: Final = _drainer()
-_ALL: Final = [
-    Permission(place, resource, verb)
-    for place, rule in enumerate(RULES)
-    for resource in rule["resources"]
-    for verb in rule["verbs"]
-]
-FOR_HOLDS: Final = [each for each in _ALL if each.resource == "evictionholds"]
+FOR_HOLDS: Final = [each for each in ALL_PERMISSIONS if each.resource == "evictionholds"]
 """A role that was written for an earlier release lacks these, and must still drain."""
-FOR_VOLUMES: Final = [
-    each for each in _ALL if str(each) in ("list volumeattachments", "get persistentvolumeclaims")
-]
-"""Without these, a drain only warns; see test_e2e_volumes.py."""
 FOR_SURGE: Final = [
     each
-    for each in _ALL
+    for each in ALL_PERMISSIONS
     if each.resource in ("deployments", "horizontalpodautoscalers", "persistentvolumes")
 ]
 """Without these, the preflight says only that surge will try; see check/test_e2e_agreement.py."""
 FOR_REPLACEMENTS: Final = [
     each
-    for each in _ALL
+    for each in ALL_PERMISSIONS
     if each.resource
     in (
         "replicasets",
@@ -90,13 +51,13 @@ FOR_REPLACEMENTS: Final = [
 """Only pods that have a controller need these."""
 FOR_HANGS: Final = [
     each
-    for each in _ALL
+    for each in ALL_PERMISSIONS
     if each.resource
     in ("mutatingwebhookconfigurations", "services", "csinodes", "nodepools", "configmaps")
     or str(each) == "list persistentvolumeclaims"
 ]
 """Without these, the preflight says what it could not judge; see check/test_e2e_permissions.py."""
-FOR_LEASES: Final = [each for each in _ALL if each.resource == "leases"]
+FOR_LEASES: Final = [each for each in ALL_PERMISSIONS if each.resource == "leases"]
 """Either of these finds a Lease that has its default location."""
 _OPTIONAL: Final = (
     *FOR_HOLDS,
@@ -106,7 +67,7 @@ _OPTIONAL: Final = (
     *FOR_HANGS,
     *FOR_LEASES,
 )
-REQUIRED: Final = [each for each in _ALL if each not in _OPTIONAL]
+REQUIRED: Final = [each for each in ALL_PERMISSIONS if each not in _OPTIONAL]
 
 
 @pytest.fixture(scope="module")
@@ -120,25 +81,6 @@ def bed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bed]:
         bed = Bed(cluster, {LABEL: "old"})
         bed.create_pod("web-0")
         yield bed
-
-
-def _account(cluster: Cluster, name: str, rules: list[Object]) -> Path:
-    """Return the kubeconfig of a new ServiceAccount with exactly these permissions."""
-    assert cluster.api("POST", ACCOUNTS, {"metadata": {"name": name}}).ok
-    role = {"metadata": {"name": name}, "rules": rules}
-    assert cluster.api("POST", f"{RBAC}/clusterroles", role).ok
-    binding = {
-        "metadata": {"name": name},
-        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": name},
-        "subjects": [{"kind": "ServiceAccount", "name": name, "namespace": "default"}],
-    }
-    assert cluster.api("POST", f"{RBAC}/clusterrolebindings", binding).ok
-    token = cluster.api("POST", f"{ACCOUNTS}/{name}/token", {"spec": {}}).body["status"]["token"]
-    document: Any = json.loads(cluster.plane.kubeconfig().read_text())
-    document["users"][0]["user"] = {"token": token}
-    path = cluster.plane.folder / f"{name}.kubeconfig"
-    path.write_text(json.dumps(document))
-    return path
 
 
 def _output_of(bed: Bed, kubeconfig: Path, *arguments: str) -> str:
@@ -158,7 +100,7 @@ def _named(right: Permission) -> str:
 def test_each_missing_permission_fails_and_is_named(bed: Bed) -> None:
     """Permissions take effect in order, so it is enough to wait for the last account's."""
     accounts = {
-        right: _account(bed.cluster, f"lacks-{place}", right.taken_from(RULES))
+        right: account_with_rules(bed.cluster, f"lacks-{place}", right.taken_from(RULES))
         for place, right in enumerate(REQUIRED)
     }
     pods = ("-n", bed.users.namespace, "--force", "--dry-run=client")
@@ -191,7 +133,7 @@ def test_missing_permission_on_holds_is_named_and_stops_no_drain(bed: Bed) -> No
     own = Bed(bed.cluster)
     uid = own.create_pod("db-0", "db.acme.io/failover")["metadata"]["uid"]
     accounts = {
-        right.verb: _account(bed.cluster, f"holds-{right.verb}", right.taken_from(RULES))
+        right.verb: account_with_rules(bed.cluster, f"holds-{right.verb}", right.taken_from(RULES))
         for right in FOR_HOLDS
     }
     assert accounts.keys() == {"get", "list", "watch", "patch", "delete"}
@@ -229,7 +171,7 @@ def test_missing_permission_on_webhooks_is_named_and_stops_no_drain(bed: Bed) ->
     }
     own.users.patch(own.users.path("pods", "web-0"), {"metadata": {"ownerReferences": [owner]}})
     (right,) = (each for each in FOR_REPLACEMENTS if each.resource.startswith("validating"))
-    account = _account(bed.cluster, "no-webhooks", right.taken_from(RULES))
+    account = account_with_rules(bed.cluster, "no-webhooks", right.taken_from(RULES))
     arguments = ("drain", own.node, "--dry-run=client")
     run = eventually(
         lambda: (r := own.run(*arguments, kubeconfig=account)).returncode == 0 and r, "it drains"
@@ -241,9 +183,9 @@ def test_missing_permission_on_webhooks_is_named_and_stops_no_drain(bed: Bed) ->
 def test_either_permission_on_leases_finds_the_controller(bed: Bed) -> None:
     get, _ = FOR_LEASES
     without_leases = [rule for rule in RULES if rule["resources"] != ["leases"]]
-    neither = _account(bed.cluster, "no-leases", without_leases)
+    neither = account_with_rules(bed.cluster, "no-leases", without_leases)
     accounts = [
-        _account(bed.cluster, f"leases-{right.verb}", right.taken_from(RULES))
+        account_with_rules(bed.cluster, f"leases-{right.verb}", right.taken_from(RULES))
         for right in FOR_LEASES
     ]
 
@@ -258,7 +200,7 @@ def test_either_permission_on_leases_finds_the_controller(bed: Bed) -> None:
 
 
 def test_drainer_role_is_sufficient_for_drain_evict_and_status(bed: Bed) -> None:
-    account = _account(bed.cluster, "drains", RULES)
+    account = account_with_rules(bed.cluster, "drains", RULES)
     eventually(
         lambda: bed.run("status", bed.node, kubeconfig=account).returncode == 0, "it has its rights"
     )

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from tests.cli.drain.bed import Bed
+from tests.cli.drain.drainer_role import FOR_VOLUMES, RULES, account_with_rules
 from tests.cli.drain.terminal import Terminal
-from tests.cli.drain.test_e2e_permissions import FOR_VOLUMES, RULES, _account
 from tests.controller.program import prepared_cluster, running
 from tests.e2e.waiting import eventually
 from tools.controlplane import Mode
@@ -102,7 +102,7 @@ def test_timeout_while_volumes_detach_fails_and_the_next_run_waits_again(cluster
 @pytest.mark.parametrize("right", FOR_VOLUMES, ids=str)
 def test_missing_permission_is_a_warning(cluster, right):
     bed = Disks(cluster)
-    account = _account(cluster, f"lacks-{right.resource}", right.taken_from(RULES))
+    account = account_with_rules(cluster, f"lacks-{right.resource}", right.taken_from(RULES))
     eventually(lambda: bed.run("status", bed.node, kubeconfig=account).returncode == 0, "bound")
     run = bed.run("drain", bed.node, *FLAGS, kubeconfig=account)
     assert (run.returncode, f"node/{bed.node} drained" in run.stdout) == (0, True), run.stderr

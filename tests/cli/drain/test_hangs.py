@@ -23,16 +23,8 @@ from cli.status.leadership import read_leader_status
 from cluster._registration.probe import GateAnswer, Probe
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
-from tests.cli.check.test_hangs import (
-    DB,
-    GUARD,
-    NODES,
-    WEB,
-    pod_webhook,
-    unready,
-    with_unready_pod,
-)
-from tests.cli.check.test_room import needs, sized
+from tests.builders.forecast_objects import needs, pod_webhook, sized, unready, with_unready_pod
+from tests.cli.check.scenes.hangs import DB, GUARD, NODES, WEB
 from tests.examples.shell import page
 from tools.generate.check_scene import WEBHOOKS, apart, cluster, node, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, before, lease

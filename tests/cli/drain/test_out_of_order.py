@@ -19,8 +19,8 @@ from rules._text.times import format_time
 from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import LabelSelector
+from tests.builders.drain_states import drain_state
 from tests.builders.drained_pods import NOW, budget, owner, pod
-from tests.cli.drain.test_planning import drain_state
 
 NODES = ("node-1", "node-2", "node-3")
 SECOND = timedelta(seconds=1)

@@ -28,9 +28,9 @@ from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
 from rules._text.times import ZERO, format_time
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
+from tests.builders.drain_states import DRAIN_SPEC, drain_state
 from tests.builders.drained_pods import FAILOVER, NOW, PROXY, owner, pod
 
-DRAIN_SPEC: Final = DrainSpec(("node-1",))
 DEADLINE: Final = NOW + timedelta(minutes=10)
 WEB: Final = pod()
 DELETED: Final = "2026-07-01T12:00:00Z"
@@ -68,17 +68,6 @@ def eviction_of(one: DrainedPod, status: dict[str, Any]) -> dict[str, PodEvictio
     requests = stored(one).values()
     found = pod_evictions({one.key: place}, [decode_model(Eviction, document)], requests)
     return {each.uid: each for each in found}
-
-
-def drain_state(
-    *pods: DrainedPod,
-    requests: dict[Key, EvictionRequest] | None = None,
-    evictions: dict[str, PodEviction] | None = None,
-    order: DrainSpec = DRAIN_SPEC,
-    memory: DrainHistory | None = None,
-) -> DrainState:
-    outlooks = [check_pod(one, PreflightContext(NOW)) for one in pods]
-    return plan_drain(outlooks, requests or {}, evictions or {}, order, memory or DrainHistory(NOW))
 
 
 def test_eviction_of_each_pod_is_requested_once() -> None:

@@ -18,7 +18,7 @@ from rules._lifecycle.request_metadata import (
 )
 from rules.api import EvictionRequest
 from rules.decode import decode_model
-from tests.cli.drain.test_slots import budget_pages, pod
+from tests.builders.drain_slots import budget_pages, pod
 from tests.fakes.api_store import START
 from tests.fakes.gate_cluster import merged
 

@@ -5,11 +5,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._forecast.objects.pods import DrainedPod
 from cli.drain.pdb_limits import PdbLimiter
 from rules._text.times import format_time
 from rules.api import EvictionRequest
 from rules.decode import decode_model
+from tests.builders.drain_slots import budget_pages, pod
 from tests.fakes.api_store import START
 
 EARLIER = format_time(START - timedelta(minutes=5))
@@ -19,24 +19,6 @@ MISSED = {
     "reason": "DeadlineExceeded",
     "lastTransitionTime": EARLIER,
 }
-
-
-def pod(name, **metadata):
-    document = {
-        "metadata": {"name": name, "uid": name, "namespace": "db", **metadata},
-        "spec": {"evictionResponders": [{"name": "db.acme.io/failover", "priority": 5000}]},
-        "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
-    }
-    return decode_model(DrainedPod, document)
-
-
-async def budget_pages(*_):
-    budget = {
-        "metadata": {"name": "db", "namespace": "db"},
-        "spec": {"selector": {}},
-        "status": {"disruptionsAllowed": 1},
-    }
-    yield SimpleNamespace(items=[budget])
 
 
 @pytest.mark.parametrize(

@@ -6,17 +6,16 @@ import pytest
 import yaml
 
 from tests.builders import gitops_objects
-from tests.cli.gitops.charts import OTHER_VALUES
-from tests.cli.gitops.model import ANNOTATION
-from tests.cli.test_repositories import (
+from tests.builders.repositories import (
     INCOMPLETE_POLICY,
     INVALID,
     INVALID_DEPLOYMENT,
     POLICY,
     VALID,
-    validate,
-    write,
 )
+from tests.cli.gitops.charts import OTHER_VALUES
+from tests.cli.gitops.model import ANNOTATION
+from tests.cli.gitops.runs import validate, write
 
 VALUES = f"podAnnotations:\n  {ANNOTATION}: {INVALID}\n"
 PARAMETER = {"name": r"podAnnotations.usher\.dev/eviction-responders", "value": INVALID.strip("'")}

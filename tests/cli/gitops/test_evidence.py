@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.builders import gitops_objects
-from tests.cli.test_repositories import (
+from tests.builders.repositories import (
     COMPONENT,
     DEPLOYMENT,
     INCOMPLETE_POLICY,
@@ -17,10 +17,9 @@ from tests.cli.test_repositories import (
     POLICY_PATCH,
     VALID,
     inline_patch,
-    validate,
-    write,
     write_base,
 )
+from tests.cli.gitops.runs import validate, write
 
 pytestmark = pytest.mark.usefixtures("standalone_kustomize")
 

@@ -11,7 +11,8 @@ import pytest
 
 from cli.validation._repository import build
 from tests.builders import gitops_objects
-from tests.cli.test_repositories import INVALID_DEPLOYMENT, POLICY, validate, write, write_base
+from tests.builders.repositories import INVALID_DEPLOYMENT, POLICY, write_base
+from tests.cli.gitops.runs import validate, write
 
 SECRET = "only-outside"
 OUTSIDE_POLICY = POLICY.replace("10m", SECRET)

@@ -12,9 +12,7 @@ import yaml
 from cli.validation._repository import scan
 from cli.validation._repository.tree import Tree
 from tests.builders import gitops_objects
-from tests.cli.gitops.runs import FLAG, HOOK, printed_flags
-from tests.cli.gitops.wrappers import ANNOTATION, draw_file
-from tests.cli.test_repositories import (
+from tests.builders.repositories import (
     DEPLOYMENT,
     INCOMPLETE_POLICY,
     INVALID_DEPLOYMENT,
@@ -22,10 +20,10 @@ from tests.cli.test_repositories import (
     POLICY_PATCH,
     VALID,
     inline_patch,
-    validate,
-    write,
     write_base,
 )
+from tests.cli.gitops.runs import FLAG, HOOK, printed_flags, validate, write
+from tests.cli.gitops.wrappers import ANNOTATION, draw_file
 
 COUNT = int(os.environ.get("USHER_WRAPPERS", "150"))
 RESERVED = [{"name": "acme.io/drain", "priority": 500}]

@@ -5,15 +5,9 @@ import json
 import pytest
 
 from tests.builders import gitops_objects
+from tests.builders.repositories import INVALID, INVALID_DEPLOYMENT, POLICY, write_base
 from tests.cli.gitops.generator import FLUX_CRD
-from tests.cli.test_repositories import (
-    INVALID,
-    INVALID_DEPLOYMENT,
-    POLICY,
-    validate,
-    write,
-    write_base,
-)
+from tests.cli.gitops.runs import validate, write
 
 FROM_CLUSTER = {"substituteFrom": [{"kind": "ConfigMap", "name": "settings"}]}
 NAME = '[{"name": "${DOMAIN}/drain", "priority": 10000}]'

@@ -27,15 +27,13 @@ from rules.request import Operation, Request
 from tests.builders.reviews import NOW, POD_UID, Json, metadata, review
 from tests.fakes.gate_cluster import FAILOVER, World, call, ended, gated, under_way
 from tests.patience import PATIENCE
-from tests.webhook.running import Answer, Running, eventually
+from tests.webhook.gate.calls import MESH, OTHER_UID, annotations, begin, denial, hold_message
+from tests.webhook.running import Running, eventually
 from webhook.gate._recording import background, request_writer
 from webhook.gate._recording.background import MAX_CONCURRENT_WRITES
 from webhook.gate._recording.request_plan import request_document
 from webhook.gate.decision import GateMode
 from webhook.gate.messages import MESSAGE_PREFIX
-
-OTHER_UID = "11111111-7064-51e5-0c98-57dd86b50043"
-MESH = "mesh.acme.io/drain"
 
 
 @pytest.fixture
@@ -49,45 +47,8 @@ def site(world: World, tmp_path: Path) -> Iterator[Running]:
         yield running
 
 
-def hold_message(answer: Answer) -> str:
-    """Return the message of a held call, or "" if the call is admitted."""
-    response = answer.response
-    if response["allowed"]:
-        assert "status" not in response
-        return ""
-    status = response["status"]
-    assert (status["code"], status["reason"]) == (429, "TooManyRequests")
-    # With that field, client-go would retry silently and not show why it waits.
-    assert "retryAfterSeconds" not in status["details"]
-    assert MESSAGE_PREFIX in status["message"]
-    return str(status["message"])
-
-
-def denial(answer: Answer, code: int = 429) -> str:
-    """The message of a denial that the descheduler must not count as an eviction in progress."""
-    status = answer.response["status"]
-    assert (answer.response["allowed"], status["code"]) == (False, code)
-    assert MESSAGE_PREFIX not in status["message"]
-    return str(status["message"])
-
-
-def annotations(world: World) -> Json:
-    return world.requests()[0]["metadata"]["annotations"]
-
-
 def calls(site: Running, answer: str, reason: str) -> float:
     return site.metric("usher_webhook_gate_calls_total", answer=answer, reason=reason)
-
-
-def begin(world: World, site: Running) -> None:
-    """Call for a pod with two responders, and let the first one begin."""
-    world.put_pod(FAILOVER, MESH)
-    assert hold_message(call(site))
-    eventually(world.requests)
-    world.grant()
-    world.put(EVICTIONS, under_way())
-    eventually(lambda: "failing over" in hold_message(call(site)))
-    world.asked.clear()
 
 
 # --- admitted calls -----------------------------------------------------------------------------

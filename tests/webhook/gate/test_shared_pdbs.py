@@ -6,7 +6,7 @@ import pytest
 
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, PODS
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated, under_way
-from tests.webhook.gate.test_calls import denial
+from tests.webhook.gate.calls import denial
 from tests.webhook.running import eventually
 from webhook.gate import _shared_pdbs
 

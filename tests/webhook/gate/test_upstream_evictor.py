@@ -9,7 +9,7 @@ from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUES
 from rules._rule_parts.callers import EVICTORS
 from rules.api import EVICTOR
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated, under_way
-from tests.webhook.gate.test_calls import begin, denial, hold_message
+from tests.webhook.gate.calls import begin, denial, hold_message
 from tests.webhook.running import eventually
 
 LEASE = {"namespace": "usher-system", "name": "usher-controller"}

@@ -27,7 +27,7 @@ from rules.evaluate import Policy
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.reviews import NOW, POD_UID
 from tests.fakes.gate_cluster import FAILOVER, World, call, ended, gated, merged, under_way
-from tests.webhook.gate.test_calls import OTHER_UID, annotations, begin, denial, hold_message
+from tests.webhook.gate.calls import OTHER_UID, annotations, begin, denial, hold_message
 from tests.webhook.running import eventually
 from webhook.gate.decision import GateMode
 

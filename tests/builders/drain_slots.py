@@ -1,0 +1,24 @@
+"""Pods with a responder, and a PDB that leaves ``usher drain`` one slot for them."""
+
+from types import SimpleNamespace
+
+from cli._forecast.objects.pods import DrainedPod
+from rules.decode import decode_model
+
+
+def pod(name, **metadata):
+    document = {
+        "metadata": {"name": name, "uid": name, "namespace": "db", **metadata},
+        "spec": {"evictionResponders": [{"name": "db.acme.io/failover", "priority": 5000}]},
+        "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+    }
+    return decode_model(DrainedPod, document)
+
+
+async def budget_pages(*_):
+    budget = {
+        "metadata": {"name": "db", "namespace": "db"},
+        "spec": {"selector": {}},
+        "status": {"disruptionsAllowed": 1},
+    }
+    yield SimpleNamespace(items=[budget])

@@ -1,0 +1,26 @@
+"""What ``usher drain`` plans for some pods, requests and Evictions."""
+
+from typing import Final
+
+from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.preflight.check import PreflightContext
+from cli._forecast.preflight.results import check_pod
+from cli.drain.planning import DrainHistory, DrainState, plan_drain
+from cli.drain.spec import DrainSpec
+from cli.status.overview import PodEviction
+from cluster.key import Key
+from rules.api import EvictionRequest
+from tests.builders.drained_pods import NOW
+
+DRAIN_SPEC: Final = DrainSpec(("node-1",))
+
+
+def drain_state(
+    *pods: DrainedPod,
+    requests: dict[Key, EvictionRequest] | None = None,
+    evictions: dict[str, PodEviction] | None = None,
+    order: DrainSpec = DRAIN_SPEC,
+    memory: DrainHistory | None = None,
+) -> DrainState:
+    outlooks = [check_pod(one, PreflightContext(NOW)) for one in pods]
+    return plan_drain(outlooks, requests or {}, evictions or {}, order, memory or DrainHistory(NOW))

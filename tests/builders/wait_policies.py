@@ -1,0 +1,17 @@
+"""Policies with a ``wait``, and the times that their tests start from."""
+
+from datetime import timedelta
+
+from rules._text.times import parse_time
+from rules.decode import decode_model
+from rules.policies import ResponderPolicy
+
+START = parse_time("2026-07-01T12:00:00Z")
+MINUTE = timedelta(minutes=1)
+CAP = 600 * MINUTE
+BUSY = {"matchLabels": {"busy": "true"}}
+
+
+def policy(wait, kind=ResponderPolicy):
+    spec = {"podSelector": {}, "wait": {"atMost": "4h", **wait}}
+    return decode_model(kind, {"metadata": {"name": "ci"}, "spec": spec})

@@ -1,0 +1,24 @@
+"""A pool of two nodes and a spare one, and the remedies for the outages of its drain."""
+
+from msgspec import structs
+
+from cli._forecast.report.as_json import report_json
+from cli._forecast.report.building import build_report
+from tools.generate.check_scene import node, pod
+
+WEB, DB, DNS = "shop/Deployment/web", "shop/StatefulSet/db", "kube-system/Deployment/dns"
+KEEP = {"atMost": "10m", "keepAvailable": True}
+NODES = (node("node-1"), node("node-2"), node("node-3"))
+POOL = ("node-1", "node-2")
+
+
+def pair(workload, second="node-2"):
+    return pod(workload, 0), pod(workload, 1, node=second)
+
+
+def unready(ready):
+    return structs.replace(ready, status=structs.replace(ready.status, conditions=()))
+
+
+def remedies(state, nodes=POOL):
+    return [each["remedy"] for each in report_json(build_report(state, nodes))["outages"]]

@@ -1,0 +1,31 @@
+"""A node of a managed platform, and the findings for its drain."""
+
+from datetime import timedelta
+
+from cli._forecast.report.building import build_report
+from cli.status.leadership import read_leader_status
+from rules._drain.node import Node
+from rules.decode import decode_model
+from tools.generate.check_scene import cluster
+from tools.generate.status_scene import LEASE, NOW, lease
+
+CRITICAL = {"priorityClassName": "system-cluster-critical"}
+EKS = {"labels": {"eks.amazonaws.com/nodegroup": "a"}}
+GKE = {"labels": {"cloud.google.com/gke-nodepool": "a"}}
+KARPENTER = {"labels": {"karpenter.sh/nodepool": "a"}}
+
+
+def node(name="node-1", os_image="Debian GNU/Linux 13 (trixie)", **metadata):
+    status = {"nodeInfo": {"osImage": os_image}}
+    return decode_model(Node, {"metadata": {"name": name, **metadata}, "status": status})
+
+
+def report(platform, *objects, limit=None, wait_limit="24h"):
+    leadership = read_leader_status(LEASE, lease(**{"usher.dev/wait-limit": wait_limit}), NOW)
+    state = cluster(node(**platform), node("spare"), *objects, leadership=leadership)
+    return build_report(state, limit=limit and timedelta(seconds=limit))
+
+
+def findings(*arguments, **options):
+    found = report(*arguments, **options)
+    return [each for each in (*found.problems, *found.notes) if each.name != "daemon-set-pod"]

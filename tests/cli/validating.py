@@ -1,0 +1,1 @@
+"""Runs ``usher validate``, and summarizes its findings."""
