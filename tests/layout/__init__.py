@@ -1,0 +1,1 @@
+"""Checks of how the tests and tools themselves are organized."""
