@@ -61,7 +61,8 @@ def _extract(release, folder):
 def exit_codes(source, commands):
     """Run each pair of a directory and arguments with the code in ``source``."""
     done = subprocess.run(
-        [sys.executable, "-c", _RUNNER],
+        # Without -P, a command that runs in the checkout would import today's packages.
+        [sys.executable, "-P", "-c", _RUNNER],
         input=json.dumps([(str(folder), list(map(str, words))) for folder, words in commands]),
         cwd=source,
         env=os.environ | {"PYTHONPATH": f"{source}:{source}/sdk"},
