@@ -21,6 +21,7 @@ from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from cli.status.leadership import read_leader_status
 from cluster._registration.probe import GateAnswer, Probe
+from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import needs, pod_webhook, sized, unready, with_unready_pod
@@ -66,7 +67,7 @@ def without_room():
 
 
 def on_dead_node():
-    status = structs.replace(NODES[0].status, conditions=[{"type": "Ready", "status": "Unknown"}])
+    status = structs.replace(NODES[0].status, conditions=(Condition("Ready", "Unknown"),))
     return cluster(structs.replace(NODES[0], status=status), NODES[1], pod(WEB))
 
 
