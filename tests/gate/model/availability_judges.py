@@ -265,12 +265,17 @@ class PodJudge(Judge):
             for other in self._neighbors(each)
         )
 
+    def _may_follow_unused_turn(self, time):
+        """Whether a tool has stopped calling for a replica, which keeps its turn for a while."""
+        called = (p for p in self.workload.ready_pods(time) if p.calls and p.calls[0].began < time)
+        return self.spec.ban is Ban.EVICTION or any(not p.node.attempts.at(time) for p in called)
+
     def _check_progress(self, time):
         """While a workload has a free place, each round of calls moves one of its pods."""
         scene, workload = self.scene, self.workload
         is_ordered = any(drain.style != ALL_AT_ONCE for drain in scene.drains)
         rounds = 3 if is_ordered else 1
-        turns = 2 if self.spec.ban is Ban.EVICTION else 1  # the turn before it stays unused
+        turns = 2 if self._may_follow_unused_turn(time) else 1
         since = time - rounds * scene.period - turns * TURN - self.delay
         if since < self.pod.busy_until or not self.pod.calls_in_attempt(since):
             return
