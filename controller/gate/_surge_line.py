@@ -15,6 +15,11 @@ from rules._drain.hold.record import EvictionHold, PolicyClock
 NODE_IS_BUSY: Final = EvictionBlocker(
     "its node is not being drained, so surge replaces one of its pods at a time"
 )
+MAX_OFFERS: Final = 8
+"""How many pods of a node are offered its next surge at once. The first one that is called gets it.
+
+The descheduler tries pods in any order, and stops at the first success. Each offer costs writes.
+"""
 _MAX_CLOCK_AGE: Final = timedelta(minutes=1)
 _MAX_LOST_TIME: Final = timedelta(seconds=2)
 """How much of ``atMost`` a replacement may lose. Most pods get their slot sooner."""

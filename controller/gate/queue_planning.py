@@ -12,13 +12,14 @@ A blocked request is never granted directly. Its caller was told that nothing ha
 evicted another pod instead, so only a new call can claim a free slot.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
-from controller.gate._surge_line import NO_LINE, NODE_IS_BUSY, SurgeLine
+from controller.gate._surge_line import MAX_OFFERS, NO_LINE, NODE_IS_BUSY, SurgeLine
 from rules._drain.disruption.pdb_outlook import needs_always_allow
 from rules._drain.disruption.pdbs import DisruptionBudget, PdbDenial, find_pdb_denial, pdbs_for_pod
 from rules._drain.disruption.slots import EvictionBlocker, EvictionCandidate, find_blocker
@@ -200,7 +201,7 @@ class _EvictionSlotAllocator:
         self._line = line
         self._surging_nodes: set[str] = set()
         """The nodes on which this pass starts a surge."""
-        self._offered_nodes: set[str] = set()
+        self._offers_by_node: Counter[str] = Counter()
         others = {each.pod.name for each in active if each.request.spec.requester != GATE_REQUESTER}
         self._idle = [
             each
@@ -255,7 +256,7 @@ class _EvictionSlotAllocator:
         return is_new and self._is_in_line(held) and held.node in self._line.queued_nodes
 
     def _is_offered_to_another(self, held: GatedPod) -> bool:
-        if self._is_in_line(held) and held.node in self._offered_nodes:
+        if self._is_in_line(held) and self._offers_by_node[held.node] >= MAX_OFFERS:
             return True
         return self._find_blocker(held.pod, self._offered) is not None
 
@@ -288,7 +289,7 @@ class _EvictionSlotAllocator:
         if self._is_client_retrying(held) and self._now - offered < OFFER_TIME:
             self._offered.append(held.pod)
             if self._is_in_line(held):
-                self._offered_nodes.add(held.node)
+                self._offers_by_node[held.node] += 1
 
     def _preempt_idle_request(
         self, waiter: GatedPod, holders: AbstractSet[str]

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from controller.gate._surge_line import NO_LINE, SurgeLine
+from controller.gate._surge_line import MAX_OFFERS, NO_LINE, SurgeLine
 from controller.gate.planning import IDLE_TIMEOUT
 from controller.gate.queue_planning import GatedPod, QueueSnapshot, plan_queue_updates
 from rules._drain.hold.limits import WaitDecision
@@ -60,6 +60,19 @@ def test_pod_that_has_been_queued_longest_gets_the_slot():
 def test_only_a_retry_starts_a_surge_where_others_have_had_to_wait(waiting, node_with_line, action):
     line = SurgeLine(frozenset("a"), running={}, queued_nodes=frozenset([node_with_line]))
     assert plan(waiting, line=line) == {"a": action}
+
+
+def test_next_surge_is_offered_to_several_pods_and_granted_to_one():
+    names = [f"single{number}" for number in range(MAX_OFFERS + 2)]
+    line = SurgeLine(frozenset(names), running={}, queued_nodes=frozenset(["node-1"]))
+
+    def actions(**marks):
+        singles = (pod(name)._replace(workload=f"Deployment/{name}") for name in names)
+        waiting = (held(each.name, queued=30, **marks)._replace(pod=each) for each in singles)
+        return list(plan(*waiting, line=line).values())
+
+    assert actions(blocked_by="the line") == ["OFFER"] * MAX_OFFERS
+    assert actions() == ["GRANT", *["BLOCK"] * (MAX_OFFERS + 1)]
 
 
 def test_primary_waits_while_its_standby_has_a_slot():
