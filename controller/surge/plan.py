@@ -120,7 +120,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
         progress={
             turn.pod: blocked.get(turn.pod)
             or _progress_message(turn, ahead, causes.get(turn.pod), after, deployment)
-            for ahead, turn in enumerate(turns)
+            for ahead, turn in enumerate(_in_replacement_order(turns, after, causes))
         },
         given_up={} if _is_removing_surplus(after, deployment, now) else leaving,
         # Remembered any earlier, the failure would look like a repeat of itself.
@@ -514,6 +514,20 @@ _PHASE_MESSAGES: Final = {
     ReplacementPhase.LEAVING: "a replacement is ready, and the pod is about to be deleted",
     ReplacementPhase.SURPLUS: "the pod is surplus and about to be deleted",
 }
+
+
+def _in_replacement_order(
+    turns: Sequence[PodToReplace], surge: Surge, obstructed: Collection[str]
+) -> list[PodToReplace]:
+    """Put the running replacements first, whatever their age, and those that cannot start last."""
+    running = surge.marked_pods
+
+    def rank(turn: PodToReplace) -> int:
+        if turn.pod in running:
+            return 0
+        return 2 if turn.hold or turn.pod in obstructed else 1
+
+    return sorted(turns, key=rank)
 
 
 def _progress_message(

@@ -44,6 +44,21 @@ def test_concurrent_replacements_are_limited_by_max_surge() -> None:
     assert (world.replicas, world.surge, world.made, world.least_available) == (5, None, 8, 5)
 
 
+def test_waiting_pod_counts_a_running_replacement_that_is_listed_after_it() -> None:
+    """Turns that start in the same second are ordered by UID, not by their arrival."""
+    world = World(replicas=2)
+    world.ask("web-2")
+    world.settle()
+    world.turns = {"web-1": world.now, "web-2": world.now}
+    assert world.settle().progress["web-1"] == "waiting for its turn; pods before it: 1"
+
+
+def test_waiting_pod_does_not_count_a_held_pod() -> None:
+    world = World(replicas=3, turn_facts={"web-1": {"hold": "a policy holds the pod"}})
+    world.ask("web-1", "web-2", "web-3")
+    assert world.settle().progress["web-3"] == "waiting for its turn; pods before it: 1"
+
+
 @pytest.mark.parametrize("number", [1, 5])
 def test_replica_count_that_a_user_sets_during_a_surge_is_kept(number: int) -> None:
     world = World(replicas=3)
