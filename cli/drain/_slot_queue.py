@@ -8,6 +8,8 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+import click
+
 from cli._forecast.objects.pods import DrainedPod
 from cli.drain.pdb_limits import PdbLimiter, list_pdbs
 from cli.drain.spec import DrainSpec
@@ -35,6 +37,11 @@ from rules.api import EvictionRequest, Intent
 
 ANSWER_TIME: Final = timedelta(seconds=30)
 """A leader that leaves a queued request unanswered for this long is too old to grant it a slot."""
+_OWN_SLOTS_WARNING: Final = (
+    "Warning: no controller has answered a request for a slot, so this command now counts each "
+    "PodDisruptionBudget's slots itself. Run no other drain until it ends, or responders may start "
+    "on more pods than a PodDisruptionBudget allows."
+)
 _CLAIM: Final = {BLOCKER_ANNOTATION: None, OFFER_ANNOTATION: None}
 
 
@@ -65,6 +72,7 @@ class SlotQueue:
             return list(due), {}
         if self._limiter is None and self._is_leader_too_old(due, leadership, now):
             self._limiter = PdbLimiter(self._cluster, self._cache)
+            click.echo(_OWN_SLOTS_WARNING, err=True)
         if self._limiter is not None:
             blockers = await self._limiter.reasons_to_wait(due)
             return [pod for pod in due if pod.metadata.uid not in blockers], blockers

@@ -87,6 +87,16 @@ async def test_drain_assigns_slots_itself_only_if_the_controller_does_not_answer
     assert drain.active() == active
 
 
+async def test_drain_warns_once_when_it_starts_to_assign_slots_itself(capsys):
+    drain = Drain()
+    await drain.step()
+    await drain.step()
+    assert not capsys.readouterr().err
+    await drain.step(ANSWER_TIME)
+    await drain.step(ANSWER_TIME)
+    assert capsys.readouterr().err.count("Run no other drain until it ends") == 1
+
+
 async def test_drain_renews_its_queued_requests_and_claims_offered_slots():
     drain = Drain()
     await drain.step()
