@@ -217,13 +217,13 @@ class AvailabilityAddOn(AddOn):
             for pod in called
             for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
         }
-        if not pdbs or self._workload(key, facts, self._holds_of(key)).size <= 1:
+        if not pdbs or self._has_one_replica(key, facts):
             return []  # the protection of an only pod does not depend on its PDB
         return [pdb for pdb in pdbs.values() if not await self._shared_pdbs.is_shared(key, pdb)]
 
     async def _read_ties(self, key: Key, facts: Facts) -> dict[str, Tie]:
         """Find the pods that can return only to a drained node. An only pod goes last anyway."""
-        if len(facts.replicas) <= 1:
+        if self._has_one_replica(key, facts):
             return {}
         pods = {pod.uid: pod for pod in facts.replicas if not self._is_leaving(pod)}
         holds = {
@@ -242,6 +242,10 @@ class AvailabilityAddOn(AddOn):
                 awaits = has_pod_to_await(hold, key.name, neighbors, now)
                 ties[uid] = Tie(node, awaits or self._neighbors.are_calls_arriving(node))
         return ties
+
+    def _has_one_replica(self, key: Key, facts: Facts) -> bool:
+        """Count the replicas that have yet to be recreated too."""
+        return self._workload(key, facts, self._holds_of(key)).size <= 1
 
     async def _read_uncached(self, key: Key, cached: Facts, plan: Plan) -> Facts:
         """Read again what lets the pods of ``plan.leaving`` go."""

@@ -66,6 +66,13 @@ def test_tied_pod_that_becomes_unready_during_its_wait_still_goes_last(budget, b
     assert after["db"].pods[0].deleted == pytest.approx(after["web"].pods[0].deleted, abs=10)
 
 
+@pytest.mark.parametrize("budget", [1, 2], ids=["PDB refuses", "PDB allows"])
+def test_tied_pod_still_goes_last_while_its_only_other_replica_is_being_recreated(budget):
+    spec = database(NODE, "node-1", budget=budget, untied_places=(1,), recreation=20)
+    after = drain(spec, SLOW, drains=(DrainSpec(NODE), DrainSpec("node-1")), is_parallel=True)
+    assert after["db"].pods[0].deleted == pytest.approx(after["web"].pods[0].deleted, abs=10)
+
+
 def test_standby_does_not_go_last_if_usher_may_not_read_its_volume():
     after = drain(database(NODE, SPARE), SLOW, may_read_volumes=False)
     assert after["db"].pods[0].deleted < after["web"].pods[0].deleted - 45
