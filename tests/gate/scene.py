@@ -168,7 +168,8 @@ class Webhook:
         self._cluster = cluster
         self._folder = cluster.plane.folder / "usher"
         kubeconfig = str(cluster.plane.kubeconfig(identity))
-        self._flags = ("--kubeconfig", kubeconfig, "--controllers", CONTROLLER)
+        lease = f"{NAMESPACE}/usher-controller"
+        self._flags = ("--kubeconfig", kubeconfig, "--controllers", CONTROLLER, "--lease", lease)
         self.usher = Usher(self._folder, *self._flags)
 
     @property
