@@ -261,7 +261,7 @@ def test_workloads_are_scheduled_started_and_replaced() -> None:
 
 _KILLED_TEST = """
 import os, signal
-from tests.controlplane import ControlPlane, Mode
+from tools.controlplane import ControlPlane, Mode
 plane = ControlPlane(Mode.CRD).start()
 print(*plane.pids().values(), plane.folder, flush=True)
 os.kill(os.getpid(), signal.SIGKILL)
@@ -273,6 +273,7 @@ def test_killed_tests_leave_no_process() -> None:
     result = subprocess.run(
         [sys.executable, "-c", _KILLED_TEST], capture_output=True, text=True, check=False
     )
+    assert result.stdout, result.stderr
     *pids, folder = result.stdout.split()
     try:
         assert len(pids) == 2
