@@ -44,6 +44,8 @@ class Exchange:
     time: float
     request: Request
     result: str = "no response"
+    has_arrived: bool = False
+    """A scene can end while a request is on its way. No fault can hit that request."""
     is_failed: bool = False
     """Whether the fault's error has hit it."""
 
@@ -64,6 +66,7 @@ class Network:
         exchange, fault = Exchange(round(self.elapsed, 3), request), self._fault
         self.exchanges.append(exchange)
         await asyncio.sleep(LATENCY_SECONDS)
+        exchange.has_arrived = True
         if can_fail and fault and fault.hits(request, exchange.time):
             exchange.is_failed = True
             reply = await self._fail(request, fault.error)

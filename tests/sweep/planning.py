@@ -55,7 +55,7 @@ def record_targets(scene):
     release = min(pod.deleted for pod in trial.pods) - BEGIN
     starts = defaultdict(set)
     for each in trial.network.exchanges:
-        if each.request.user in PROCESSES:
+        if each.has_arrived and each.request.user in PROCESSES:
             starts[each.request.user, each.request.kind, False].add(each.time)
     for start in _burst_starts(trial.network.exchanges):
         starts[ALL, ALL, False].add(start)
@@ -82,7 +82,7 @@ def _kinds_without_watches(scene, start, trial):
     for user in sorted({each.request.user for each in trial.network.exchanges} & {*PROCESSES}):
         fault = Fault(user, NONE, _REFUSAL, start, breaks_watches=True)
         for each in play(SCENES[scene], fault).network.exchanges:
-            if fault.covers(each.request.user, each.time):
+            if each.has_arrived and fault.covers(each.request.user, each.time):
                 yield user, NONE if each.request.verb == "watch" else each.request.kind
 
 
