@@ -19,6 +19,7 @@ CHART_A20CA2D8: Final = _FOLDER / "a20ca2d8.tgz"
 CHART_773FA55D: Final = _FOLDER / "773fa55d.tgz"
 CHART_9C0103E5: Final = _FOLDER / "9c0103e5.tgz"
 CHART_29065D37: Final = _FOLDER / "29065d37.tgz"
+CHART_6DAC9BEA: Final = _FOLDER / "6dac9bea.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -30,5 +31,6 @@ RELEASED: Final = (
     CHART_773FA55D,
     CHART_9C0103E5,
     CHART_29065D37,
+    CHART_6DAC9BEA,
 )
 """Oldest first."""
