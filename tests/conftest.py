@@ -122,8 +122,6 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(FailOnSkip(ALLOWED_SKIPS))
         if not hasattr(config, "workerinput"):
             config.pluginmanager.register(Reporting(config))
-    # No test may reach the cluster in the developer's kubeconfig.
-    os.environ["KUBECONFIG"] = os.devnull
     # A background process ignores SIGINT, and the subprocesses of tests would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
 

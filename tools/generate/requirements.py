@@ -17,9 +17,10 @@ def input_files() -> dict[Path, str]:
     pyproject = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
     project = pyproject["project"]
     groups = {
-        "runtime": project["dependencies"],
-        "dev": ["-r runtime.in", *project["optional-dependencies"]["dev"]],
         **pyproject["dependency-groups"],
+        "runtime": project["dependencies"],
+        # The group of this name only refers to the extra.
+        "dev": ["-r runtime.in", *project["optional-dependencies"]["dev"]],
     }
     return {
         ROOT / "requirements" / f"{name}.in": "\n".join([_HEADER, *lines, ""])

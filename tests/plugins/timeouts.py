@@ -1,0 +1,45 @@
+"""Gives every test a timeout, which includes its fixtures. pytest-timeout enforces it.
+
+pyproject.toml has the timeout of a quick test. ``--timeout`` replaces all of them.
+"""
+
+import signal
+from typing import Any, Final
+
+import pytest
+
+_SECONDS_BY_MARKER: Final = {"needs_go": 3600, "real_nodes": 3600, "e2e": 1200, "slow": 1200}
+"""The first marker that a test has decides. One that needs Go may first compile Kubernetes."""
+_REPEAT_SECONDS: Final = 10
+_SETTINGS: Final = pytest.StashKey[Any]()
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if config.option.timeout is not None:
+        return
+    for item in items:
+        markers = {marker.name for marker in item.iter_markers()}
+        timeouts = [seconds for name, seconds in _SECONDS_BY_MARKER.items() if name in markers]
+        if timeouts and "timeout" not in markers:
+            item.add_marker(pytest.mark.timeout(timeouts[0]))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_timeout_set_timer(item: pytest.Item, settings: Any):
+    """Repeat the alarm. The first one may only end a task or callback that nothing awaits."""
+    is_set = yield
+    item.stash[_SETTINGS] = settings
+    if settings.method == "signal":
+        signal.setitimer(
+            signal.ITIMER_REAL, settings.timeout, min(settings.timeout, _REPEAT_SECONDS)
+        )
+    return is_set
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_exception_interact(node: pytest.Item | pytest.Collector):
+    """Start the timer again for the teardown. pytest-timeout stops it when a test fails."""
+    results = yield
+    if _SETTINGS in node.stash:
+        node.config.hook.pytest_timeout_set_timer(item=node, settings=node.stash[_SETTINGS])
+    return results
