@@ -18,22 +18,26 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: test-kubernetes-1-38 test-database test-extended-chart test-extended-drains test-extended-api
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
-.PHONY: slow-tests test-models test-sweep hold-models
+.PHONY: slow-tests test-models test-sweep hold-models test-lowest
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
 	bench-check bench-footprint bench-outage \
 	controlplane rule docs chart kustomize \
-	site image image-python krew sbom release lock clean
+	site image krew sbom release lock clean
 
 help: ## Show this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: $(READY) ## Create the virtual environment from the hash-locked requirements
 
-$(BIN)/pip:
+$(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 		{ echo "Python 3.11 or newer is needed; try make PYTHON=python3.13"; exit 1; }
-	$(PYTHON) -m venv $(VENV)
+	$(PYTHON) -m venv --clear $(VENV)
+
+# An environment that uv has made lacks pip.
+$(BIN)/pip: | $(BIN)/python
+	@[ -e $@ ] || $(BIN)/python -m ensurepip --default-pip >/dev/null
 
 $(READY): requirements/dev.txt pyproject.toml sdk/pyproject.toml | $(BIN)/pip
 	$(BIN)/$(INSTALL) --require-hashes -r requirements/dev.txt
@@ -55,9 +59,13 @@ demo: $(VENV)/.runtime ## The same, then stop
 playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a local control plane
 	@$(BIN)/python -m tools.playground
 
-test: check test-core ## Lint, types, unit tests and core end-to-end tests; needs no Go
+SKIPS := build/skipped.jsonl
+test: setup ## Lint, types, unit tests and core end-to-end tests; needs no Go
+	@rm -f $(SKIPS)
+	@PYTEST_ADDOPTS="$$PYTEST_ADDOPTS --skips=$(SKIPS)" $(MAKE) --no-print-directory check test-core
+	@$(BIN)/python -m tests.plugins.skip_summary $(SKIPS)
 
-test-all: test test-models test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
+test-all: test test-lowest test-models test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -87,6 +95,17 @@ rule-tests: setup ## Those in tests/rules, which must cover all of rules/
 		--cov=rules --cov-report=
 	$(BIN)/coverage report --include='rules/*' --fail-under=100 --skip-covered
 
+# The SDK allows lower versions than the rest, so its tests run a second time.
+LOWEST := build/lowest
+INSTALL_LOWEST := $(BIN)/uv pip install --quiet --python $(LOWEST) --resolution lowest-direct
+test-lowest: setup ## The quick tests on the oldest Python, with the lowest versions in pyproject.toml
+	$(BIN)/python -m tools.pythons oldest build/python/oldest
+	$(BIN)/uv venv --quiet --clear --python build/python/oldest/bin/python3 $(LOWEST)
+	$(INSTALL_LOWEST) --editable '.[dev]'
+	$(LOWEST)/bin/pytest -n auto
+	$(INSTALL_LOWEST) --upgrade --requirements sdk/pyproject.toml
+	$(LOWEST)/bin/pytest sdk/tests
+
 # These tests mostly wait, so there are more processes than cores. On two cores, eight were slower
 # than five. GOMAXPROCS=1 halves the CPU time of an idle API server, and GOGC=800 shortens each
 # run of Helm and kubectl.
@@ -107,9 +126,9 @@ EXTENDED := needs_go or exhaustive or scaled
 test-prebuilt: setup ## The other end-to-end tests of .ci/run, on Kubernetes 1.30 and 1.34
 	$(DEFAULT_RUN) $(E2E) -m "e2e and not (core or needs_go)" --durations=20 $(E2E_FILES)
 
-# The first three use one core, and .ci/run builds the image on the other one meanwhile.
+# The first two use one core, and .ci/run builds the image on the other one meanwhile.
 test-offline: FUZZ_REQUESTS = 10000
-test-offline: image-python site fuzz slow-tests ## Slow unit tests, fuzzing, the site, and the image's Python
+test-offline: site fuzz slow-tests ## Slow unit tests, fuzzing and the site
 
 HOLD_MODELS := tests/gate/test_hold_model.py
 SWEEP := tests/sweep
@@ -272,21 +291,6 @@ IMAGE ?= usher:dev
 image: ## Build the image (ENGINE=podman IMAGE=registry/usher:tag); needs a container engine
 	$(ENGINE) build --tag $(IMAGE) --build-arg REVISION="$$(git rev-parse HEAD)" \
 		--build-arg SOURCE_DATE_EPOCH="$$(git log -1 --format=%ct)" .
-
-# The minor version is that of the Dockerfile. pyenv's shim needs PYENV_VERSION to find it.
-IMAGE_MINOR := $(shell sed -n 's|^FROM .*/python:\(3\.[0-9]*\).*|\1|p' Dockerfile)
-IMAGE_PYTHON ?= python$(IMAGE_MINOR)
-IMAGE_VENV := build/python$(IMAGE_MINOR)
-image-python: export PYENV_VERSION ?= $(IMAGE_MINOR)
-image-python: ## Test TLS and the rest of the client on the image's Python, if it is installed
-	@if ! $(IMAGE_PYTHON) -c ''; then \
-		echo "skipped: there is no $(IMAGE_PYTHON); name another one by IMAGE_PYTHON=…"; exit 0; fi; \
-	set -e; \
-	[ $(IMAGE_VENV)/.ready -nt requirements/dev.txt ] || { \
-		$(IMAGE_PYTHON) -m venv --clear $(IMAGE_VENV); \
-		$(IMAGE_VENV)/bin/$(INSTALL) --no-compile --require-hashes -r requirements/dev.txt; \
-		touch $(IMAGE_VENV)/.ready; }; \
-	PYTHONPATH=sdk $(IMAGE_VENV)/bin/python -m pytest -m "not e2e" tests/cluster sdk/tests
 
 URL ?= https://example.com/releases
 krew: setup ## Build kubectl's plugin for krew, to be found at URL=…; writes build/krew

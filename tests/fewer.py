@@ -27,9 +27,6 @@ ALLOWED_SKIPS: Final = {
     "compat/test_e2e_exit_codes.py::test_only_the_listed_exit_codes_differ_on_a_cluster": (
         "It runs earlier releases too."
     ),
-    "examples/test_e2e_in_pod.py::test_example_runs_on_its_service_account[3.13]": (
-        "CI does not install Python 3.13. The same test always runs on the current Python."
-    ),
 }
 """The tests that may skip in CI, and why. Any other skip is a failure."""
 

@@ -20,6 +20,7 @@ jobs:
         stage:
           - test
           - models
+          - lowest
           - offline
           - prebuilt
           - extended-chart
@@ -36,10 +37,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          # The image's version, then the oldest supported one, which becomes the default.
-          python-version: |
-            3.13
-            3.11
+          python-version: "3.13" # only starts .ci/run, which installs each stage's Python
       - uses: actions/setup-go@v6
         if: startsWith(matrix.stage, 'extended')
         with:
@@ -54,6 +52,9 @@ jobs:
           path: ~/.cache/usher-tests
           key: binaries-${{ matrix.stage }}-${{ hashFiles('tools/binaries/**', 'tests/go.*', 'tests/**/*.go') }}
           restore-keys: binaries-${{ matrix.stage }}-
+      - name: Let other users enter the checkout
+        # Some tests drop root's capabilities, and the runner's home has the mode 0750.
+        run: chmod o+rx "$HOME"
       - name: Run the stage
         # The chart's tests need root to run pods in Linux namespaces.
         run: sudo env "PATH=$PATH" "USHER_TEST_CACHE=$HOME/.cache/usher-tests" CLUSTER=kind .ci/run ${{ matrix.stage }}

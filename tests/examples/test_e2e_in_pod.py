@@ -1,7 +1,5 @@
 """The SDK with only a pod's environment and the Role of examples/responder.yaml."""
 
-import os
-import shutil
 import subprocess
 import sys
 from contextlib import closing, contextmanager, suppress
@@ -42,15 +40,12 @@ def cluster():
         yield cluster
 
 
-@pytest.fixture(params=["current", pytest.param("3.13", marks=pytest.mark.exhaustive)])
+@pytest.fixture(params=["current", pytest.param("sdk-only", marks=pytest.mark.exhaustive)])
 def python(request, tmp_path):
-    """The tests' Python, or that of the example's Dockerfile with nothing but the SDK."""
+    """The tests' Python, or one with nothing but the SDK, as in the example's Dockerfile."""
     if request.param == "current":
         return sys.executable
-    create = ["python3.13", "-m", "venv", tmp_path / "venv"]
-    pyenv = os.environ | {"PYENV_VERSION": "3.13"}
-    if not shutil.which(create[0]) or subprocess.run(create, env=pyenv, check=False).returncode:
-        pytest.skip("python3.13 is not installed")
+    subprocess.run([sys.executable, "-m", "venv", tmp_path / "venv"], check=True)
     python = tmp_path / "venv/bin/python"
     pip = [python, "-m", "pip"]
     subprocess.run(

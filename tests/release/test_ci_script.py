@@ -8,24 +8,31 @@ import subprocess
 import sys
 
 import pytest
+import yaml
 
 from tools import ROOT
 
 EXTENDED_E2E = ("test-extended-chart", "test-extended-drains", "test-extended-api")
+IMAGE_PYTHON = "build/python/image"
+SET_UP = (
+    "VENV=build/installer build/installer/.playground",
+    f"setup PYTHON={IMAGE_PYTHON}/bin/python3",
+)
 STAND_IN = """#!/bin/sh
 echo "${0##*/} $*" >> calls
-[ "$1" != "$FAILING" ]
+case " $* " in *" $FAILING "*) exit 1 ;; esac
 """
 
 
 @pytest.fixture
 def ci(tmp_path):
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
-    programs = tmp_path / ".venv/bin"
-    programs.mkdir(parents=True)
-    for name in ("make", "go", "python", "python3"):
-        (programs / name).write_text(STAND_IN)
-        (programs / name).chmod(0o755)
+    programs = tmp_path / "programs"
+    pythons = (".venv/bin/python", "build/installer/bin/python", f"{IMAGE_PYTHON}/bin/python3")
+    for name in ("programs/make", "programs/go", ".ci/as-newcomer", *pythons):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(STAND_IN)
+        (tmp_path / name).chmod(0o755)
 
     def run(*stages, failing="nothing"):
         env = {"PATH": f"{programs}:{os.environ['PATH']}", "FAILING": failing}
@@ -39,30 +46,61 @@ def results(done):
     return dict(re.findall(r"^([\w-]+) +(passed|FAILED) in +\d+ s", done.stdout, re.MULTILINE))
 
 
+def calls(program, folder):
+    return re.findall(rf"^{program} (.*)", (folder / "calls").read_text(), re.MULTILINE)
+
+
 def make_targets(folder):
-    return re.findall(r"^make (.*)", (folder / "calls").read_text(), re.MULTILINE)
+    return calls("make", folder)
 
 
 def test_default_run_calls_make_test_and_no_extended_tests(ci, tmp_path):
     assert ci().returncode == 0
-    wanted = ["setup", "test", "test-models", "test-nodes", "test-offline", "test-prebuilt"]
+    wanted = [*SET_UP, "test-lowest", "test-models", "test-nodes", "test-offline", "test-prebuilt"]
     assert sorted(make_targets(tmp_path)) == wanted
+    assert calls("as-newcomer", tmp_path) == ["newest make demo test"]
+
+
+def test_stages_run_on_the_python_of_the_image(ci, tmp_path):
+    assert ci("prebuilt").returncode == 0
+    assert f"-m tools.pythons image {IMAGE_PYTHON}" in calls("python", tmp_path)
+    assert make_targets(tmp_path) == [*SET_UP, "test-prebuilt"]
+    assert (tmp_path / ".venv").exists()
+
+
+def test_virtual_environment_of_another_python_is_replaced(ci, tmp_path):
+    (tmp_path / ".venv/bin/python").write_text("#!/bin/sh\necho Python 3.11.2\n")
+    assert "replacing .venv" in ci("prebuilt").stdout
+    assert not (tmp_path / ".venv").exists()
+
+
+def test_workflow_has_a_job_for_each_stage(ci):
+    stages = ci("unknown").stderr.partition("the stages are ")[2].split()
+    jobs = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_bytes())["jobs"]
+    assert jobs["nodes"]["steps"][-1]["run"].endswith(".ci/run nodes")
+    in_matrix = jobs["test"]["strategy"]["matrix"]["stage"]
+    assert {*in_matrix, "nodes"} == set(stages) - {"extended"}
 
 
 def test_extended_names_four_stages_that_all_run_after_a_failure(ci, tmp_path):
     done = ci("extended", failing="test-extended-chart")
-    assert make_targets(tmp_path) == ["setup", "binaries", *EXTENDED_E2E, "test-extended-nodes"]
+    assert make_targets(tmp_path) == [*SET_UP, "binaries", *EXTENDED_E2E, "test-extended-nodes"]
     assert (done.returncode, results(done)["extended-chart"]) == (1, "FAILED")
 
 
 def test_extended_stage_runs_alone(ci, tmp_path):
     assert ci("extended-api").returncode == 0
-    assert make_targets(tmp_path) == ["setup", "binaries", "test-extended-api"]
+    assert make_targets(tmp_path) == [*SET_UP, "binaries", "test-extended-api"]
 
 
 @pytest.mark.parametrize(
     ("target", "stage"),
-    [("test", "test"), ("test-models", "models"), ("test-offline", "offline")],
+    [
+        ("test", "test"),
+        ("test-lowest", "lowest"),
+        ("test-models", "models"),
+        ("test-offline", "offline"),
+    ],
 )
 def test_failed_stage_fails_the_run_after_the_other_stages(ci, target, stage):
     done = ci(failing=target)

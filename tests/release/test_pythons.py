@@ -1,0 +1,18 @@
+"""The Pythons that CI installs follow from the project's files."""
+
+import pytest
+
+from tools.pythons import requirement
+
+
+@pytest.mark.parametrize(
+    ("version", "wanted"),
+    [
+        ("oldest", "python 3.11.*"),
+        ("image", "python 3.13.*"),
+        ("newest", "python >=3.11"),
+        ("3.12", "python 3.12.*"),
+    ],
+)
+def test_version_becomes_a_requirement_for_conda(version, wanted):
+    assert requirement(version) == wanted
