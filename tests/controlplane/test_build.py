@@ -8,12 +8,14 @@ from pathlib import Path
 import pytest
 
 from tests.controlplane.availability import skip_or_fail
+from tools.binaries import network
 from tools.binaries.cache import ASSETS_VARIABLE, CACHE_VARIABLE
 from tools.controlplane import BINARIES, BuildError, NoToolchainError, binary_path
 
 _FAKE_GO = """#!/bin/sh
 if [ "$1" = env ]; then echo "$GO_TEST_VERSION $GOTOOLCHAIN"; exit 0; fi
 if [ "$1" = list ]; then echo "$GO_TEST_MODULE"; exit 0; fi
+echo "$HTTPS_PROXY" > "$GO_TEST_CALLS.proxy"
 echo "$@" >> "$GO_TEST_CALLS"
 if [ -n "$GO_TEST_FAILURE" ]; then echo "$GO_TEST_FAILURE"; exit 1; fi
 while [ "$1" != -o ]; do shift; done
@@ -59,6 +61,12 @@ def test_kubernetes_version_is_stamped_into_the_binary(calls: Path) -> None:
     binary_path("kubectl")
     assert "version.gitVersion=v1.37.2" in calls.read_text()
     assert "version.gitMinor=37" in calls.read_text()
+
+
+def test_go_uses_the_proxy_that_was_captured_at_import(calls, monkeypatch):
+    monkeypatch.setattr(network, "_proxies", {"HTTPS_PROXY": "http://proxy.example.com"})
+    binary_path("kubectl")
+    assert calls.with_suffix(".proxy").read_text() == "http://proxy.example.com\n"
 
 
 def test_each_program_has_its_own_cache_directory(calls: Path) -> None:

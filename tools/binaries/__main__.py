@@ -3,7 +3,7 @@
 import argparse
 import sys
 
-from tools.binaries import binary_path
+from tools.binaries import binary_path, network
 from tools.binaries.cache import BuildError
 from tools.binaries.debian import PACKAGED
 from tools.binaries.go_programs import BINARIES
@@ -15,6 +15,8 @@ names = {
 }
 parser = argparse.ArgumentParser(prog="python -m tools.binaries", description=__doc__)
 parser.add_argument("command", choices=names)
+# Whoever runs this command expects a network, so wait for a slow mirror or proxy.
+network.stall_seconds = 120
 try:
     for name in names[parser.parse_args().command]:
         binary_path(name)

@@ -19,6 +19,7 @@ from tools.binaries.cache import (
     say,
 )
 from tools.binaries.go_programs import Binary, Tool
+from tools.binaries.network import download_environment
 
 # No C compiler needed, no path of this machine and no commit in the result.
 _BUILD_FLAGS = ("-trimpath", "-buildvcs=false", "-mod=readonly")
@@ -87,7 +88,7 @@ def _ask(go: str, binary: Binary, *arguments: str) -> str:
 
 def _environment(binary: Binary) -> Mapping[str, str]:
     chosen = {"GOTOOLCHAIN": binary.toolchain} if binary.toolchain else {}
-    return {**os.environ, **chosen}
+    return {**download_environment(), **chosen}
 
 
 def _inputs(binary: Binary) -> Iterator[Path]:

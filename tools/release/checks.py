@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from tools.binaries import binary_path
+from tools.binaries.network import user_proxies
 from tools.release.artefacts import PYTHON, UV, run
 from tools.release.sources import ROOT
 
@@ -32,7 +33,8 @@ def _wheels(folder: Path) -> None:
         environment = Path(temporary, "venv")
         run([UV, "venv", "--quiet", environment])
         install = (UV, "pip", "install", "--quiet", "--python", environment)
-        run([*install, "--require-hashes", "-r", ROOT / "requirements" / "runtime.txt"])
+        with user_proxies():
+            run([*install, "--require-hashes", "-r", ROOT / "requirements" / "runtime.txt"])
         run([*install, "--no-deps", *(folder / PYTHON).glob("*.whl")])
         run([UV, "pip", "check", "--quiet", "--python", environment])
         run([environment / "bin" / "usher", "validate", _MANIFEST])
