@@ -1,25 +1,44 @@
 """``make playground``, from its start to Ctrl-C, including the commands that it suggests."""
 
+import os
 import re
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
 from itertools import takewhile
 from pathlib import Path
 
 import pytest
 
+from tests.fakes.programs.refusing_proxy import Proxy, refusing_proxy
 from tests.patience import PATIENCE
+from tools.binaries import binary_path
 from tools.controlplane.process import ending_with_parent
+from tools.playground.platforms import CLUSTER_BINARIES
 
 pytestmark = [pytest.mark.e2e, pytest.mark.core]
 
 _COMPLETE = "--for=condition=Complete --timeout=2m"
 
 
-def test_playground_drains_a_node_and_cleans_up() -> None:
+@pytest.fixture
+def binaries() -> None:
+    """Download here, so that the test is skipped if a binary is unavailable."""
+    for name in (*CLUSTER_BINARIES, "helm"):
+        binary_path(name)
+
+
+@pytest.fixture
+def proxy() -> Iterator[Proxy]:
+    with refusing_proxy() as running:
+        yield running
+
+
+def test_playground_drains_a_node_and_cleans_up(binaries: None, proxy: Proxy) -> None:
     with subprocess.Popen(
         [sys.executable, "-m", "tools.playground"],
+        env=os.environ | proxy.environment,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -33,6 +52,7 @@ def test_playground_drains_a_node_and_cleans_up() -> None:
             suggested = output.partition("in another terminal:")[2]
             tried = subprocess.run(
                 ["bash", "-ec", f"{suggested}usher --help; kubectl wait job/backup {_COMPLETE}"],
+                env=os.environ | proxy.environment,
                 capture_output=True,
                 text=True,
                 timeout=2 * PATIENCE,
@@ -49,6 +69,7 @@ def test_playground_drains_a_node_and_cleans_up() -> None:
             playground.send_signal(signal.SIGINT)
             playground.wait(PATIENCE)
     assert playground.returncode == 0
+    assert proxy.requests == []
     assert children
     assert not children & _parents().keys()
     assert not Path(re.search(r"KUBECONFIG=(\S+)", output)[1]).parent.exists()

@@ -15,6 +15,7 @@ from tools import ROOT
 from tools.controlplane import BuildError, ControlPlane, Mode, ProcessError
 from tools.controlplane.process import wait_until
 from tools.playground.install import install, start_module, write_commands
+from tools.playground.platforms import check_platform
 
 _POD: Final = "/api/v1/namespaces/default/pods/db-0"
 _INVALID: Final = "tools/playground/invalid-pod.yaml"
@@ -36,6 +37,7 @@ _console = Console(highlight=False, markup=False, soft_wrap=True)
 
 
 def main() -> None:
+    check_platform()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, _interrupt)
     try:
