@@ -44,6 +44,35 @@ def test_manifest_passes_krews_validation(folder: Path, unpacked: Path) -> None:
     assert (unpacked / "LICENSE").is_file()
 
 
+def test_prerelease_has_a_semantic_version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    project = tmp_path / "project"
+    (project / "requirements").mkdir(parents=True)
+    for name in ("LICENSE", "kube_usher.py", "requirements/runtime.txt"):
+        (project / name).touch()
+    version = "1.2.0-rc.1"
+    (project / "pyproject.toml").write_text(f'[project]\nname="kube-usher"\nversion="{version}"')
+    monkeypatch.setattr("tools.krew.build._ROOT", project)
+    monkeypatch.setattr("tools.krew.build.VERSION", version)
+    manifest = yaml.safe_load(build(tmp_path / "krew", URL).read_text())
+    assert manifest["spec"]["version"] == "v1.2.0-rc.1"
+
+
+def test_plugin_installs_into_a_path_with_a_space(unpacked: Path, tmp_path: Path) -> None:
+    """Python is a stub, whose virtual environment has programs that print their arguments."""
+    python = tmp_path / "python"
+    python.write_text(
+        '#!/bin/sh\n[ "$1" = -m ] || exit 0\nmkdir -p "$4/bin" && cd "$4/bin"\n'
+        """printf '#!/bin/sh\\necho "$@"\\n' | tee pip > kubectl-usher && chmod +x *\n"""
+    )
+    python.chmod(0o755)
+    home = tmp_path / "Jane Doe"
+    variables = {"PATH": os.environ["PATH"], "HOME": str(home), "USHER_PYTHON": str(python)}
+    output = subprocess.check_output(
+        [unpacked / "kubectl-usher", "status"], env=variables, text=True
+    )
+    assert re.fullmatch(r".*requirements\.txt\n.*\.whl\nstatus\n", output)
+
+
 def test_plugin_runs_from_its_cached_virtual_environment(unpacked: Path, tmp_path: Path) -> None:
     """An existing environment is reused. Its creation by pip is not tested."""
     (wheel,) = unpacked.glob("*.whl")

@@ -10,6 +10,8 @@ from typing import Final
 import click
 from hatchling.builders.wheel import WheelBuilder
 
+from cluster.release import VERSION
+
 _HERE: Final = Path(__file__).parent
 _ROOT: Final = _HERE.parents[1]
 
@@ -22,8 +24,7 @@ def build(folder: Path, url: str) -> Path:
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as temporary:
         wheel = Path(next(WheelBuilder(str(_ROOT)).build(directory=temporary)))
-        version = wheel.name.split("-")[1]
-        archive = folder / f"kubectl-usher-{version}.tar.gz"
+        archive = folder / f"kubectl-usher-{VERSION}.tar.gz"
         with tarfile.open(archive, "w:gz") as tar:
             for file, name in (
                 (wheel, wheel.name),
@@ -35,7 +36,8 @@ def build(folder: Path, url: str) -> Path:
     manifest = folder / "usher.yaml"
     template = Template((_HERE / "usher.yaml").read_text())
     sha256 = hashlib.sha256(archive.read_bytes()).hexdigest()
-    values = {"version": version, "url": url.rstrip("/"), "archive": archive.name, "sha256": sha256}
+    # krew requires a semantic version such as 1.2.0-rc.1, which the wheel spells 1.2.0rc1.
+    values = {"version": VERSION, "url": url.rstrip("/"), "archive": archive.name, "sha256": sha256}
     manifest.write_text(template.substitute(values))
     return manifest
 
