@@ -7,7 +7,7 @@ import json
 import re
 from collections.abc import Iterator
 from hashlib import sha256
-from pathlib import PurePath
+from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -121,5 +121,5 @@ def _fingerprint(file: str, document: DocumentReport, finding: Finding) -> str:
 
 
 def _file_uri(name: str) -> str:
-    path = PurePath(name)
+    path = Path(name)
     return path.as_uri() if path.is_absolute() else quote(path.as_posix())
