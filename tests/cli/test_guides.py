@@ -2,7 +2,6 @@
 
 import json
 import re
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
@@ -15,6 +14,7 @@ from cli.main import usher as group
 from cli.reference import rule_docs
 from rules.catalog import GUARDS, RULES
 from tests.examples.shell import ROOT, blocks, page, run_shell
+from tests.needs import needs_program
 from tools.generate.metrics import webhook
 
 pytestmark = pytest.mark.slow
@@ -120,7 +120,7 @@ def test_documented_subject_access_review_matches_the_guards_permission(folder: 
     }
 
 
-@pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
+@needs_program("jq")
 def test_documented_jq_queries_find_the_user_behind_a_violation(folder: Path) -> None:
     logs, audit = (script for script in _scripts() if "jq" in script)
     run = run_shell(f"{logs}\necho ---\n{audit}", folder, folder / "fake")

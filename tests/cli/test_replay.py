@@ -12,6 +12,7 @@ import pytest
 
 from cli.recordings import MAX_LINE
 from tests.cli.conftest import NOW, Run, Usher, measured
+from tests.needs import needs_linux
 from tests.vectors import admission_vectors
 
 ROOT: Final = Path(__file__).parents[2]
@@ -401,6 +402,7 @@ def test_answers_are_streamed_before_the_input_ends() -> None:
 
 
 @pytest.mark.slow
+@needs_linux("/proc")
 def test_memory_does_not_grow_with_the_recording(tmp_path: Path) -> None:
     recording = tmp_path / "requests.jsonl"
     line = _lines(_request(intent="x"))

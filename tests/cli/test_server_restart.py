@@ -10,8 +10,9 @@ import pytest
 
 from cli import _server
 from cli.main import usher
+from tests.needs import needs_linux
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+pytestmark = needs_linux("/proc")
 
 USHER = str(Path(sys.executable).with_name("usher"))
 OUTSIDE = {"PATH": os.environ["PATH"], "HOME": "/nonexistent"}

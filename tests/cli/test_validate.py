@@ -10,6 +10,7 @@ from rules.api import Pod as PodShape
 from rules.decode import KIND_SCHEMAS
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, POD, REQUEST
 from tests.cli.conftest import NOW, Run, Usher
+from tests.needs import needs_non_utf8_file_names
 
 
 def _write(content: str, name: str = "file.yaml") -> str:
@@ -186,6 +187,7 @@ def test_empty_standard_input_is_an_error_because_a_pipe_may_have_broken(usher: 
     assert "did the command before the pipe fail?" in run.stdout
 
 
+@needs_non_utf8_file_names()
 def test_control_and_invalid_bytes_in_file_names_are_escaped(usher: Usher) -> None:
     name = "a\nb\x1b[31m\udcff.yaml"
     Path(name).write_text("a: [", encoding="utf-8")

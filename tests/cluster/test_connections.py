@@ -19,6 +19,7 @@ from aiohttp import web
 from cluster.connections import TlsSettings, make_connector, tls_context
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.controlplane.availability import skip_or_fail
+from tests.needs import needs_linux
 from tests.patience import PATIENCE
 
 Chain = tuple[Signed, ...]
@@ -169,6 +170,7 @@ async def request_over_tls(folder: Path, chain: Chain, trust: TlsSettings | ssl.
 TCP_OPTIONS: Final = ("TCP_KEEPIDLE", "TCP_KEEPINTVL", "TCP_KEEPCNT", "TCP_USER_TIMEOUT")
 
 
+@needs_linux("TCP_KEEPIDLE and TCP_USER_TIMEOUT")
 async def test_connections_use_tcp_keepalive(tmp_path: Path) -> None:
     chain, authorities = ordinary()
 

@@ -1,14 +1,12 @@
 """Listening sockets."""
 
 import socket
-import sys
-
-import pytest
 
 from cluster import listening
+from tests.needs import needs_linux
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
+@needs_linux("a second loopback address")
 def test_all_addresses_of_a_host_share_the_chosen_port(monkeypatch):
     resolve = socket.getaddrinfo
 

@@ -22,6 +22,7 @@ from controller.eviction.compression import CompressedObject, metrics_summary
 from rules.api import EVICTOR
 from tests.builders.served_objects import Document
 from tests.controller.memory import eviction, request
+from tests.needs import needs_linux
 
 PAIR_BYTES: Final = 2048
 PEAK_MIB: Final = 150.0
@@ -106,6 +107,7 @@ def test_label_change_of_a_compressed_object_is_detected() -> None:
 @pytest.mark.parametrize(
     "flags", [pytest.param((), marks=pytest.mark.exhaustive), ("--node-health",)]
 )
+@needs_linux("/proc")
 def test_ten_thousand_finished_evictions_and_twenty_thousand_pods_fit_in_memory(
     flags: tuple[str, ...],
 ) -> None:

@@ -36,6 +36,7 @@ from tests.builders.served_objects import Document, target_of
 from tests.fakes.api_store import START, Store
 from tests.fakes.extended_controller import Extended
 from tests.fakes.minimal_controller import Item
+from tests.needs import needs_linux
 from tests.patience import PATIENCE
 
 FIRST: Final = "db.acme.io/failover"
@@ -373,6 +374,7 @@ def test_requests_are_counted_by_code_and_timed(code: str) -> None:
     assert shown(f"{PREFIX}api_request_seconds_bucket", {**what, "le": "0.05"}) == 1
 
 
+@needs_linux("/proc")
 def test_build_info_and_process_metrics_are_exported() -> None:
     registry = Metrics().registry
     (build,) = (each for each in registry.collect() if each.name == "usher_build_info")

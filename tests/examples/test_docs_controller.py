@@ -9,6 +9,7 @@ from tests.controller.rights import PERMISSIONS, UPSTREAM_PROBE
 from tests.e2e.api import Object
 from tests.examples.manifests import rights
 from tests.examples.shell import ROOT, blocks, page, run_shell
+from tests.needs import needs_program
 
 PAGE: Final = page("controller.md")
 
@@ -22,6 +23,7 @@ def _rules(documents: Iterable[Object]) -> list[Object]:
     return sorted(rules, key=str)
 
 
+@needs_program("bash")
 def test_documented_plan_command_creates_an_eviction(tmp_path: Path) -> None:
     (script,) = blocks(PAGE, "sh")
     (tmp_path / "examples").symlink_to(ROOT / "examples")

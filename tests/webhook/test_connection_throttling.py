@@ -11,6 +11,7 @@ import pytest
 
 from tests.builders.reviews import creation, encoded, heartbeat
 from tests.fakes.guard_lookups import FakeCluster
+from tests.needs import needs_linux
 from tests.patience import PATIENCE
 from tests.webhook.running import HOST, JSON, Running, answer, eventually, head, running
 from tests.webhook.served import served
@@ -72,6 +73,7 @@ def test_connections_are_not_throttled_while_all_are_busy(tmp_path: Path) -> Non
         assert {answer(each).status for each in connections} == {200}
 
 
+@needs_linux("prlimit and /proc")
 def test_server_recovers_from_running_out_of_file_descriptors(tmp_path: Path) -> None:
     with served(tmp_path) as site:
         pid = site.process.pid

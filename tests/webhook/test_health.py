@@ -14,6 +14,7 @@ from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.builders.reviews import creation, eviction, eviction_request, heartbeat, pod, review
+from tests.needs import needs_linux
 from tests.patience import PATIENCE
 from tests.webhook.running import (
     HOST,
@@ -198,6 +199,7 @@ async def test_a_server_that_is_not_ready_says_why(
     assert await health.not_ready() == [reason]
 
 
+@needs_linux("/proc")
 def test_process_metrics_and_build_info_are_exported(site: Running) -> None:
     assert site.metric("process_resident_memory_bytes") > 0
     assert site.metric("usher_build_info") == 1

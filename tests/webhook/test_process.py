@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.builders.reviews import creation
+from tests.needs import needs_linux
 from tests.patience import PATIENCE
 from tests.webhook.running import eventually
 from tests.webhook.served import served
@@ -55,6 +56,7 @@ def test_killed_tests_leave_no_webhook(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@needs_linux("/proc")
 def test_a_server_takes_little_memory(tmp_path: Path) -> None:
     with served(tmp_path, "--drain-seconds", "0") as program:
         for _ in range(3):

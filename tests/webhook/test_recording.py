@@ -17,6 +17,7 @@ from tests.cases import load_cases
 from tests.cli.conftest import Usher
 from tests.cli.conftest import usher as usher  # noqa: PLC0414 - a fixture
 from tests.fakes.case_lookups import CaseCluster
+from tests.needs import needs_linux
 from tests.webhook.running import eventually, running
 from webhook.metrics import WebhookMetrics
 from webhook.recording.entry import RequestAndResponse, encode_entry
@@ -84,6 +85,7 @@ def test_recording_keeps_only_the_fields_that_rules_read(tmp_path: Path) -> None
     assert recording.stat().st_mode & 0o777 == 0o600
 
 
+@needs_linux("/dev/full")
 def test_full_disk_is_counted_and_logged_once(tmp_path: Path, log: Any) -> None:
     with running(tmp_path, record=Path("/dev/full")) as site:
         for number in (1, 2):

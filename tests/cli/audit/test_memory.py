@@ -15,6 +15,7 @@ import pytest
 from tests.builders.served_objects import Document
 from tests.cli.conftest import measured
 from tests.controller.memory import eviction, pod, request
+from tests.needs import needs_linux
 
 pytestmark = pytest.mark.slow
 
@@ -83,6 +84,7 @@ def kubeconfig(tmp_path: Path) -> Iterator[Path]:
         server.shutdown()
 
 
+@needs_linux("/proc")
 def test_memory_is_bounded(kubeconfig: Path) -> None:
     run = subprocess.run(
         measured("audit", "--kubeconfig", str(kubeconfig)),

@@ -1,7 +1,6 @@
 """``--allow-unchecked`` accepts a file's unchecked mentions, and nothing else."""
 
 import json
-import os
 import subprocess
 
 import pytest
@@ -16,6 +15,7 @@ from tests.cli.gitops.runs import (
     write,
 )
 from tests.cli.gitops.wrappers import ANNOTATION
+from tests.needs import NON_UTF8_NAME, can_create_file
 
 TEMPLATE = POLICY.replace("10m", "${WAIT}")
 COMPLETION = "- {op: add, path: /spec/podSelector, value: {}}"
@@ -36,7 +36,8 @@ ODD_NAMES = [
         "[ab]",
         "?",
     ],
-    *["-", "--strict", "##[error]a", "a\nb", "a\u2028b", "a\x1bb", "é", os.fsdecode(b"\xff")],
+    *["-", "--strict", "##[error]a", "a\nb", "a\u2028b", "a\x1bb", "é"],
+    *([NON_UTF8_NAME] if can_create_file(NON_UTF8_NAME) else []),
 ]
 
 

@@ -15,8 +15,9 @@ import pytest
 
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT
+from tests.needs import needs_linux
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+pytestmark = needs_linux("/proc")
 
 _SUPERVISOR: Final = """
 import sys
