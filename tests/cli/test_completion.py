@@ -1,5 +1,6 @@
 """Shell completion for ``usher`` and for the kubectl plugin, and the plugin's name in its help."""
 
+import shlex
 import subprocess
 import sys
 from collections.abc import Callable
@@ -11,6 +12,8 @@ import yaml
 
 from cli import completion
 from tests.cli.conftest import Usher
+from tests.fakes.programs.scripts import write_launcher
+from tests.needs import needs_bash
 
 ROOT: Final = Path(__file__).parents[2]
 PLUGIN: Final = "import sys; sys.argv[0] = '/usr/bin/kubectl-usher'; import cli.main as m; m.main()"
@@ -52,18 +55,19 @@ def test_contexts_are_completed(
     assert complete("status", "--context", "p") == [":4"]
 
 
+@needs_bash(4, 4)
 def test_bash_script_completes_a_command(tmp_path: Path) -> None:
-    program = tmp_path / "usher"
-    program.write_text(f'#!/bin/sh\nexec {sys.executable} -m cli.main "$@"\n')
-    program.chmod(0o755)
+    write_launcher(tmp_path / "usher", sys.executable, "-m", "cli.main")
     script = f"""
-        cd {ROOT}; PATH={tmp_path}:$PATH
+        PATH={shlex.quote(str(tmp_path))}:$PATH
         source <(usher completion bash)
         COMP_WORDS=(usher contr) COMP_CWORD=1
         _usher_completion usher
         echo "${{COMPREPLY[*]}}"
     """
-    run = subprocess.run(["bash", "-c", script], capture_output=True, text=True, check=True)
+    run = subprocess.run(
+        ["bash", "-c", script], cwd=ROOT, capture_output=True, text=True, check=True
+    )
     assert (run.stdout, run.stderr) == ("controller\n", "")
 
 

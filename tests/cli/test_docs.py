@@ -17,6 +17,7 @@ import yaml
 from cli.main import usher as group
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, REQUEST
 from tests.cli.conftest import Usher
+from tests.fakes.programs.scripts import write_launcher
 
 pytestmark = pytest.mark.slow
 
@@ -51,10 +52,9 @@ def repository(tmp_path: Path) -> Path:
     """A git repository with manifests, whose branch is one valid change ahead of origin/main."""
     fake = tmp_path / "fake"
     fake.mkdir()
-    (fake / "usher").write_text(f'#!/bin/sh\nexec {sys.executable} -m cli.main "$@"\n')
+    write_launcher(fake / "usher", sys.executable, "-m", "cli.main")
     (fake / "kubectl").write_text(KUBECTL)
-    for program in ("usher", "kubectl"):
-        (fake / program).chmod(0o755)
+    (fake / "kubectl").chmod(0o755)
     items = "".join(f"  {line}\n" for line in REQUEST.splitlines())
     (fake / "requests.yaml").write_text(f"apiVersion: v1\nkind: List\nitems:\n-\n{items}")
     (fake / "eviction.yaml").write_text(EVICTION)
@@ -127,8 +127,7 @@ def runner(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (packages,) = python.glob("lib/python*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     pip = python / "bin" / "pipx"  # A stand-in: the real one would download the dependencies.
-    pip.write_text(f'#!/bin/sh\nexec {sys.executable} -m pip --python {python}/bin/python "$@"\n')
-    pip.chmod(0o755)
+    write_launcher(pip, sys.executable, "-m", "pip", "--python", python / "bin" / "python")
     return folder
 
 

@@ -1,6 +1,7 @@
 """The executable: exit codes, help, mistyped commands."""
 
 import json
+import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ from cli.main import usher as group
 from cli.validation import validate
 from rules.api import API_VERSION, UPSTREAM_VERSION
 from tests.cli.conftest import Usher
+from tests.needs import needs_program
 
 ROOT: Final = Path(__file__).parents[2]
 COMMANDS: Final = tuple(group.list_commands(click.Context(group)))
@@ -166,14 +168,12 @@ def test_keyboard_interrupt_exits_130(usher: Usher, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.slow
+@needs_program("bash")
 def test_closed_pipe_exits_141_without_a_traceback(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("---\nkind: Pod\nspec: {}\n" * 20_000, encoding="utf-8")
+    command = shlex.join([sys.executable, "-m", "cli.main", "validate", str(tmp_path)])
     run = subprocess.run(
-        [
-            "bash",
-            "-c",
-            f"{sys.executable} -m cli.main validate {tmp_path} | head -1; exit ${{PIPESTATUS[0]}}",
-        ],
+        ["bash", "-c", f"{command} | head -1; exit ${{PIPESTATUS[0]}}"],
         cwd=ROOT,
         capture_output=True,
         text=True,

@@ -4,7 +4,6 @@ import asyncio
 import base64
 import json
 import os
-import stat
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -25,6 +24,7 @@ from cluster.key import Key
 from cluster.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context, serving
+from tests.fakes.programs.scripts import write_launcher
 from tests.fakes.programs.socks_proxy import socks_proxy
 
 KEY: Final = Key("default", "web")
@@ -254,8 +254,7 @@ def use_token_plugin(client: Client, token: str) -> None:
         "status": {"token": token},
     }
     plugin = client.folder / "plugin"
-    plugin.write_text(f"#!{sys.executable}\nprint({json.dumps(json.dumps(answer))})\n")
-    plugin.chmod(plugin.stat().st_mode | stat.S_IEXEC)
+    write_launcher(plugin, sys.executable, "-c", f"print({json.dumps(answer)!r})")
     client.user = {"exec": {"apiVersion": answer["apiVersion"], "command": str(plugin)}}
     client.write()
 

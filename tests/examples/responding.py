@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import signal
 import sys
 import uuid
@@ -65,8 +66,8 @@ class Database(Users):
     def script(self, text: str) -> str:
         """A drain command that runs ``text``, in the folder of the test."""
         path = self.folder / f"{uuid.uuid4()}.sh"
-        path.write_text(f"cd {self.folder}\n{text}\n")
-        return f"sh {path}"
+        path.write_text(f"cd {shlex.quote(str(self.folder))}\n{text}\n")
+        return shlex.join(["sh", str(path)])
 
     def script_that_waits(self, text: str = "true") -> str:
         """A drain command that runs ``text`` and ends after :meth:`go_on`."""

@@ -59,7 +59,8 @@ async def test_command_runs_without_permission_to_get_pods(monkeypatch) -> None:
 async def test_command_is_not_run_once_the_timeout_of_the_patience_flag_has_passed(
     tmp_path: Path, *, hand_over: bool, outcome: str
 ) -> None:
-    eviction = await _run_turn(_example(f"touch {tmp_path}/run", patience=-1, hand_over=hand_over))
+    command = shlex.join(["touch", str(tmp_path / "run")])
+    eviction = await _run_turn(_example(command, patience=-1, hand_over=hand_over))
     assert eviction.outcome == outcome
     assert eviction.messages[-1].endswith("did not finish within --patience")
     assert not (tmp_path / "run").exists()
@@ -70,7 +71,8 @@ async def test_a_command_that_does_not_stop_is_killed(
 ) -> None:
     monkeypatch.setattr(responder, "STOP_SECONDS", 0.2)
     begun = tmp_path / "begun"
-    deaf = f"sh -c \"trap '' TERM; touch {begun}; while :; do sleep 0.1; done\""
+    script = f"trap '' TERM; touch {shlex.quote(str(begun))}; while :; do sleep 0.1; done"
+    deaf = shlex.join(["sh", "-c", script])
     task = asyncio.create_task(_run_turn(_example(deaf)))
     while not begun.exists():  # noqa: ASYNC110 - a file has no event
         await asyncio.sleep(0.01)

@@ -13,6 +13,8 @@ from cli.validation._repository import build
 from tests.builders import gitops_objects
 from tests.builders.repositories import INVALID_DEPLOYMENT, POLICY, write_base
 from tests.cli.gitops.runs import validate, write
+from tests.fakes.programs.scripts import write_launcher
+from tests.needs import needs_linux
 
 SECRET = "only-outside"
 OUTSIDE_POLICY = POLICY.replace("10m", SECRET)
@@ -206,8 +208,7 @@ def aliases(levels):
 
 
 def fake_kustomize(monkeypatch, script):
-    write({"../bin/kustomize": f"#!{sys.executable}\n{script}\n"})
-    Path("../bin/kustomize").chmod(0o755)
+    write_launcher(Path("../bin/kustomize"), sys.executable, "-c", script)
     monkeypatch.setenv("PATH", str(Path("../bin").resolve()))
 
 
@@ -230,7 +231,7 @@ def test_build_past_the_time_limit_is_an_error(usher, repository, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the limit")
+@needs_linux("prlimit")
 def test_build_past_the_memory_limit_is_an_error(usher, repository, monkeypatch):
     monkeypatch.setattr(build, "_MEMORY_MIB", 256)
     patches = [{"patch": aliases(11), "target": {"name": "db"}}]
