@@ -1,6 +1,6 @@
 """Which files are read. No named file is skipped silently."""
 
-import os
+import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -11,14 +11,9 @@ import pytest
 from cli.manifests.sources import search
 from tests.builders.yaml_manifests import REQUEST
 from tests.cli.conftest import Usher
+from tests.cli.unprivileged import run_unprivileged
 
 BROKEN = REQUEST.replace("intent: Eviction", "intent: x")
-# Root can read everything unless it drops its capabilities.
-WITHOUT_PRIVILEGES = (
-    "setpriv",
-    "--bounding-set=-dac_override,-dac_read_search",
-    "--inh-caps=-dac_override,-dac_read_search",
-)
 
 
 def _write(*names: str, text: str = REQUEST) -> None:
@@ -27,21 +22,9 @@ def _write(*names: str, text: str = REQUEST) -> None:
         Path(name).write_text(text, encoding="utf-8")
 
 
-def _run_unprivileged(directory: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    who = WITHOUT_PRIVILEGES if os.geteuid() == 0 else ()
-    return subprocess.run(
-        [*who, sys.executable, "-m", "cli.main", "validate", *arguments],
-        cwd=directory,
-        env=os.environ | {"PYTHONPATH": str(Path(__file__).parents[2])},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-
-
 @pytest.fixture
 def closed(tmp_path: Path, usher: Usher) -> Iterator[Path]:
-    """A directory with a manifest, and an unreadable subdirectory."""
+    """The current directory, with a manifest and an unreadable subdirectory."""
     _write("all/a.yaml")
     _write("all/closed/b.yaml", text=BROKEN)
     folder = tmp_path / "all" / "closed"
@@ -51,17 +34,17 @@ def closed(tmp_path: Path, usher: Usher) -> Iterator[Path]:
 
 
 def test_a_directory_that_cannot_be_read_is_an_error(closed: Path) -> None:
-    run = _run_unprivileged(closed, "all")
+    run = run_unprivileged("validate", "all")
     assert run.returncode == 2
     assert "all/closed:1:1: error: could not be read: Permission denied" in run.stdout
     for flag in ("--old", "--rbac"):
-        run = _run_unprivileged(closed, "--as", "jane", flag, "all", "all/a.yaml")
+        run = run_unprivileged("validate", "--as", "jane", flag, "all", "all/a.yaml")
         assert run.returncode == 2, flag
         assert "all/closed:1:1: error: could not be read" in run.stdout
 
 
 def test_unreadable_old_directory_is_an_error(closed: Path) -> None:
-    run = _run_unprivileged(closed, "--old", "all/closed/stored", "all")
+    run = run_unprivileged("validate", "--old", "all/closed/stored", "all")
     assert (run.returncode, run.stderr) == (2, "Error: all/closed/stored: Permission denied\n")
 
 
@@ -80,7 +63,7 @@ def test_a_link_to_a_directory_is_left_out_and_counted(usher: Usher) -> None:
 
 
 def test_file_in_an_unreadable_directory_gives_a_one_line_error(closed: Path) -> None:
-    run = _run_unprivileged(closed, "all/closed/b.yaml")
+    run = run_unprivileged("validate", "all/closed/b.yaml")
     assert (run.returncode, run.stderr) == (2, "Error: all/closed/b.yaml: Permission denied\n")
 
 
@@ -139,7 +122,7 @@ def test_exclude_patterns_can_be_set_in_the_config_file(usher: Usher) -> None:
 @pytest.mark.slow
 def test_closed_standard_input_exits_2_in_every_command(arguments: str) -> None:
     run = subprocess.run(
-        ["sh", "-c", f"{sys.executable} -m cli.main {arguments} <&-"],
+        ["sh", "-c", f"{shlex.quote(sys.executable)} -m cli.main {arguments} <&-"],
         cwd=Path(__file__).parents[2],
         capture_output=True,
         text=True,

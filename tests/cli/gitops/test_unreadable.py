@@ -3,8 +3,6 @@
 import errno
 import json
 import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,10 +10,7 @@ import pytest
 from cluster.files.content import MAX_BYTES
 from tests.builders import gitops_objects
 from tests.cli.gitops.runs import FLAG, HOOK, POLICY, validate, write
-from tools import ROOT
-
-CAPABILITIES = "-dac_override,-dac_read_search"
-"""Root can read everything unless it drops these."""
+from tests.cli.unprivileged import run_unprivileged
 
 
 def too_large(name, _):
@@ -108,11 +103,7 @@ def test_missing_permission_is_reported(usher, path, code, names):
     modes = {"a.json": 0, "closed": 0, "listable": 0o444}
     for name, mode in modes.items():
         Path(name).chmod(mode)
-    command = [sys.executable, "-m", "cli.main", "validate", FLAG, path]
-    if os.geteuid() == 0:
-        command[:0] = ["setpriv", f"--bounding-set={CAPABILITIES}", f"--inh-caps={CAPABILITIES}"]
-    environment = os.environ | {"PYTHONPATH": str(ROOT)}
-    run = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    run = run_unprivileged("validate", FLAG, path)
     for name in modes:
         Path(name).chmod(0o755)
     assert run.returncode == code, run.stdout + run.stderr
