@@ -1,10 +1,13 @@
 """The version in each file, and each version's section of the changelog."""
 
+import os
+import subprocess
 from pathlib import Path
 from typing import Final
 
 import pytest
 
+from tests.needs import needs_program
 from tools.release.artefacts import image_command
 from tools.release.sources import complaints, notes, versions
 
@@ -54,6 +57,23 @@ def test_release_notes_are_the_changelog_section_of_the_version(
     assert notes(_CHANGELOG, version) == wanted
 
 
+@pytest.fixture
+def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Point git to a new repository with one commit, because an archive of the source has none."""
+    for name in [name for name in os.environ if name.startswith("GIT_")]:
+        monkeypatch.delenv(name)  # git sets some for its hooks
+    monkeypatch.setenv("GIT_DIR", str(tmp_path / ".git"))
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
+    monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
+    git = ("git", "-c", "user.name=Jane", "-c", "user.email=jane@example.com")
+    subprocess.run([*git, "init", "--quiet"], cwd=tmp_path, check=True)
+    subprocess.run(
+        [*git, "commit", "--quiet", "--allow-empty", "-m", "One"], cwd=tmp_path, check=True
+    )
+
+
+@needs_program("git")
+@pytest.mark.usefixtures("repository")
 def test_image_build_records_version_revision_and_provenance(tmp_path: Path) -> None:
     command = image_command("docker", "1.2.0", "type=oci,dest=a.tar", tmp_path / "image.json")
     assert {
