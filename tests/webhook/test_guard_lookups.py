@@ -25,6 +25,7 @@ from tests.builders.reviews import (
     review,
 )
 from tests.fakes.guard_lookups import FakeCluster
+from tests.patience import PATIENCE
 from tests.webhook.running import JSON, Running, answers, eventually, head, running
 
 
@@ -115,7 +116,11 @@ def test_target_truth_guard_never_uses_a_cached_pod(site: Running, cluster: Fake
     assert cluster.lookups == ["web-0", "web-0"]
 
 
-def test_guards_in_warn_mode_use_cached_lookups(tmp_path: Path, cluster: FakeCluster) -> None:
+def test_guards_in_warn_mode_use_cached_lookups(
+    tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for limit in ("ALLOWED_SECONDS", "POD_SECONDS", "WARNING_SECONDS"):
+        monkeypatch.setattr(f"cluster.facts.{limit}", PATIENCE)
     cluster.granted = {"drain.acme.io/node-upgrade"}
     cluster.pods = {"web-0": LivePod(POD_UID, is_daemon=True)}
     policy = Policy(dict.fromkeys(("target-pair", "eviction-right"), Enforcement.OFF))

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator
 from datetime import timedelta
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -274,6 +275,16 @@ def test_call_joins_an_eviction_that_is_in_progress(world: World, site: Running)
 # --- a node that is drained ---------------------------------------------------------------------
 
 
+@pytest.fixture
+def caching_site(
+    world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Running]:
+    """A server whose cached pods and lookup counts do not expire, however slow the test is."""
+    monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", inf)
+    with gated(tmp_path, world) as running:
+        yield running
+
+
 def drain(world: World, site: Running, source: str) -> list[str]:
     """Evict enough pods without responders that the gate prefetches the node's other pods.
 
@@ -289,29 +300,31 @@ def drain(world: World, site: Running, source: str) -> list[str]:
     return pods[PREFETCH_THRESHOLD:]
 
 
-def test_pods_of_a_drained_node_are_read_with_one_list(world: World, site: Running) -> None:
+def test_pods_of_a_drained_node_are_read_with_one_list(world: World, caching_site: Running) -> None:
     world.put_pod(FAILOVER)
-    for pod in drain(world, site, "cluster"):
-        assert not hold_message(call(site, pod=pod))
+    for pod in drain(world, caching_site, "cluster"):
+        assert not hold_message(call(caching_site, pod=pod))
     assert world.asked == []
-    assert hold_message(call(site))
+    assert hold_message(call(caching_site))
 
 
-def test_pods_are_read_one_by_one_without_the_list_permission(world: World, site: Running) -> None:
+def test_pods_are_read_one_by_one_without_the_list_permission(
+    world: World, caching_site: Running
+) -> None:
     world.lists_pods = False
-    others = drain(world, site, "failed")
+    others = drain(world, caching_site, "failed")
     for pod in others:
-        assert not hold_message(call(site, pod=pod))
+        assert not hold_message(call(caching_site, pod=pod))
     assert world.asked == [f"get pods/{pod}" for pod in others]
 
 
 def test_responders_added_during_a_drain_hold_the_pod(
-    world: World, site: Running, monkeypatch: pytest.MonkeyPatch
+    world: World, caching_site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("cluster.facts.EVICTEE_SECONDS", 0.1)
-    pod = drain(world, site, "cluster")[0]
+    pod = drain(world, caching_site, "cluster")[0]
     world.put_pod(FAILOVER, metadata={"name": pod, "uid": POD_UID})
-    eventually(lambda: hold_message(call(site, pod=pod)))
+    eventually(lambda: hold_message(call(caching_site, pod=pod)))
 
 
 # --- dry runs, warnings, failures ---------------------------------------------------------------

@@ -2,6 +2,7 @@
 
 import json
 from datetime import timedelta
+from math import inf
 
 import pytest
 
@@ -514,7 +515,10 @@ def put_plain_pod(world, name, app):
 
 
 @pytest.mark.parametrize("responder", [FAILOVER, SURGE_RESPONDER])
-def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(tmp_path, responder):
+def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(
+    tmp_path, monkeypatch, responder
+):
+    monkeypatch.setattr("webhook.gate._shared_pdbs._MEMBERS_SECONDS", inf)
     world = World()
     for app in ("db", "web"):
         spec = {"selector": {"matchLabels": {"app": app}}}
