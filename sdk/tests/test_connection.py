@@ -260,7 +260,8 @@ async def test_takes_an_expired_lease_and_stops_when_it_is_lost(server, monkeypa
         finally:
             stopped.set()
 
-    async with connect(server.kubeconfig()) as api:
+    # The limit is below the longer renewal deadline, so that only the takeover can end that case.
+    async with connect(server.kubeconfig()) as api, asyncio.timeout(60):
         with pytest.raises(LeaseLostError, match="db/failover"):
             await LeaseElection(client.CustomObjectsApi(api), "failover", "db").run(lead)
     assert stopped.is_set()
