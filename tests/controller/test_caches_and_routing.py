@@ -226,6 +226,15 @@ def test_pod_without_an_active_eviction_enqueues_its_requests() -> None:
         )
 
 
+def test_newly_seen_pod_enqueues_its_requests_even_during_an_eviction() -> None:
+    router = ChangeRouter(view(evictions=[eviction(**active())], requests=[request()]))
+    woken = list(router.route_pod(change(None, pod(), read_pod)))
+    assert woken == [
+        *items(EVICTOR, ReconcileKind.EVICTION),
+        *items(ReconcileKind.REQUEST, key=REQUEST),
+    ]
+
+
 def test_pod_deletion_does_not_enqueue_a_finished_eviction() -> None:
     ended = eviction(conditions=[{"type": "Failed", "status": "True", "reason": "X"}])
     assert (

@@ -25,9 +25,10 @@ def ago(seconds):
 
 def held(name, called=0, queued=None, **marks):
     """An active request, or one that was queued ``queued`` seconds ago."""
-    marks |= {"last_call_time": ago(called)} | (
-        {} if queued is None else {"queued_time": ago(queued)}
-    )
+    if called is not None:
+        marks["last_call_time"] = ago(called)
+    if queued is not None:
+        marks["queued_time"] = ago(queued)
     annotations = {f"usher.dev/{key.replace('_', '-')}": value for key, value in marks.items()}
     spec = EvictionRequestSpec(
         requester=GATE_REQUESTER, intent="Eviction" if queued is None else "Withdrawn"
@@ -146,6 +147,12 @@ def test_surging_pod_gives_up_its_slot_while_a_policy_holds_it(until, action):
 
 def test_long_running_request_that_is_queued_again_is_offered_a_slot_and_not_dropped():
     assert plan(held("a", called=3600, queued=1)) == {"a": "OFFER"}
+
+
+def test_request_without_a_call_time_counts_as_one_whose_caller_has_stopped():
+    assert plan(held("a", called=None, queued=1)) == {"a": "OFFER"}
+    retrying = held("b", called=20, queued=25, blocked_by=BEHIND_A)
+    assert plan(held("a", called=None), retrying) == {"a": "PREEMPT"}
 
 
 def test_queued_pod_is_granted_no_slot_if_its_eviction_call_is_old_or_its_node_uncordoned():

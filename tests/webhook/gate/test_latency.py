@@ -104,6 +104,25 @@ def test_call_that_waits_for_its_write_does_not_delay_other_lookups():
     assert plain == ""
 
 
+@pytest.mark.parametrize("timeout", [10, 30])
+def test_first_call_waits_only_briefly_for_a_leader_that_does_not_answer(timeout):
+    world = SlowWorld(0.01)
+    world.add_policy(atMost="1h", keepAvailable=True)
+    owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "job", "controller": True}
+    metadata = {"name": "job", "labels": {"app": "job"}, "ownerReferences": [owner]}
+    ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+    world.put(NODES, {"metadata": {"name": "node"}, "spec": {"unschedulable": True}})
+    world.put_pod(metadata=metadata, spec={"nodeName": "node"}, status=ready)
+
+    async def scene(replica):
+        began = world.time.now()
+        return await replica.evict("job"), world.time.now() - began
+
+    answer, virtual_duration = run(world, scene, timeout)
+    assert HELD in answer
+    assert timedelta(seconds=1.5) <= virtual_duration < timedelta(seconds=2)
+
+
 async def retry_until_limit(world, replica, interval):
     """Check that each call before the stored limit is held, and return the next call's answer."""
     while True:
