@@ -85,5 +85,8 @@ def _raise_file_limit() -> None:
     """Raise the soft limit on open files, often 1024: each connection needs one."""
     import resource  # noqa: PLC0415 - unavailable on Windows
 
-    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    try:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    except (OSError, ValueError) as error:  # a system may refuse an unlimited soft limit
+        _log.warning("cannot raise the limit on open files", limit=soft_limit, error=str(error))
