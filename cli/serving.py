@@ -1,6 +1,7 @@
 """Start the webhook from its command-line settings, and explain start-up failures."""
 
 import asyncio
+import shlex
 import tempfile
 from contextlib import nullcontext
 from functools import partial
@@ -114,6 +115,6 @@ def _write_self_signed_certs(folder: Path) -> None:
 def _print_curl_example(ca: Path, port: int) -> None:
     click.echo(
         f"CA of the throwaway certificate: {ca}\n"
-        f"Try it:\n  curl --cacert {ca} -H 'Content-Type: application/json' "
-        f"-d '{_SAMPLE_REVIEW}' https://localhost:{port}{PATH}"
+        f"Try it:\n  curl --cacert {shlex.quote(str(ca))} --noproxy localhost "
+        f"-H 'Content-Type: application/json' -d '{_SAMPLE_REVIEW}' https://localhost:{port}{PATH}"
     )
