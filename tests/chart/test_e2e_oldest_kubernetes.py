@@ -10,7 +10,7 @@ from tests.chart.scene import ROLES, Scene
 from tests.e2e.waiting import eventually
 from tools.controlplane import Mode
 
-pytestmark = [pytest.mark.e2e, pytest.mark.core]
+pytestmark = pytest.mark.e2e
 
 
 @pytest.fixture(scope="module")
