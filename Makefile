@@ -12,6 +12,10 @@ CODE := kube_usher.py rules cluster webhook controller certs cli sdk tests examp
 
 # Tests start hundreds of Python processes, which need the bytecode cache.
 unexport PYTHONDONTWRITEBYTECODE
+# The commands of one run share their failed downloads, so that only the first one waits.
+ifndef USHER_TEST_RUN
+export USHER_TEST_RUN := $(shell echo $$$$-$$(date +%s))
+endif
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
@@ -56,7 +60,9 @@ run: $(VENV)/.runtime ## Start the webhook on localhost, send it sample reviews,
 demo: $(VENV)/.runtime ## The same, then stop
 	@$(BIN)/python -m examples.demo
 
-playground: $(VENV)/.runtime $(VENV)/.playground ## Watch a real drain on a local control plane
+playground: ## Watch a real drain on a local control plane; needs Linux on x86-64
+	@$(PYTHON) -m tools.playground.platforms
+	@$(MAKE) --no-print-directory --silent $(VENV)/.runtime $(VENV)/.playground
 	@$(BIN)/python -m tools.playground
 
 SKIPS := build/skipped.jsonl

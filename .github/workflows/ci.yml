@@ -53,7 +53,7 @@ jobs:
           key: binaries-${{ matrix.stage }}-${{ hashFiles('tools/binaries/**', 'tests/go.*', 'tests/**/*.go') }}
           restore-keys: binaries-${{ matrix.stage }}-
       - name: Let other users enter the checkout
-        # Some tests drop root's capabilities, and the runner's home has the mode 0750.
+        # Tests run programs without root's privileges, and the runner's home has the mode 0750.
         run: chmod o+rx "$HOME"
       - name: Run the stage
         # The chart's tests need root to run pods in Linux namespaces.

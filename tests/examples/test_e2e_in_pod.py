@@ -12,6 +12,7 @@ from tests.e2e.waiting import eventually
 from tests.examples.in_pod import in_pod
 from tests.examples.responding import EXAMPLES, NAME, responding
 from tests.patience import PATIENCE
+from tools.binaries.network import download_environment
 from tools.controlplane import Mode
 from tools.controlplane.ports import free_port
 
@@ -48,9 +49,8 @@ def python(request, tmp_path):
     subprocess.run([sys.executable, "-m", "venv", tmp_path / "venv"], check=True)
     python = tmp_path / "venv/bin/python"
     pip = [python, "-m", "pip"]
-    subprocess.run(
-        [*pip, "install", "--quiet", "--no-compile", EXAMPLES.parent / "sdk"], check=True
-    )
+    install = [*pip, "install", "--quiet", "--no-compile", EXAMPLES.parent / "sdk"]
+    subprocess.run(install, env=download_environment(), check=True)
     return python
 
 

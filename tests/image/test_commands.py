@@ -15,6 +15,7 @@ from typing import Final
 import pytest
 
 from tests.image.dockerfile import ROOT, Stage, read
+from tools.binaries.network import download_environment
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +41,9 @@ class Image:
         source = self.root / "src"
         source.mkdir()
         # The tests' Python environment variables do not apply in the image.
-        environment = {k: v for k, v in os.environ.items() if not k.startswith("PYTHON")}
+        environment = {
+            k: v for k, v in download_environment().items() if not k.startswith("PYTHON")
+        }
         environment |= {"PATH": f"{self.root}/usr/bin:{os.environ['PATH']}"}
         environment |= {"SOURCE_DATE_EPOCH": str(_EPOCH)}
         for instruction in BUILD.instructions:

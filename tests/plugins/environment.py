@@ -7,6 +7,9 @@ from typing import Final
 
 import pytest
 
+# It keeps the proxies for downloads, so it must be imported before they are removed.
+import tools.binaries.network  # noqa: F401
+
 _REMOVED: Final = (
     # Colors and the terminal
     *("*COLOR*", "COLUMNS", "LINES", "TERM", "TERM_*", "TTY_*", "*PAGER"),

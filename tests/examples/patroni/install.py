@@ -9,9 +9,11 @@ import rattler
 from rattler.exceptions import GatewayError, InstallerError
 
 from tests.controlplane.availability import skip_or_fail
+from tools.binaries.network import user_proxies
 from tools.binaries.packages import CHANNEL
 
 
+@user_proxies()
 def install(prefix: Path) -> None:
     """Python is included because PostgreSQL refuses root, whose Python others may not read."""
     try:
