@@ -1,6 +1,7 @@
 """Memoizes pure functions of short strings: names and timestamps repeat in every write."""
 
 from collections.abc import Callable
+from functools import wraps
 from typing import Final, TypeVar
 
 _SIZE: Final = 2048
@@ -12,7 +13,7 @@ ResultT = TypeVar("ResultT")
 
 
 class _Cache(dict[str, ResultT]):
-    """A dict that computes missing values with ``function``, so a hit runs no Python code."""
+    """A dict that computes missing values with ``function``."""
 
     def __init__(self, function: Callable[[str], ResultT]) -> None:
         super().__init__()
@@ -29,4 +30,10 @@ class _Cache(dict[str, ResultT]):
 
 def memoized(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
     """Cache the results of ``function`` for short strings, using less than 2 MB of memory."""
-    return _Cache(function).__getitem__  # called about 40 times per heartbeat review
+    cache = _Cache(function)
+
+    @wraps(function)
+    def cached(text: str) -> ResultT:
+        return cache[text]
+
+    return cached

@@ -30,5 +30,13 @@ def test_long_strings_are_not_cached() -> None:
 def test_cache_size_is_bounded() -> None:
     for number in range(10_000):
         assert memoized_upper(str(number)) == str(number)
-    assert len(memoized_upper.__self__) <= 2048  # type: ignore[attr-defined]
+    calls.clear()
     assert memoized_upper("9999") == "9999"
+    assert calls == []
+    beyond_the_bound = str(9999 - 2048)
+    assert memoized_upper(beyond_the_bound) == beyond_the_bound
+    assert calls == [beyond_the_bound]
+
+
+def test_text_can_be_passed_by_keyword() -> None:
+    assert memoized_upper(text="a/x") == "A/X"
