@@ -5,13 +5,13 @@ read it, so there is no leader election and no failover delay.
 """
 
 import base64
-import shutil
-import tempfile
+import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Protocol
 
+from certs import _generations
 from certs._gate_secret import GATE_SECRET
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, Files
 from cluster._reads import get_or_none
@@ -22,8 +22,6 @@ from cluster.resources import SECRETS
 
 _FILES: Final = (CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY)
 _TLS_TYPE: Final = "kubernetes.io/tls"
-_DATA_LINK: Final = "..data"
-"""The symlink that switches all files atomically, as in a kubelet's Secret volume."""
 _LOCK_FILE: Final = "..lock"
 
 
@@ -101,11 +99,17 @@ class DirectoryStore:
         return VersionedFiles(files, dict(files) if any(files.values()) else None)
 
     async def write(self, read: VersionedFiles, files: Files) -> None:
-        """Replace the files atomically. Raises Conflict if they changed after ``read``."""
+        """Replace the files atomically. Raises Conflict if they changed after ``read``.
+
+        If the CA's key only seems lost because links are broken, they are repaired instead.
+        That is a change too, so the caller gets a Conflict and reads the recovered files.
+        """
         with self._locked():
             if (await self.read()).version != read.version:
                 raise Conflict(f"{self._path}: was changed by another process")
-            self._swap_files(files)
+            if not read.files.get(CA_KEY) and _generations.repair_links(self._path):
+                raise Conflict(f"{self._path}: its earlier certificates were recovered")
+            _generations.replace_files(self._path, files)
 
     def holds(self, files: Files) -> bool:
         """Return whether the directory already contains ``files``."""
@@ -114,7 +118,7 @@ class DirectoryStore:
     def put(self, files: Files) -> None:
         """Replace the certificate files without checking for concurrent changes."""
         with self._locked():
-            self._swap_files(files)
+            _generations.replace_files(self._path, files)
 
     def _read_file(self, name: str) -> bytes:
         try:
@@ -127,40 +131,11 @@ class DirectoryStore:
         """Create the directory and lock it exclusively. The lock ends if the process dies."""
         import fcntl  # noqa: PLC0415 - unavailable on Windows, where reading must still work
 
-        self._path.mkdir(parents=True, exist_ok=True)
+        directory = Path(os.path.realpath(self._path)) if self._path.is_symlink() else self._path
+        directory.mkdir(parents=True, exist_ok=True)
         with (self._path / _LOCK_FILE).open("ab") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
-
-    def _swap_files(self, files: Files) -> None:
-        """Write the files to a new subdirectory, and switch one symlink to it.
-
-        As with a Secret volume, a reader gets a mismatched certificate and key only if the switch
-        falls between its two reads.
-        """
-        generation = Path(tempfile.mkdtemp(prefix="..generation-", dir=self._path))
-        for name, content in files.items():
-            file = generation / name
-            file.touch(mode=0o600 if name in (CA_KEY, KEY, GATE_SECRET) else 0o644)
-            file.write_bytes(content)
-        data = self._path / _DATA_LINK
-        last = self._path / data.readlink() if data.is_symlink() else None
-        self._replace_symlink(_DATA_LINK, generation.name)
-        for name in files:
-            target = f"{_DATA_LINK}/{name}"
-            path = self._path / name
-            if not (path.is_symlink() and str(path.readlink()) == target):
-                self._replace_symlink(name, target)
-        for old in self._path.glob("..generation-*"):
-            if old not in (generation, last):  # the last one may be being read
-                shutil.rmtree(old, ignore_errors=True)
-
-    def _replace_symlink(self, name: str, target: str) -> None:
-        """Atomically create or replace ``name`` as a symlink to ``target``."""
-        temporary = self._path / f"..new-{name}"
-        temporary.unlink(missing_ok=True)
-        temporary.symlink_to(target)
-        temporary.replace(self._path / name)
 
 
 def _decode_base64(value: Any) -> bytes:
