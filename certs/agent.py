@@ -6,6 +6,7 @@ Any number of agents can run at once, without leader election.
 import asyncio
 import inspect
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import chain
@@ -15,6 +16,8 @@ from typing import Final
 import structlog
 
 from certs import _gate_secret
+from certs._restored_store import Bundle, with_newer_cas
+from certs._stale_bundles import decide_despite_stale_bundles
 from certs.contents import (
     CA_CERTIFICATES,
     CERTIFICATE,
@@ -24,12 +27,21 @@ from certs.contents import (
     decode,
     encode,
     encode_bundle,
+    is_issuer_of,
     is_valid,
 )
 from certs.handshake import Address, fetch_certificate
 from certs.injection import CaBundleClient, WebhookConfiguration
 from certs.metrics import CA, LEAF, AgentMetrics
-from certs.renewal import DEFAULT_LIVES, Lifetimes, RenewalDecision, RenewalStep, apply_step, decide
+from certs.renewal import (
+    DEFAULT_LIVES,
+    Lifetimes,
+    RenewalDecision,
+    RenewalStep,
+    apply_step,
+    decide,
+    renewal_time,
+)
 from certs.store import CertificateStore, DirectoryStore, SecretStore, VersionedFiles
 from cluster.failures import ClusterFailure, Conflict, Forbidden
 from rules._lifecycle.states import CLOCK_SKEW
@@ -44,6 +56,10 @@ MAX_BACKOFF_SECONDS: Final = 60.0
 """Maximum backoff, so that certificates are checked at least once a minute."""
 STUCK_SECONDS: Final = 300.0
 """Liveness limit for one pass: a few 30-second requests, two handshakes and the maximum backoff."""
+_MAX_STEPS_IN_A_ROW: Final = 20
+"""A renewal takes a few steps. More than this means that the writes have no lasting effect."""
+_MAX_REPAIRS_IN_A_ROW: Final = 3
+"""After this many attempts to repair the caBundles, renewals no longer wait for the repair."""
 _STEP_MESSAGES: Final = {
     RenewalStep.ADD_AUTHORITY: "CA issued",
     RenewalStep.ISSUE_LEAF: "certificate issued",
@@ -71,6 +87,11 @@ class _ObservedState:
         self.stored = stored
         self.contents = decode(stored.files)
         self.gate_secret = _gate_secret.stored(stored.files)
+
+    @property
+    def bundles(self) -> list[Bundle]:
+        """The caBundle of every webhook."""
+        return [bundle for each in self.configurations for bundle in each.bundles.values()]
 
     @property
     def stale_configurations(self) -> list[WebhookConfiguration]:
@@ -110,6 +131,10 @@ class Agent:
         self._monotonic = steady
         self._offset: timedelta | None = None
         self._in_sync_since: tuple[object, float] = (None, 0.0)
+        self._trusted_since: tuple[object, float] = (None, 0.0)
+        self._last_newest_ca: object = None
+        self._steps_in_a_row = 0
+        self._repairs_in_a_row = 0
         self._served_leaf: object = None
         self._last_logged: dict[str, str] = {}
         self._delivered: ServingKeyPair | None = None
@@ -138,7 +163,7 @@ class Agent:
     async def _try_reconcile(self) -> bool:
         """Reconcile once, and return whether another renewal step may be due immediately."""
         try:
-            return (await self.reconcile()).step is not RenewalStep.NONE
+            return (await self._reconcile_within_limit()).step is not RenewalStep.NONE
         except Conflict as conflict:
             # Another agent wrote first. Continue from its result.
             _log.debug("write conflict; retrying", error=str(conflict))
@@ -149,36 +174,67 @@ class Agent:
         """Reconcile until no renewal step is due or pending. Raises ClusterFailure or OSError."""
         while True:
             try:
-                decision = await self.reconcile()
+                decision = await self._reconcile_within_limit()
             except Conflict:
                 decision = RenewalDecision(RenewalStep.NONE, "write conflict; retrying")
             if decision.is_up_to_date:
                 return
             await asyncio.sleep(0 if decision.step is not RenewalStep.NONE else RETRY_SECONDS)
 
+    async def _reconcile_within_limit(self) -> RenewalDecision:
+        """Reconcile once. Raises OSError if the steps never end, so that no loop spins on them."""
+        decision = await self.reconcile()
+        self._steps_in_a_row = 0 if decision.step is RenewalStep.NONE else self._steps_in_a_row + 1
+        if self._steps_in_a_row > _MAX_STEPS_IN_A_ROW:
+            raise OSError(f"{self._store}: repeated writes have no effect: {decision.reason}")
+        return decision
+
     async def reconcile(self) -> RenewalDecision:
         """Read the current state and take at most one step: write the caBundles or the store.
 
-        Raises ClusterFailure or OSError, and Conflict after a concurrent write.
+        If a webhook configuration cannot be read or repaired, a due renewal is still made where
+        that is safe. Raises ClusterFailure or OSError, and Conflict after a concurrent write.
         """
-        state = await self._ensure_gate_secret(await self._read_state())
+        try:
+            configurations = await self._bundles.read()
+        except ClusterFailure:
+            await self._renew_without_bundles()
+            raise
+        state = await self._ensure_gate_secret(await self._read_store(configurations))
         self.metrics.record_store(state.contents)
         self.metrics.record_bundles(state.configurations, state.stale_configurations)
         now = self._wall_clock()
         if self._clock_jumped(now):  # the jump may yet be corrected
             return RenewalDecision(RenewalStep.NONE, "the clock has jumped; retrying")
         self._write_key_pair(state, now)
-        decision = decide(
+        self._last_newest_ca = with_newer_cas(state.contents, state.bundles, now).newest_ca
+        trusted_for = self._time_since_newest_ca_trusted(state)
+        decision = self._decide(state, now)
+        # Repair caBundles before the handshake, which can block on an unresponsive server.
+        if decision.step is RenewalStep.WRITE_BUNDLES:
+            await self._repair_bundles(state, trusted_for)
+            return decision
+        self._repairs_in_a_row = 0
+        return await self._take_step(decision, state, now)
+
+    def _decide(self, state: _ObservedState, now: datetime) -> RenewalDecision:
+        agreed_for = self._time_since_bundles_synced(state)
+        if with_newer_cas(state.contents, state.bundles, now) != state.contents:
+            return RenewalDecision(
+                RenewalStep.ADD_AUTHORITY, "a caBundle has a newer CA than the store"
+            )
+        return decide(
             state.contents,
             now,
             names=self._settings.names,
-            agreed_for=self._time_since_bundles_synced(state),
+            agreed_for=agreed_for,
             lives=self._settings.lives,
         )
-        # Repair caBundles before the handshake, which can block on an unresponsive server.
-        if decision.step is RenewalStep.WRITE_BUNDLES:
-            await self._write_bundles(state)
-            return decision
+
+    async def _take_step(
+        self, decision: RenewalDecision, state: _ObservedState, now: datetime
+    ) -> RenewalDecision:
+        """Write the store as decided, unless the server still needs a CA that would be dropped."""
         if decision.step in (RenewalStep.NONE, RenewalStep.DROP_AUTHORITIES):
             is_served = await self._is_certificate_served(state.contents)
             if decision.step is RenewalStep.DROP_AUTHORITIES and not is_served:
@@ -189,6 +245,64 @@ class Agent:
         if decision.step is not RenewalStep.NONE:
             await self._update_store(decision, state, now)
         return decision
+
+    async def _repair_bundles(self, state: _ObservedState, trusted_for: timedelta | None) -> None:
+        """Write the stale caBundles. If that fails or never lasts, renew without them."""
+        self._repairs_in_a_row += 1
+        failures = await self._write_bundles(state)
+        # A conflict usually means that another agent has made the repair.
+        errors = [failure for failure in failures if not isinstance(failure, Conflict)]
+        if errors or self._repairs_in_a_row > _MAX_REPAIRS_IN_A_ROW:
+            with suppress(Conflict):  # another agent has renewed
+                await self._renew_despite_stale_bundles(state, trusted_for)
+        if failures:
+            raise (errors or failures)[0]
+
+    async def _renew_despite_stale_bundles(
+        self, state: _ObservedState, trusted_for: timedelta | None
+    ) -> None:
+        in_use = state.contents.serving or self._delivered
+        if in_use is None:
+            return  # a first start stays unready until API servers can call the webhook
+        now = self._wall_clock()
+        if self._clock_jumped(now):
+            return
+        decision = decide_despite_stale_bundles(
+            state.contents,
+            now,
+            bundles=state.bundles,
+            in_use=in_use.leaf,
+            trusted_for=trusted_for,
+            names=self._settings.names,
+            lives=self._settings.lives,
+        )
+        await self._take_step(decision, state, now)
+
+    async def _renew_without_bundles(self) -> None:
+        """Renew the delivered certificate with its own CA, which needs no facts about caBundles."""
+        delivered = self._delivered
+        if delivered is None or self._wall_clock() < renewal_time(delivered.leaf):
+            return
+        state = await self._read_store([])
+        self.metrics.record_store(state.contents)
+        now = self._wall_clock()
+        signer, serving = state.contents.signer, state.contents.serving
+        if self._clock_jumped(now) or signer is None or not is_valid(signer.certificate, now):
+            return
+        if signer.certificate != self._last_newest_ca:
+            return  # rotated or restored since the caBundles were last read
+        if not is_issuer_of(signer.certificate, delivered.leaf):
+            return
+        if serving is not None and state.contents.issuer == signer.certificate:
+            self._write_key_pair(state, now)
+            lasts_as_long_as_ca = (
+                serving.leaf.not_valid_after_utc == signer.certificate.not_valid_after_utc
+            )
+            if now < renewal_time(serving.leaf) or lasts_as_long_as_ca:
+                return
+        decision = RenewalDecision(RenewalStep.ISSUE_LEAF, "the certificate in use is due")
+        with suppress(Conflict):  # another agent has renewed
+            await self._update_store(decision, state, now)
 
     async def force_renewal_step(self, step: RenewalStep) -> None:
         """Take a renewal step, such as issuing a CA, even if it is not due.
@@ -206,8 +320,10 @@ class Agent:
         await self._update_store(RenewalDecision(step, "requested"), state, self._wall_clock())
 
     async def _read_state(self) -> _ObservedState:
-        # In this order: see certs.injection.
-        configurations = await self._bundles.read()
+        return await self._read_store(await self._bundles.read())
+
+    async def _read_store(self, configurations: list[WebhookConfiguration]) -> _ObservedState:
+        """Read the store, which must happen after ``configurations``: see certs.injection."""
         state = _ObservedState(configurations, await self._store.read())
         if not self._writes_gate_secret:
             state.gate_secret = ""  # or the gate's path would stay stale and block every renewal
@@ -232,9 +348,12 @@ class Agent:
         self, decision: RenewalDecision, state: _ObservedState, now: datetime
     ) -> None:
         names, lifetimes = self._settings.names, self._settings.lives
-        trusted = [ca for each in state.configurations for ca in chain(*each.bundles.values())]
+        contents = state.contents
+        if decision.step is RenewalStep.ADD_AUTHORITY:
+            contents = with_newer_cas(contents, state.bundles, now)
+        trusted = chain(*state.bundles)
         contents = apply_step(
-            decision.step, state.contents, now, names=names, lives=lifetimes, trusted=trusted
+            decision.step, contents, now, names=names, lives=lifetimes, trusted=trusted
         )
         await self._store.write(state.stored, encode(contents))
         if decision.step in _ISSUED_LABELS:
@@ -247,13 +366,34 @@ class Agent:
             expires=_certificate_expiry(contents, decision.step),
         )
 
-    async def _write_bundles(self, state: _ObservedState) -> None:
+    async def _write_bundles(self, state: _ObservedState) -> list[ClusterFailure]:
+        """Write every stale configuration, even after one has failed. Return the failures."""
         authorities = state.contents.authorities
         secret = (state.gate_secret,) if self._writes_gate_secret else ()
+        failures = []
         for each in state.stale_configurations:
-            await self._bundles.write(each, authorities, *secret)
+            try:
+                await self._bundles.write(each, authorities, *secret)
+            except ClusterFailure as failure:
+                failures.append(failure)
+                continue
             self.metrics.bundle_writes.inc()
             _log.info("caBundle written", configuration=str(each.target), cas=len(authorities))
+        return failures
+
+    def _time_since_newest_ca_trusted(self, state: _ObservedState) -> timedelta | None:
+        """Return how long the same caBundles have had the newest CA, or None if none has it."""
+        newest = state.contents.newest_ca
+        trusting = [
+            (each.target, webhook)
+            for each in state.configurations
+            for webhook, bundle in each.bundles.items()
+            if newest in bundle
+        ]
+        present = self._monotonic()
+        if (newest, trusting) != self._trusted_since[0]:
+            self._trusted_since = ((newest, trusting), present)
+        return timedelta(seconds=present - self._trusted_since[1]) if trusting else None
 
     def _time_since_bundles_synced(self, state: _ObservedState) -> timedelta | None:
         """Return how long this agent has seen all caBundles in sync, or None if they are not."""
@@ -274,7 +414,7 @@ class Agent:
 
     def _write_key_pair(self, state: _ObservedState, now: datetime) -> None:
         """Copy a valid key pair, with any gate secret, to the webhook's directory."""
-        contents = state.contents
+        contents = with_newer_cas(state.contents, state.bundles, now)
         flaws = "; ".join(contents.flaws)
         self._log_once("flaws", f"unusable, will be replaced: {flaws}" if flaws else "")
         serving = contents.serving

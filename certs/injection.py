@@ -3,6 +3,7 @@
 A write sets all of the store's CAs, and is conditional on the resourceVersion of a configuration
 that was read *before* the store. An agent with a stale store therefore also has a stale
 configuration, and its write conflicts. A CA that is in use is never removed by accident.
+For a store that is itself outdated, see :mod:`certs._restored_store`.
 """
 
 import base64

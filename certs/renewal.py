@@ -21,10 +21,10 @@ from typing import Final
 
 from cryptography import x509
 
+from certs._restored_store import is_usher_ca
 from certs.contents import ServingKeyPair, StoreContents, is_issuer_of, is_valid, issued_at
 from certs.issue import (
     AUTHORITY_LIFETIME,
-    AUTHORITY_SUBJECT,
     LEAF_LIFETIME,
     canonical_name,
     issue_authority,
@@ -121,7 +121,7 @@ def apply_step(
     """
     if step is RenewalStep.ADD_AUTHORITY:
         new = issue_authority(now, lives.authority)
-        old = dict.fromkeys(holdings.authorities or filter(_is_usher_ca, trusted))
+        old = dict.fromkeys(holdings.authorities or filter(is_usher_ca, trusted))
         kept = (ca for ca in old if now < ca.not_valid_after_utc)
         return replace(holdings, authorities=(new.certificate, *kept), key=new.key)
     if step is RenewalStep.ISSUE_LEAF and (signer := holdings.signer) is not None:
@@ -192,7 +192,3 @@ def _retired_cas(
             continue
         if now >= min(issued_at(newer) + lifetimes.leaf, older.not_valid_after_utc):
             yield older
-
-
-def _is_usher_ca(authority: x509.Certificate) -> bool:
-    return authority.subject == authority.issuer == AUTHORITY_SUBJECT

@@ -7,21 +7,24 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any, Final
+from unittest.mock import AsyncMock
 
 import pytest
 from cryptography import x509
 
+import certs.agent
 from certs.agent import POLL_SECONDS, STUCK_SECONDS, Agent, AgentSettings
 from certs.contents import ServingKeyPair, StoreContents, encode
 from certs.handshake import Address
 from certs.injection import CaBundleClient
 from certs.issue import issue_authority
 from certs.renewal import WAIT
-from certs.store import DirectoryStore
+from certs.store import DirectoryStore, VersionedFiles
 from cluster.failures import Unreachable
 from tests.certs.programs import Program
 from tests.e2e.waiting import eventually
 from tests.fakes.certificate_cluster import NAMES, START, Replica, World, settle
+from tests.fakes.virtual_time import patch_sleep
 from tests.patience import PATIENCE
 from tools.controlplane.ports import free_port
 
@@ -142,6 +145,67 @@ async def test_store_failure_is_counted_and_makes_the_agent_not_ready() -> None:
         await running
     assert agent.not_ready() == ["nobody is there"]
     assert agent.not_live() == []
+
+
+class _Forgetful:
+    """A store that accepts every write and stays empty."""
+
+    def __init__(self) -> None:
+        self.writes = 0
+
+    async def read(self) -> VersionedFiles:
+        return VersionedFiles({}, None)
+
+    async def write(self, *_: Any) -> None:
+        self.writes += 1
+        assert self.writes < 100, "the agent issues CAs without end"
+
+
+def _agent_for(store: Any) -> Agent:
+    return Agent(store, CaBundleClient(None, ()), AgentSettings(NAMES), lambda: START)
+
+
+async def _pauses(agent: Agent, count: int, monkeypatch: pytest.MonkeyPatch) -> list[float]:
+    """Run the agent without waiting, and return its first pauses in seconds."""
+    pauses: list[float] = []
+
+    async def sleep(seconds: float) -> None:
+        if seconds:
+            pauses.append(seconds)
+        if len(pauses) == count:
+            raise asyncio.CancelledError
+
+    patch_sleep(monkeypatch, certs.agent, sleep)
+    with suppress(asyncio.CancelledError):
+        await agent.run()
+    return pauses
+
+
+async def test_backoff_starts_at_one_second_and_doubles_up_to_a_minute(monkeypatch):
+    pauses = await _pauses(_agent_for(_Unreachable()), 8, monkeypatch)
+    assert pauses == [1, 2, 4, 8, 16, 32, 60, 60]
+
+
+async def test_backoff_starts_again_after_a_success(monkeypatch, tmp_path):
+    store = DirectoryStore(tmp_path)
+    agent = _agent_for(store)
+    await agent.reconcile_until_settled()
+    failure = Unreachable("nobody is there")
+    answers = [failure, failure, await store.read(), failure]
+    monkeypatch.setattr(store, "read", AsyncMock(side_effect=answers))
+    assert await _pauses(agent, 4, monkeypatch) == [1, 2, POLL_SECONDS, 1]
+
+
+async def test_command_fails_if_the_store_does_not_keep_its_writes():
+    with pytest.raises(OSError, match="repeated writes have no effect: there is no CA"):
+        await _agent_for(_Forgetful()).reconcile_until_settled()
+
+
+async def test_agent_backs_off_if_the_store_does_not_keep_its_writes(monkeypatch):
+    agent = _agent_for(_Forgetful())
+    assert await _pauses(agent, 3, monkeypatch) == [1, 2, 4]
+    (reason,) = agent.not_ready()
+    assert "repeated writes have no effect" in reason
 
 
 def test_an_agent_that_hangs_is_not_live(tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from certs.contents import CERTIFICATE, Files, decode, encode_bundle, is_issuer_
 from certs.injection import ConfigurationRef, WebhookConfiguration
 from certs.renewal import RenewalDecision, RenewalStep
 from certs.store import VersionedFiles
-from cluster.failures import Conflict
+from cluster.failures import ClusterFailure, Conflict, Rejected, ServerFailure
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
@@ -48,6 +48,18 @@ class World:
         self.served: dict[int, Files] = {}
         """Replica → its pair."""
         self.authorities_created = 0
+        self.rejecting: set[int] = set()
+        """The bundles whose writes fail."""
+        self.ignoring: set[int] = set()
+        """The bundles whose writes succeed, but have no effect."""
+        self.unreadable: set[int] = set()
+        """The bundles whose reads fail."""
+        self.unchecked: set[int] = set()
+        """The bundles that a test allows to lose trust."""
+
+    @property
+    def _checked_bundles(self) -> list[tuple[x509.Certificate, ...] | None]:
+        return [each for index, each in enumerate(self.bundles) if index not in self.unchecked]
 
     def advance(self, span: timedelta) -> None:
         self.now += span
@@ -59,7 +71,7 @@ class World:
             leaf = x509.load_pem_x509_certificate(files[CERTIFICATE])
             if leaf.not_valid_after_utc - self.now < _NEARLY_OVER:
                 continue
-            for trusted in self.bundles:
+            for trusted in self._checked_bundles:
                 assert trusted is None or any(is_issuer_of(ca, leaf) for ca in trusted)
 
     def check_times(self) -> None:
@@ -67,7 +79,7 @@ class World:
         for files in self.served.values():
             leaf = x509.load_pem_x509_certificate(files[CERTIFICATE])
             assert is_valid(leaf, self.now)
-            for trusted in self.bundles:
+            for trusted in self._checked_bundles:
                 signers = [ca for ca in trusted or () if is_issuer_of(ca, leaf)]
                 assert any(is_valid(ca, self.now) for ca in signers)
 
@@ -80,7 +92,10 @@ class World:
         self.files, self.version = {}, 0
 
     def empty(self, index: int) -> None:
-        self.bundles[index] = None
+        self.set_bundle(index, None)
+
+    def set_bundle(self, index: int, authorities: tuple[x509.Certificate, ...] | None) -> None:
+        self.bundles[index] = authorities
         self.bundle_versions[index] = next(self._versions)
 
     # --- as a store -----------------------------------------------------------------------------
@@ -110,6 +125,8 @@ class Bundles:
         found = []
         for index, target in enumerate(TARGETS):
             await _Pause()
+            if index in self._world.unreadable:
+                raise ServerFailure("cannot be read")
             content = base64.b64encode(encode_bundle(self._world.bundles[index] or ())).decode()
             document = {
                 "metadata": {"resourceVersion": self._world.bundle_versions[index]},
@@ -128,8 +145,10 @@ class Bundles:
         index = TARGETS.index(read.target)
         if read.document["metadata"]["resourceVersion"] != self._world.bundle_versions[index]:
             raise Conflict("stale")
-        self._world.bundles[index] = authorities
-        self._world.bundle_versions[index] = next(self._world._versions)
+        if index in self._world.rejecting:
+            raise Rejected("denied by a policy")
+        if index not in self._world.ignoring:
+            self._world.set_bundle(index, authorities)
         self._world.check()
         await _Pause()
 
@@ -188,6 +207,9 @@ class Replica:
             return decision
         except Conflict:
             self._running = None
+        except ClusterFailure:
+            self._running = None
+            raise
         return None
 
     def force(self, step: RenewalStep) -> None:
