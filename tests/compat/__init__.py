@@ -20,6 +20,7 @@ RELEASES = (
     "773fa55d",
     "9c0103e5",
     "29065d37",
+    "6dac9bea",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

@@ -6,6 +6,7 @@ import random
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
+from rules._text.times import parse_time
 from tests.builders.served_objects import NAMESPACE
 from tests.compat import RELEASED
 from tests.fakes.api_store import START
@@ -21,6 +22,13 @@ class Snapshot(NamedTuple):
     file: str
     namespace: str
     time: datetime
+
+    @classmethod
+    def load(cls, file):
+        """Return the snapshot in a file whose namespace and time the recorder has noted."""
+        path = RELEASED / file
+        noted = json.loads(path.with_name("snapshots.json").read_text())[path.name]
+        return cls(file, noted["namespace"], parse_time(noted["time"]))
 
     @property
     def release(self):

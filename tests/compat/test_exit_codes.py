@@ -101,14 +101,8 @@ SCENES = {
 }
 """The files in ``manifests/``, beside a valid drain.yaml."""
 
-V0_7 = "9c0103e5"
 V0_8 = "29065d37"
 DIFFERENCES = [
-    Difference("placeholder", V0_7, 1, 0, "Templates and placeholders"),
-    Difference("template", V0_7, 2, 0, "Templates and placeholders"),
-    Difference("variable from the cluster", V0_7, 1, 0, "Templates and placeholders"),
-    Difference("native list", V0_7, 0, 1, "Responder lists"),
-    Difference("merge tag", V0_7, 2, 0, "YAML that kubectl reads"),
     Difference("merge tag", V0_8, 2, 0, "YAML that kubectl reads"),
 ]
 
@@ -116,8 +110,7 @@ DIFFERENCES = [
 def documented_commands():
     """Return the commands on the page that need no cluster and no pipe."""
     command = r"(?:validate |test |replay --diff recording)[^|\n]*"
-    page = PAGE.replace(" --fail-on-unchecked", "")  # 0.7 lacks it.
-    lines = re.findall(rf"^(?: *- (?:run: )?)?usher ({command})$", page, re.MULTILINE)
+    lines = re.findall(rf"^(?: *- (?:run: )?)?usher ({command})$", PAGE, re.MULTILINE)
     return [shlex.split(line) for line in lines]
 
 

@@ -12,6 +12,8 @@ are replaced by a value of the same format.
 
 760a0b45 and later releases ran beside the imitation of KEDA in tests/surge, and with the upstream
 controller's ClusterRole but without that controller, so their probes are unanswered.
+
+The package ``recorder`` wrote the files of 6dac9bea, which ran with ``--common-labels``.
 """
 
 import base64
@@ -29,6 +31,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from certs import _gate_secret, holdings
 from certs.store import SecretStore
 from cli._forecast.objects.settings import read_controller_settings
+from cli.drain import _client
 from cli.status.leadership import leadership_of
 from cluster._upstream import UpstreamState
 from cluster.controller_lease import BUDGETS, annotation
@@ -197,6 +200,15 @@ def test_lease_keeps_its_leader_pause_and_rate_limits(release):
         assert state.pause.since == parse_time(annotation(lease, "usher.dev/paused-time"))
 
 
+@pytest.mark.parametrize("release", RELEASES[10:])
+async def test_drain_reads_the_common_labels_from_the_stored_lease(release, monkeypatch):
+    (lease,) = stored(release, "Lease")
+    key = Key(lease["metadata"]["namespace"], lease["metadata"]["name"])
+    monkeypatch.setattr(_client, "find_lease", AsyncMock(return_value=(key, lease)))
+    labels = await _client.DrainClient(None, [key])._read_labels()
+    assert labels == lease["metadata"]["labels"] == {"cost-center": "platform"}
+
+
 @every_release
 def test_secret_keeps_its_certificates(release):
     (secret,) = (each for each in stored(release, "Secret") if "tls.crt" in each["data"])
@@ -294,6 +306,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("773fa55d", 61),
         ("9c0103e5", 67),
         ("29065d37", 72),
+        ("6dac9bea", 76),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):

@@ -7,10 +7,11 @@ import pytest
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
 from controller.surge._field_owners import FieldOwner, field_owners
+from controller.surge.memory import Memory
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
 from tests.compat.recorded_objects import stored
-from tests.compat.recorded_workloads import FORMAT_9, FORMAT_10, since_format_8
+from tests.compat.recorded_workloads import FORMAT_9, FORMAT_10, FORMAT_11, since_format_8
 from tests.fakes.keda_cluster import ManagedWorld
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
@@ -133,10 +134,44 @@ async def test_surge_finishes_with_the_replacement_that_an_earlier_release_start
 @pytest.mark.parametrize(
     ("deployment", "own"), [("marked", {}), ("guarded", {DO_NOT_DISRUPT: "1s"})]
 )
-@pytest.mark.parametrize("snapshot", [FORMAT_9, FORMAT_10], ids=lambda each: each.release)
+@pytest.mark.parametrize(
+    "snapshot", [FORMAT_9, FORMAT_10, FORMAT_11], ids=lambda each: each.release
+)
 async def test_canceled_stored_surge_removes_its_mark_for_karpenter(snapshot, deployment, own):
     world = RecordedSurge(snapshot, deployment)
     assert KARPENTER_MARK in world.pod(world.old)["metadata"]["annotations"]
     await Leader(world).lead([])
     assert (world.replicas(deployment), world.pod_names(deployment)) == (1, [world.old])
     assert world.pod(world.old)["metadata"]["annotations"] == own
+
+
+def handed_over_surge():
+    """Return the surge whose ready replacement waits for the eviction of the old pod."""
+    world = RecordedSurge(FORMAT_11, "banned")
+    world.is_ready = True
+    world.tick()
+    return world
+
+
+async def test_stored_handover_leaves_its_pod_to_an_eviction():
+    world = handed_over_surge()
+    memory = Memory(world, STATE_CONFIG_MAP)
+    await memory.load()
+    ((_, entry),) = memory
+    assert entry.surge.pods_left_to_eviction == {world.old}
+    assert "the cluster's own rule forbids this" in entry.surge.replacements[0].trouble.message
+
+
+async def test_stored_handover_ends_with_its_replacement_once_the_pod_is_evicted():
+    world = handed_over_surge()
+    del world.stored[PODS, Key(NAMESPACE, world.old)]
+    await Leader(world).lead([])
+    assert (world.replicas("banned"), world.pod_names("banned")) == (1, [world.new])
+    assert (world.least["banned"], world.left()) == (1, [])
+
+
+async def test_canceled_stored_handover_keeps_the_old_pod():
+    world = handed_over_surge()
+    await Leader(world).lead([])
+    assert (world.replicas("banned"), world.pod_names("banned")) == (1, [world.old])
+    assert world.left() == []

@@ -1,9 +1,10 @@
-"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 10).
+"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 11).
 
 Format 7 is format 6 plus ``keepAvailable``, the holds' ``status.workload`` and surge's field
 owners. Format 8 adds the holds' last place and count of ready pods, and surge's scale-up delay.
 Format 9 adds surge's mark for Karpenter. Format 10 adds tied pods, the workloads of virtual
-clusters, and the controller's failure condition.
+clusters, and the controller's failure condition. Format 11 adds the common labels, and surge's
+handover of a pod that it may not remove.
 
 Each release's webhook and controller wrote workloads.jsonl on a real API server, and
 test_stored_surges.py takes over its surges. Each workload was healthy, on a node of its own, when
@@ -30,11 +31,15 @@ Format 9 and later also have these:
 - ``marked``, ``guarded``: a single pod on a node of Karpenter waits for surge. The second had its
   own ``do-not-disrupt``.
 
-Only format 10 has these:
+Format 10 and later also have these:
 
 - ``tied``: one of a StatefulSet's two pods on local volumes goes last, after ``tied-job``.
 - ``virtual``: like ``waiting``, but the pods were created with vcluster's owner and annotations.
 - ``failing``, in failure.jsonl: a ResourceQuota forbids the Eviction of a pod with a responder.
+
+Only format 11 has this one:
+
+- ``banned``: the replacement is ready, but an admission policy denies surge's dry-run eviction.
 """
 
 import asyncio
@@ -58,6 +63,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_8,
     FORMAT_9,
     FORMAT_10,
+    FORMAT_11,
     RETRY_SECONDS,
     Drain,
     since_format_8,
@@ -66,11 +72,18 @@ from tests.controller.program import states
 from tests.fakes.surge_cluster import STATE_CONFIG_MAP
 
 FORMAT_7 = Snapshot("a20ca2d8/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-28T04:10:08Z"))
-FAILURE = Snapshot("29065d37/failure.jsonl", "crd-1-30-3", parse_time("2026-12-31T11:28:30Z"))
+FAILURES = (
+    Snapshot("29065d37/failure.jsonl", "crd-1-30-3", parse_time("2026-12-31T11:28:30Z")),
+    Snapshot.load("6dac9bea/failure.jsonl"),
+)
 
 every_format = pytest.mark.parametrize(
-    "snapshot", [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10], ids=lambda each: each.release
+    "snapshot", [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11], ids=lambda each: each.release
 )
+since_format_10 = pytest.mark.parametrize(
+    "snapshot", [FORMAT_10, FORMAT_11], ids=lambda each: each.release
+)
+every_failure = pytest.mark.parametrize("snapshot", FAILURES, ids=lambda each: each.release)
 
 
 @asynccontextmanager
@@ -190,9 +203,10 @@ async def test_pod_that_waited_for_other_eviction_calls_is_admitted_early_if_non
         assert await drain.admits("arriving-0")
 
 
+@since_format_10
 @in_virtual_time
-async def test_tied_pod_stays_held_after_an_upgrade_until_the_other_held_pod_is_gone():
-    async with taken_over(FORMAT_10, "tied") as drain:
+async def test_tied_pod_stays_held_after_an_upgrade_until_the_other_held_pod_is_gone(snapshot):
+    async with taken_over(snapshot, "tied") as drain:
         recorded = drain.recorded["tied-0"]["workload"]
         assert recorded["protection"] == "GoesLast"
         await drain.expect_held(drain.pods, drain.now + timedelta(minutes=11), retry_seconds=60)
@@ -202,9 +216,10 @@ async def test_tied_pod_stays_held_after_an_upgrade_until_the_other_held_pod_is_
         assert await drain.admits("tied-0")
 
 
+@since_format_10
 @in_virtual_time
-async def test_pods_of_a_virtual_workload_keep_taking_turns_after_an_upgrade():
-    async with taken_over(FORMAT_10, "virtual") as drain:
+async def test_pods_of_a_virtual_workload_keep_taking_turns_after_an_upgrade(snapshot):
+    async with taken_over(snapshot, "virtual") as drain:
         await drain.expect_held(drain.pods, drain.now + timedelta(minutes=1))
         for pod in drain.pods:
             workload = drain.world.hold_status(drain.uids[pod])["workload"]
@@ -215,16 +230,35 @@ async def test_pods_of_a_virtual_workload_keep_taking_turns_after_an_upgrade():
         assert sorted([await drain.admits(pod) for pod in drain.pods]) == [False, True]
 
 
-def test_failure_condition_decodes_in_full():
-    (document,) = (each for each in FAILURE.documents() if each["kind"] == "EvictionRequest")
+@in_virtual_time
+async def test_pod_that_surge_handed_over_is_admitted_after_an_upgrade():
+    async with taken_over(FORMAT_11, "banned") as drain:
+        (pod,) = drain.pods
+        await asyncio.sleep(RETRY_SECONDS)
+        assert await drain.admits(pod)
+
+
+@in_virtual_time
+async def test_common_labels_stay_on_the_objects_of_a_running_drain_after_an_upgrade():
+    async with taken_over(FORMAT_11, "surged") as drain:
+        await drain.expect_held(drain.pods, drain.now + timedelta(minutes=2))
+        for resource in ("evictionholds", "evictionrequests", "evictions"):
+            (document,) = drain.world.store.stored[resource].values()
+            assert document["metadata"]["labels"]["cost-center"] == "platform", resource
+
+
+@every_failure
+def test_failure_condition_decodes_in_full(snapshot):
+    (document,) = (each for each in snapshot.documents() if each["kind"] == "EvictionRequest")
     request = decode_model(EvictionRequest, document)
     assert_nothing_lost(document, request)
     assert "exceeded quota: objects" in controller_failure([request])
 
 
+@every_failure
 @in_virtual_time
-async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gone():
-    drain = Drain(FAILURE, "failing")
+async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gone(snapshot):
+    drain = Drain(snapshot, "failing")
     store = drain.world.store
     ((name, request),) = store.requests.items()
     # Only its field manager can remove the condition, so give it that of the release.
