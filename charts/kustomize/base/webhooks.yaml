@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -105,7 +105,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -155,7 +155,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -203,7 +203,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -270,7 +270,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -320,7 +320,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -367,7 +367,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -455,7 +455,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -498,7 +498,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -548,7 +548,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -579,7 +579,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -593,7 +593,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 spec:
   policyName: usher-gate
   validationActions:
@@ -610,7 +610,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
 spec:
   policyName: usher-holds
   validationActions:
