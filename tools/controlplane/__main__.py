@@ -13,7 +13,7 @@ from tools.binaries.packages import PREBUILT
 from tools.controlplane.identities import IDENTITIES
 from tools.controlplane.mode import Mode
 from tools.controlplane.plane import ControlPlane
-from tools.controlplane.process import ProcessError
+from tools.controlplane.process import ProcessError, wait_for_interrupt
 
 _NAMES = (*PREBUILT, *BINARIES)
 _DESCRIPTION = """\
@@ -109,7 +109,7 @@ def _up(mode: Mode, port: int | None, nodes: int) -> None:
             print(f"  {user}: {plane.kubeconfig(user)}")
         print("\nCtrl-C stops it and removes everything.", flush=True)
         with contextlib.suppress(KeyboardInterrupt):
-            signal.pause()
+            wait_for_interrupt()
 
 
 if __name__ == "__main__":

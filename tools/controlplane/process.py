@@ -137,3 +137,9 @@ def wait_until(is_ready: Callable[[], bool], *processes: ChildProcess) -> None:
         time.sleep(_POLL_SECONDS)
     first = processes[0]
     raise ProcessError(f"{first.name} not ready in {PATIENCE:.0f} s; {first.last_words()}")
+
+
+def wait_for_interrupt() -> None:
+    """Sleep until a signal handler raises. signal.pause() would miss a signal just before it."""
+    while True:
+        time.sleep(0.5)

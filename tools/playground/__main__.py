@@ -13,7 +13,7 @@ from rich.console import Console
 
 from tools import ROOT
 from tools.controlplane import BuildError, ControlPlane, Mode, ProcessError
-from tools.controlplane.process import wait_until
+from tools.controlplane.process import wait_for_interrupt, wait_until
 from tools.playground.install import install, start_module, write_commands
 from tools.playground.platforms import check_platform
 
@@ -46,7 +46,7 @@ def main() -> None:
             commands = write_commands(plane)
             _tour(plane, commands)
             _suggest(plane, commands)
-            signal.pause()
+            wait_for_interrupt()
     except KeyboardInterrupt:
         _console.print("\nStopped.")
     except (BuildError, ProcessError) as error:

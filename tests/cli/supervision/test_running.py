@@ -39,7 +39,12 @@ import os, signal, sys
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))
 print("began:", os.getpid(), flush=True)
 """
-_IDLE: Final = f"{_LASTING}signal.pause()"
+# signal.pause() would miss a signal that arrives just before it.
+_IDLE: Final = f"""{_LASTING}
+from time import sleep
+while True:
+    sleep(0.05)
+"""
 _USES_MUCH_MEMORY: Final = f"""{_LASTING}
 from time import sleep
 taken = []
