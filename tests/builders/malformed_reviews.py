@@ -32,6 +32,11 @@ def nested(depth: int) -> bytes:
     return inserted(f'"deep": {"[" * depth}{"]" * depth}')
 
 
+def as_name(text: str) -> bytes:
+    """Return a creation whose object has this JSON text as its name, which the rules read."""
+    return with_object(metadata={"name": "?"}).replace(b'"?"', text.encode())
+
+
 GENERATION: Final = with_object(metadata={"generation": 123456789})
 BAD_BODIES: Final = {
     "empty": b"",
@@ -64,9 +69,9 @@ BAD_BODIES: Final = {
     "-Infinity": inserted('"x": -Infinity'),
     "leading zero": inserted('"x": 07'),
     "hexadecimal": inserted('"x": 0x7'),
-    "nested 1000 deep": nested(1000),
-    "nested 100000 deep": nested(100_000),
-    "objects nested 100000 deep": inserted('"x": ' + '{"a":' * 100_000 + "1" + "}" * 100_000),
+    "nested 1000 deep": as_name("[" * 1000 + "]" * 1000),
+    "nested 100000 deep": as_name("[" * 100_000 + "]" * 100_000),
+    "objects nested 100000 deep": as_name('{"a":' * 100_000 + "1" + "}" * 100_000),
     "unclosed nesting": b"[" * 100_000,
     "apiVersion missing": with_root(apiVersion=None),
     "apiVersion unknown": with_root(apiVersion="admission.k8s.io/v2"),

@@ -1,5 +1,6 @@
 """Hostile or broken input: each kind gets its own answer, and never a 5xx."""
 
+import re
 from typing import Any, Final
 
 import pytest
@@ -39,6 +40,23 @@ def test_odd_json_in_unread_or_overwritten_fields_changes_no_verdict(
     site: Running, body: bytes
 ) -> None:
     assert site.call(data=body).response == site.call(data=CREATION).response
+
+
+@pytest.mark.parametrize("path", ["/validate", "/mutate"])
+@pytest.mark.parametrize(
+    "body",
+    [nested(1000), nested(100_000), inserted('"x": ' + '{"a":' * 100_000 + "1" + "}" * 100_000)],
+    ids=["1000 lists", "100000 lists", "100000 objects"],
+)
+def test_deep_nesting_in_an_unread_field_is_a_400_or_changes_no_verdict(
+    site: Running, body: bytes, path: str
+) -> None:
+    """How deep a field can be skipped depends on the Python: 3.11 stops below 1,000 levels."""
+    reply = site.call(data=body, target=path)
+    if reply.status == 400:
+        assert re.search("must not nest so deeply|recursion limit exceeded", reply.body.decode())
+    else:
+        assert reply.response == site.call(data=CREATION, target=path).response
 
 
 @pytest.mark.parametrize(
