@@ -93,12 +93,12 @@ layers: setup ## Check the import contracts
 fast-tests: unit-tests rule-tests ## All quick tests that need no cluster
 
 unit-tests: setup ## Those outside tests/rules
-	$(BIN)/pytest -n auto -m "not e2e and not slow and not real_nodes" --ignore tests/rules
+	$(BIN)/pytest -n auto --dist worksteal -m "not e2e and not slow and not real_nodes" --ignore tests/rules
 
 rule-tests: setup ## Those in tests/rules, which must cover all of rules/
 	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
-	$(BIN)/pytest -n auto -m "not slow" tests/rules --ignore tests/rules/test_reads.py \
-		--cov=rules --cov-report=
+	$(BIN)/pytest -n auto --dist worksteal -m "not slow" tests/rules \
+		--ignore tests/rules/test_reads.py --cov=rules --cov-report=
 	$(BIN)/coverage report --include='rules/*' --fail-under=100 --skip-covered
 
 # The SDK allows lower versions than the rest, so its tests run a second time.
@@ -108,7 +108,7 @@ test-lowest: setup ## The quick tests on the oldest Python, with the lowest vers
 	$(BIN)/python -m tools.pythons oldest build/python/oldest
 	$(BIN)/uv venv --quiet --clear --python build/python/oldest/bin/python3 $(LOWEST)
 	$(INSTALL_LOWEST) --editable '.[dev]'
-	$(LOWEST)/bin/pytest -n auto
+	$(LOWEST)/bin/pytest -n auto --dist worksteal
 	$(INSTALL_LOWEST) --upgrade --requirements sdk/pyproject.toml
 	$(LOWEST)/bin/pytest sdk/tests
 
@@ -189,7 +189,7 @@ test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, no
 	$(BIN)/python -m tools.controlplane build vpa-updater karpenter
 	@mkdir -p build
 	unshare --map-root-user --net sh -c 'ip link set lo up && "$$@"' - \
-		$(BIN)/pytest --basetemp build/autoscalers tests/gate/optional_autoscalers.py \
+		$(BIN)/pytest --timeout=3600 --basetemp build/autoscalers tests/gate/optional_autoscalers.py \
 		tests/gate/optional_karpenter.py
 
 test-database: setup ## Drains of the real CloudNativePG on real kubelets; needs Go and root, not part of CI
@@ -199,7 +199,7 @@ test-database: setup ## Drains of the real CloudNativePG on real kubelets; needs
 test-kubernetes-1-38: binaries ## Kubernetes 1.38 with and without its eviction controllers; not part of CI
 	$(BIN)/python -m tools.controlplane build kube-apiserver-1.38 kube-controller-manager-1.38 oracle-1.38
 	USHER_TEST_ORACLE=oracle-1.38 $(BIN)/pytest tests/oracle tests/differential tests/vectors/test_admission.py
-	$(BIN)/pytest --verbose tests/upstream/optional_1_38.py
+	$(BIN)/pytest --verbose --timeout=3600 tests/upstream/optional_1_38.py
 
 # The two settings save about 30% of the compiler's time. The linker drops debug information anyway.
 GO_BUILD = GOGC=400 GOFLAGS="$$(go env GOFLAGS) -gcflags=all=-dwarf=false" \
@@ -221,11 +221,12 @@ chaos: setup ## 500 evictions while controller and API server are killed and res
 
 SCHEDULES ?= 10000
 REPOSITORIES ?= 2000
+SOAK_TIMEOUT ?= --timeout=21600
 soak: setup ## Random schedules of failures and holds, and GitOps repositories (SCHEDULES=…, REPOSITORIES=…)
-	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto tests/controller/test_schedules.py
-	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto $(HOLD_MODELS)
-	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SWEEP)
-	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto tests/cli/gitops/test_generated_repositories.py
+	USHER_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) tests/controller/test_schedules.py
+	PYTHONHASHSEED=0 USHER_HOLD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) $(HOLD_MODELS)
+	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SOAK_TIMEOUT) $(SWEEP)
+	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) tests/cli/gitops/test_generated_repositories.py
 
 bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check ## Run all benchmarks
 

@@ -5,6 +5,7 @@ import os
 import re
 import secrets
 import signal
+from collections.abc import Generator
 from pathlib import Path
 from typing import Any, Final
 
@@ -164,9 +165,21 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda item: places.get(item.path, len(places)))
 
 
-def pytest_collection_finish() -> None:
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
     """Spare the garbage collector from scanning thousands of collected tests again and again."""
-    gc.freeze()
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_xdist_auto_num_workers() -> Generator[None, int, int]:
+    """Give ``-n auto`` one process more than there are cores, because many tests wait."""
+    return (yield) + 1
 
 
 class _Scheduler(LoadScopeScheduling):

@@ -99,6 +99,7 @@ async def taken_over(snapshot, workload):
         yield drain
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", ["waiting", "missing"])
 @every_format
 @in_virtual_time
@@ -155,6 +156,7 @@ async def test_released_pod_stays_released_after_an_upgrade(snapshot, workload):
         assert await drain.admits(pod)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", ["last", "late"])
 @since_format_8
 @in_virtual_time

@@ -102,6 +102,7 @@ async def test_every_finished_eviction_is_counted_in_metrics(store: Store) -> No
     assert shown("usher_controller_responder_turn_seconds_count", turns) == PODS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 async def test_evictions_complete_despite_random_api_failures(store: Store, seed: int) -> None:
     dice = random.Random(seed)

@@ -230,6 +230,7 @@ def test_scale_down_is_paused_again_only_after_another_denied_autoscaler_evictio
     assert pauses_scale_down(call(hold, LONG_JOB._replace(node=DRAINED), 5), LONG_JOB, at(5))
 
 
+@pytest.mark.slow
 def test_http_probe_gets_its_full_time_limit_after_a_scale_down_pause():
     seen = inputs(policy("probe", atMost="9h", minAge="5h"), node=OPEN)
     hold = review(paused(seen, 300), 302, seen)

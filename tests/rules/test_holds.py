@@ -185,6 +185,7 @@ def test_manual_release_of_a_hold_is_cleared_when_the_drain_that_used_it_stops_r
 # --- no policy uses up another's time -----------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("names", "minutes"),
     [
@@ -208,6 +209,7 @@ def test_time_limit_shown_at_the_first_denial_stays_the_same_until_the_hold_expi
         assert decide_hold(hold, seen, at(minutes)).is_expired
 
 
+@pytest.mark.slow
 def test_hold_time_limit_allows_for_a_maintenance_window_that_closes_and_reopens():
     window = policy("window", atMost="2d", windows=[{"from": "12:00", "for": "3h"}])
     seen, hold = inputs(window, policy("job", atMost="25h"), cap=10_000 * MINUTE), NEW

@@ -69,6 +69,7 @@ def test_another_webhooks_delay_is_left_to_the_controller_with_a_warning(capsys)
     assert capsys.readouterr().err.count("another webhook delays your eviction") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", REFUSALS, ids=str)
 @pytest.mark.parametrize("is_running", [False, True])
 def test_momentary_refusal_of_any_call_does_not_end_the_drain(error, is_running, capsys):

@@ -114,6 +114,7 @@ DEPLOY_ONLY_THE_OVERLAY = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("files", MAY_DEPLOY_THE_BASE.values(), ids=MAY_DEPLOY_THE_BASE)
 def test_error_is_reported_in_a_base_that_may_be_deployed(usher, corrected_base, files):
     write(files)
@@ -122,6 +123,7 @@ def test_error_is_reported_in_a_base_that_may_be_deployed(usher, corrected_base,
         assert (code, [each for each in found if "/base/" in each]) == IN_BASE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("files", DEPLOY_ONLY_THE_OVERLAY.values(), ids=DEPLOY_ONLY_THE_OVERLAY)
 def test_base_that_its_overlay_corrects_passes_if_it_is_never_deployed_alone(
     usher, corrected_base, files

@@ -74,6 +74,7 @@ def test_valid_value_in_any_wrapper_passes_without_the_flag(usher, seed):
     assert run.exit_code == 0, (run.stdout, Path(name).read_bytes())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(COUNT))
 def test_printed_flags_pass_a_valid_value_in_any_wrapper_and_hide_no_error(usher, seed):
     name = plant(seed, is_valid=True)

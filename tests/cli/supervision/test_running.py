@@ -133,6 +133,7 @@ class _FailsLater(BaseHTTPRequestHandler):
         pass
 
 
+@pytest.mark.slow
 def test_hanging_program_is_killed(begin: Begin) -> None:
     _FailsLater.asked = []
     with HTTPServer(("localhost", 0), _FailsLater) as server:
