@@ -160,6 +160,9 @@ def test_agent_metrics_show_that_ca_bundles_are_in_sync(site: Site, tmp_path: Pa
                 f"http://127.0.0.1:{port}{path}", timeout=PATIENCE
             ) as answer:
                 return str(answer.read().decode())
+        except urllib.error.HTTPError as error:
+            error.close()
+            return ""
         except OSError:
             return ""
 
@@ -228,7 +231,8 @@ def readiness(webhook: Program) -> AbstractContextManager[list[str]]:
             with urllib.request.urlopen(url, timeout=PATIENCE) as answer:
                 told: bytes = answer.read()
         except urllib.error.HTTPError as error:
-            told = error.read()
+            with error:
+                told = error.read()
         return told.decode()
 
     return repeatedly(ask, 0.2)

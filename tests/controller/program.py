@@ -120,7 +120,8 @@ class Program:
             ) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
+            with error:
+                return error.code, error.read().decode()
 
     def metric(self, name: str) -> float:
         """The sum of a metric over all its labels."""

@@ -110,7 +110,8 @@ class Usher:
         try:
             with urllib.request.urlopen(url, timeout=10) as answer:
                 return bool(answer.status == 200)
-        except urllib.error.HTTPError:
+        except urllib.error.HTTPError as error:
+            error.close()
             return False
         except (urllib.error.URLError, OSError):
             return None
