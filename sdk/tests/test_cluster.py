@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 from itertools import repeat
 from typing import Any, Self
+from unittest.mock import AsyncMock, MagicMock
 
 import aiohttp
 import pytest
@@ -67,7 +68,10 @@ class Api:
         self.lists += 1
         if self.lists > 3:
             raise asyncio.CancelledError
-        return {"metadata": {"resourceVersion": "7"}, "items": []}, 200, {}
+        response = MagicMock(status=200, headers={})
+        page = b'{"metadata": {"resourceVersion": "7"}, "items": []}'
+        response.content.readany = AsyncMock(side_effect=[page, b""])
+        return response
 
     async def list_namespaced_custom_object(self, *_: str, **__: Any) -> Any:
         raise AssertionError("the watch is replaced")

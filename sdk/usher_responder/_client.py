@@ -1,8 +1,9 @@
 """Reads, watches and updates Evictions with kubernetes-asyncio."""
 
+import asyncio
 import json
 import re
-from collections.abc import AsyncGenerator, Iterator
+from collections.abc import AsyncGenerator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from datetime import datetime
 from http import HTTPStatus
@@ -22,6 +23,7 @@ from usher_responder._interface import (
     ServerTime,
     UndecidedForbiddenError,
 )
+from usher_responder._pages import list_in_pages
 from usher_responder.protocol import (
     GROUP,
     PLURAL,
@@ -38,6 +40,9 @@ _WATCH_SECONDS: Final = 100
 
 Only that list reveals an API server that has lost etcd, or an etcd that was restored.
 """
+_MAX_TURN_REQUESTS: Final = 64
+"""Concurrent requests of all turns. The rest of the client's 100 connections stay free for lists,
+watches and a Lease."""
 _STARTUP_SECONDS: Final = 5.0
 """A starting API server answers 403 until it has loaded the RBAC rules, usually within a second."""
 _is_unserved: Final = re.compile("404 page not found|could not find the requested resource").search
@@ -72,6 +77,7 @@ class ClusterEvictions:
         self._namespace = namespace
         self._time = ServerTime()
         self._pod_permission = _PermissionHistory()
+        self._turn_requests = asyncio.Semaphore(_MAX_TURN_REQUESTS)
 
     def now(self) -> datetime:
         """Return the API server's time."""
@@ -97,8 +103,13 @@ class ClusterEvictions:
         )
 
     @asynccontextmanager
-    async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
-        """List and watch the Evictions that carry the responder's name as a label."""
+    async def follow(
+        self, responder: str, *, read: Callable[[Document], Any] = lambda eviction: eviction
+    ) -> AsyncGenerator[Listing, None]:
+        """List and watch the Evictions that carry the responder's name as a label.
+
+        The list has only what ``read`` returns for each Eviction.
+        """
         api = self._api
         watch_call: Any
         list_call: Any
@@ -110,25 +121,39 @@ class ClusterEvictions:
             path = (GROUP, VERSION, self._namespace, PLURAL)
             watch_call = api.list_namespaced_custom_object
             list_call = api.list_namespaced_custom_object_with_http_info
-        found = await self._request(list_call, *path, label_selector=responder)
+
+        async def request_page(**page: Any) -> aiohttp.ClientResponse:
+            response: aiohttp.ClientResponse = await list_call(
+                *path,
+                label_selector=responder,
+                _preload_content=False,
+                _request_timeout=REQUEST_SECONDS,
+                **page,
+            )
+            self._time.learn(response.headers.get("Date"))
+            return response
+
+        with raise_as_cluster_error():
+            listed, version = await list_in_pages(request_page, read)
         async with watch.Watch() as events:
             events.stream(
                 watch_call,
                 *path,
                 label_selector=responder,
-                resource_version=found["metadata"]["resourceVersion"],
+                resource_version=version,
                 timeout_seconds=_WATCH_SECONDS,
                 _request_timeout=_WATCH_SECONDS + REQUEST_SECONDS,
             )
-            yield Listing(found["items"], _watch_events(events))
+            yield Listing(listed, _watch_events(events))
 
     async def get_pod(self, pod: Pod) -> PodDetails:
         """Fetch a pod. Raises MissingError if its name now belongs to another pod."""
         core = client.CoreV1Api(self._api.api_client)  # type: ignore[attr-defined]
-        with self._pod_permission.tracking(pod.namespace), raise_as_cluster_error():
-            found = await core.read_namespaced_pod(
-                pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
-            )
+        async with self._turn_requests:
+            with self._pod_permission.tracking(pod.namespace), raise_as_cluster_error():
+                found = await core.read_namespaced_pod(
+                    pod.name, pod.namespace, _request_timeout=REQUEST_SECONDS
+                )
         if found.metadata.uid != pod.uid:
             raise MissingError(f"pod {pod.namespace}/{pod.name} was replaced")
         return PodDetails(
@@ -140,8 +165,10 @@ class ClusterEvictions:
 
     async def _request(self, send: Any, *path: str, **options: Any) -> Document:
         document: Document
-        with raise_as_cluster_error():
-            document, _, headers = await send(*path, _request_timeout=REQUEST_SECONDS, **options)
+        options["_request_timeout"] = REQUEST_SECONDS
+        async with self._turn_requests:
+            with raise_as_cluster_error():
+                document, _, headers = await send(*path, **options)
         self._time.learn(headers.get("Date"))
         return document
 

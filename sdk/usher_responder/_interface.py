@@ -54,7 +54,11 @@ class Evictions(Protocol):
         """Write ``report`` to ``status.responders``, unless ``eviction`` is out of date."""
 
     def follow(self, responder: str) -> Any:
-        """List and watch a responder's Evictions, as an async context manager of a Listing."""
+        """List and watch a responder's Evictions, as an async context manager of a Listing.
+
+        An implementation may also take a function ``read``. It then lists ``read(eviction)`` in
+        place of each Eviction, so that it need not hold all of them in memory at once.
+        """
 
 
 @runtime_checkable

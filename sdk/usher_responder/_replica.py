@@ -2,10 +2,12 @@
 
 import asyncio
 from collections.abc import Sequence
+from pathlib import Path
 
 from kubernetes_asyncio import client
 
 from usher_responder._client import ClusterEvictions
+from usher_responder._lease_thread import run_as_leader
 from usher_responder.election import LeaseElection
 from usher_responder.follower import ResponderRunner
 from usher_responder.permissions import PermissionCheck, responder_permissions
@@ -19,20 +21,23 @@ class Replica:
         responders: Sequence[Responder],
         namespace: str | None,
         lease: str | None,
+        kubeconfig: Path | str | None,
     ) -> None:
         api = client.CustomObjectsApi(connection)
         evictions = ClusterEvictions(api, namespace)
         self._runners = [ResponderRunner(each, evictions) for each in responders]
-        self._election = LeaseElection(api, lease, namespace) if lease else None
+        self._namespace = namespace
+        self._lease = lease
+        self._kubeconfig = kubeconfig
+        self._is_standby = bool(lease)
         required = responder_permissions((each.name for each in responders), namespace or "")
-        if self._election:
-            required += self._election.permissions
+        if lease:
+            required += LeaseElection(api, lease, namespace).permissions
         self._permissions = PermissionCheck(api, required)
 
     def not_ready_reasons(self) -> list[str]:
         """List why the replica is unready. A standby can be ready, or rollouts would stall."""
-        is_standby = self._election and not self._election.is_leader
-        watching = [] if is_standby else self._runners
+        watching = [] if self._is_standby else self._runners
         return self._permissions.problems + [each.trouble for each in watching if each.trouble]
 
     async def run(self) -> None:
@@ -40,14 +45,15 @@ class Replica:
         # not every cluster enforces ``respond``.
         check = asyncio.create_task(self._permissions.run())
         try:
-            if self._election:
-                await self._election.run(self._respond)
+            if self._lease:
+                await run_as_leader(self._respond, self._kubeconfig, self._lease, self._namespace)
             else:
                 await self._respond()
         finally:
             check.cancel()
 
     async def _respond(self) -> None:
+        self._is_standby = False
         async with asyncio.TaskGroup() as group:
             for runner in self._runners:
                 group.create_task(runner.run())

@@ -19,8 +19,8 @@ from usher_responder.kubeconfig import Loader
 _TOKEN_RELOAD_SECONDS: Final = 60.0
 """client-go reloads token files at the same interval."""
 _TOKEN_KEY: Final = "BearerToken"  # noqa: S105 - a dictionary key
-_READ_BUFFER_BYTES: Final = 2**21
-"""Fits a watch event with the largest object that etcd accepts by default, 1.5 MiB."""
+_READ_BUFFER_BYTES: Final = 5 * 2**20
+"""A watch event may be twice as long. etcd accepts 1.5 MiB, and JSON can need six bytes for one."""
 
 _log = logging.getLogger("usher_responder")
 

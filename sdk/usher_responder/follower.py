@@ -1,28 +1,20 @@
 """Watches one responder's Evictions, and starts and cancels its handler and undo hooks."""
 
 import asyncio
+import inspect
 import logging
-from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
+from functools import partial
 from itertools import islice
 from typing import Final
 
-from usher_responder._interface import UndecidedForbiddenError
+from usher_responder._interface import Event, UndecidedForbiddenError
+from usher_responder._summary import Summary, Unreadable, find_superseded, oldest_first, summarize
 from usher_responder.evictions import ClusterError, Evictions, ForbiddenError, MissingError
 from usher_responder.metrics import ACTIVE, TURNS
-from usher_responder.protocol import (
-    SILENCE,
-    Document,
-    Pod,
-    State,
-    creation_order,
-    ended_at,
-    has_condition,
-    is_withdrawn,
-    responder_status,
-    state_of,
-    superseded_uids,
-)
+from usher_responder.protocol import SILENCE, Pod, State
 from usher_responder.responder import Responder
 from usher_responder.turn import GiveUp, Turn, Work, backoff_delays
 
@@ -40,7 +32,9 @@ _log = logging.getLogger("usher_responder")
 class _TurnTask:
     """The task that runs a handler or undo hook for one Eviction, and that Eviction's progress."""
 
-    turn: Turn
+    pod: Pod
+    turn: Turn | None = None
+    """Set, like ``task``, only while the task runs."""
     task: asyncio.Task[None] | None = None
     is_completed: bool = False
     """Whether the Eviction shows the responder's ``completionTime``."""
@@ -52,8 +46,16 @@ class _TurnTask:
     def cancel(self) -> None:
         """Cancel the task only once: a second cancellation would interrupt its cleanup."""
         self.is_over = True
-        if self.task and self.turn.stop():
+        if self.task and self.turn and self.turn.stop():
             self.task.cancel()
+
+
+@dataclass(slots=True)
+class _PodTasks:
+    """One pod's unfinished tasks. The lock makes them run in the order in which they started."""
+
+    jobs: dict[asyncio.Task[None], _TurnTask] = field(default_factory=dict)
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
 class ResponderRunner:
@@ -63,10 +65,12 @@ class ResponderRunner:
         self._responder = responder
         self._evictions = evictions
         self._jobs: dict[str, _TurnTask] = {}
-        """By Eviction UID. Kept until the Eviction is deleted, so that nothing runs twice."""
-        self._running: dict[Pod, dict[asyncio.Task[None], _TurnTask]] = {}
-        self._undoable: dict[Pod, tuple[Document, Work]] = {}
+        """By Eviction UID. Kept while the pod may stay, so that nothing runs twice."""
+        self._running: dict[Pod, _PodTasks] = {}
+        self._undoable: dict[Pod, tuple[Summary, Work]] = {}
         """Each pod's latest Eviction, and the hook to run if that Eviction is deleted."""
+        self._unreadable: set[str] = set()
+        """The UIDs of the Evictions that were logged as unreadable."""
         self._watch_limit: asyncio.Timeout | None = None
         self.trouble: str | None = f"the Evictions of {responder.name} are not listed yet"
         """Why the watch is not working, or None if it is."""
@@ -84,7 +88,8 @@ class ResponderRunner:
                     _log.warning(self.trouble)
                     await asyncio.sleep(next(backoff))
         finally:
-            running = {task: job for jobs in self._running.values() for task, job in jobs.items()}
+            pods = self._running.values()
+            running = {task: job for pod in pods for task, job in pod.jobs.items()}
             for job in running.values():
                 job.cancel()
             await asyncio.gather(*running, return_exceptions=True)
@@ -115,102 +120,126 @@ class ResponderRunner:
     async def _list_and_watch(self) -> None:
         # A turn that ends while the list is under way may rightly be listed as active.
         over = {uid for uid, job in self._jobs.items() if job.is_over}
-        async with self._evictions.follow(self._responder.name) as (listed, events):
+        async with _follow_summaries(self._evictions, self._responder.name) as (listed, events):
             self.trouble = None
-            for uid in self._jobs.keys() - {each["metadata"]["uid"] for each in listed}:
-                self._on_deleted(uid)
-            for eviction in listed:
-                self._forget_restored_turn(eviction, over)
-            superseded = superseded_uids(listed, self._responder.name)
-            # Oldest first: a pod's earlier turn is undone before its next turn starts.
-            for eviction in sorted(listed, key=creation_order):
-                self._on_changed(eviction, may_undo=eviction["metadata"]["uid"] not in superseded)
+            self._on_listed(listed, over)
+            listed.clear()  # the list would live as long as the watch
             async for eviction, is_deleted in events:
                 self._trust_watch()
+                summary = summarize(eviction, self._responder.name)
                 if is_deleted:
-                    self._on_deleted(eviction["metadata"]["uid"])
+                    self._on_deleted(summary.uid)
+                elif isinstance(summary, Unreadable):
+                    self._on_unreadable(summary)
                 else:
-                    self._on_changed(eviction)
+                    self._on_changed(summary)
 
-    def _forget_restored_turn(self, eviction: Document, over: set[str]) -> None:
-        """Let a turn run again if an etcd restore has taken back its start or its end."""
-        uid, state = eviction["metadata"]["uid"], state_of(eviction, self._responder.name)
-        if state is State.WAITING:
+    def _on_listed(self, listed: list[Summary | Unreadable], over: set[str]) -> None:
+        for uid in (self._jobs.keys() | self._unreadable) - {each.uid for each in listed}:
             self._on_deleted(uid)
-        elif state is State.ACTIVE and uid in over:
-            del self._jobs[uid]
+        for each in listed:
+            if isinstance(each, Unreadable):
+                self._on_unreadable(each)
+            else:
+                self._forget_restored_turn(each, over)
+        # A pod's earlier turn is undone before its next turn starts.
+        ordered = oldest_first(listed)
+        superseded = find_superseded(ordered)
+        for eviction in ordered:
+            self._on_changed(eviction, may_undo=eviction.uid not in superseded)
 
-    def _on_changed(self, eviction: Document, *, may_undo: bool = True) -> None:
-        name, uid = self._responder.name, eviction["metadata"]["uid"]
-        state, entry = state_of(eviction, name), responder_status(eviction, name)
-        if state is State.WAITING or "startTime" not in entry:
+    def _forget_restored_turn(self, eviction: Summary, over: set[str]) -> None:
+        """Let a turn run again if an etcd restore has taken back its start or its end."""
+        if eviction.state is State.WAITING:
+            self._on_deleted(eviction.uid)
+        elif eviction.state is State.ACTIVE and eviction.uid in over:
+            del self._jobs[eviction.uid]
+
+    def _on_unreadable(self, eviction: Unreadable) -> None:
+        """Log the Eviction once. Its state is unknown, so no turn starts, ends or is undone."""
+        if eviction.uid not in self._unreadable:
+            self._unreadable.add(eviction.uid)
+            _log.error(eviction.problem)
+
+    def _on_changed(self, eviction: Summary, *, may_undo: bool = True) -> None:
+        if eviction.is_evicted:
+            self._on_evicted(eviction)
             return
-        end, withdrawn = ended_at(eviction), state is State.CANCELED or is_withdrawn(eviction)
-        job = self._jobs.get(uid)
+        if eviction.state is State.WAITING or eviction.start_time is None:
+            return
+        job = self._jobs.get(eviction.uid)
         if job is None:
-            job = self._jobs[uid] = _TurnTask(Turn(self._evictions, name, eviction))
+            job = self._jobs[eviction.uid] = _TurnTask(eviction.pod)
             # A recent withdrawal may have happened while the responder was restarting.
-            job.is_final = bool(withdrawn and end and self._evictions.now() - end >= SILENCE)
-            if state is State.ACTIVE:
-                self._start_task(job, self._run_handler)
+            is_old = eviction.end is not None and self._evictions.now() - eviction.end >= SILENCE
+            job.is_final = eviction.is_withdrawn and is_old
+            if eviction.state is State.ACTIVE:
+                self._start_task(job, eviction, partial(self._run_handler, job))
         if job.is_final:
             return
-        job.is_completed = "completionTime" in entry
-        job.is_final = withdrawn or end is not None
-        if state is not State.ACTIVE:
+        job.is_completed = eviction.is_completed
+        job.is_final = eviction.is_withdrawn or eviction.end is not None
+        if eviction.state is not State.ACTIVE:
             job.cancel()
-        self._undoable.pop(job.turn.pod, None)
+        self._undoable.pop(eviction.pod, None)
         if may_undo and (hook := self._undo_hook(eviction)):
-            if withdrawn:
+            if eviction.is_withdrawn:
                 self._start_undo(eviction, hook, is_deleted=False)
             else:  # also after other failures: a drain may still evict the pod
-                self._undoable[job.turn.pod] = eviction, hook
+                self._undoable[eviction.pod] = eviction, hook
+
+    def _on_evicted(self, eviction: Summary) -> None:
+        """Forget an Eviction whose pod is gone: nothing is left to run or to undo."""
+        self._undoable.pop(eviction.pod, None)
+        if job := self._jobs.pop(eviction.uid, None):
+            job.is_completed = eviction.is_completed
+            job.cancel()
 
     def _on_deleted(self, uid: str) -> None:
+        self._unreadable.discard(uid)
         if job := self._jobs.pop(uid, None):
             job.cancel()
-            latest = self._undoable.get(job.turn.pod)
-            if latest and latest[0]["metadata"]["uid"] == uid:
-                self._start_undo(*self._undoable.pop(job.turn.pod), is_deleted=True)
+            latest = self._undoable.get(job.pod)
+            if latest and latest[0].uid == uid:
+                self._start_undo(*self._undoable.pop(job.pod), is_deleted=True)
 
-    def _undo_hook(self, eviction: Document) -> Work | None:
+    def _undo_hook(self, eviction: Summary) -> Work | None:
         """Return the hook to run if ``eviction`` is withdrawn or deleted. None if interrupted."""
-        responder = self._responder
-        if has_condition(eviction, "TargetEvicted"):
-            return None
-        status = responder_status(eviction, responder.name)
-        if responder.undo_completed and "completionTime" in status:
-            return responder.undo_completed
-        return None if state_of(eviction, responder.name) is State.OVER else responder.undo
+        if self._responder.undo_completed and eviction.is_completed:
+            return self._responder.undo_completed
+        return None if eviction.state is State.OVER else self._responder.undo
 
-    def _start_undo(self, eviction: Document, hook: Work, *, is_deleted: bool) -> None:
+    def _start_undo(self, eviction: Summary, hook: Work, *, is_deleted: bool) -> None:
         """Run ``hook`` as a separate job, which outlives the deletion of the Eviction."""
-        turn = Turn(self._evictions, self._responder.name, eviction)
-        self._start_task(
-            _TurnTask(turn), lambda _: _run_undo_hook(turn, hook, is_deleted=is_deleted)
-        )
+        run = partial(_run_undo_hook, hook=hook, is_deleted=is_deleted)
+        self._start_task(_TurnTask(eviction.pod), eviction, run)
 
-    def _start_task(self, job: _TurnTask, run: Callable[[_TurnTask], Awaitable[None]]) -> None:
+    def _start_task(
+        self, job: _TurnTask, eviction: Summary, run: Callable[[Turn], Awaitable[None]]
+    ) -> None:
         """Start a task that first waits for all earlier tasks of the same pod."""
-        running = self._running.setdefault(job.turn.pod, {})
-        earlier = list(running)
+        name = self._responder.name
+        turn = Turn(self._evictions, name, eviction.as_document(name))
+        running = self._running.setdefault(job.pod, _PodTasks())
 
         async def run_after_earlier_tasks() -> None:
-            if earlier:
-                await asyncio.wait(earlier)
-            await run(job)
+            async with running.lock:
+                await run(turn)
 
         def remove_task(task: asyncio.Task[None]) -> None:
-            del running[task]
-            if not running:
-                del self._running[job.turn.pod]
+            job.turn = job.task = None
+            del running.jobs[task]
+            if not running.jobs:
+                del self._running[job.pod]
+            if not task.cancelled() and (error := task.exception()):
+                _log.error("%s: cannot finish the turn", turn, exc_info=error)
 
-        job.task = asyncio.create_task(run_after_earlier_tasks())
-        running[job.task] = job
+        job.turn, job.task = turn, asyncio.create_task(run_after_earlier_tasks())
+        running.jobs[job.task] = job
         job.task.add_done_callback(remove_task)
 
-    async def _run_handler(self, job: _TurnTask) -> None:
-        name, turn = self._responder.name, job.turn
+    async def _run_handler(self, job: _TurnTask, turn: Turn) -> None:
+        name = self._responder.name
         turn.on_over = lambda: self._on_missed_end(job)
         _log.info("%s: turn started", turn)
         outcome = "ended early"
@@ -225,6 +254,20 @@ class ResponderRunner:
                     outcome = turn.outcome
                 TURNS.labels(name, outcome).inc()
                 _log.info("%s: %s", turn, outcome)
+
+
+@asynccontextmanager
+async def _follow_summaries(
+    evictions: Evictions, responder: str
+) -> AsyncGenerator[tuple[list[Summary | Unreadable], AsyncGenerator[Event, None]], None]:
+    """List and watch Evictions. If ``evictions`` allows, each is summarized as it arrives."""
+    read = partial(summarize, responder=responder)
+    if "read" in inspect.signature(evictions.follow).parameters:
+        async with evictions.follow(responder, read=read) as listing:  # type: ignore[call-arg]
+            yield listing
+    else:
+        async with evictions.follow(responder) as (listed, events):
+            yield list(map(read, listed)), events
 
 
 async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:

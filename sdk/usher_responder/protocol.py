@@ -4,7 +4,8 @@ Source: ``EvictionStatus`` in ``lifecycle.k8s.io/v1alpha1`` (Kubernetes 1.37), a
 docs/responder-protocol.md.
 """
 
-from datetime import UTC, datetime, timedelta
+import re
+from datetime import MAXYEAR, MINYEAR, UTC, datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -26,6 +27,10 @@ _MAX_MANAGER_LENGTH: Final = 128
 
 _TERMINAL_CONDITIONS: Final = ("TargetEvicted", "Failed")
 """An Eviction has ended when one of these conditions is True."""
+
+_match_zoned_time: Final = re.compile(r"(-?\d{4,})(-.+T.+)(?:Z|([+-])(\d\d):(\d\d))").fullmatch
+_EARLIEST: Final = datetime.min.replace(tzinfo=UTC)
+_LATEST: Final = datetime.max.replace(tzinfo=UTC)
 
 
 class State(Enum):
@@ -108,15 +113,10 @@ def superseded_uids(evictions: list[Document], responder: str) -> set[str]:
 
     A later Eviction has evicted the same pod, or the responder has finished a later turn for it.
     """
-    superseded: set[str] = set()
-    pods: set[Pod] = set()
-    for eviction in sorted(evictions, key=creation_order)[::-1]:
-        if pod_of(eviction) in pods:
-            superseded.add(eviction["metadata"]["uid"])
-        is_finished = state_of(eviction, responder) in (State.OVER, State.CANCELED)
-        if is_finished or has_condition(eviction, "TargetEvicted"):
-            pods.add(pod_of(eviction))
-    return superseded
+    from usher_responder import _summary  # noqa: PLC0415 - it imports this module
+
+    summaries = (_summary.summarize(each, responder) for each in evictions)
+    return _summary.find_superseded(_summary.oldest_first(summaries))
 
 
 def responder_status(eviction: Document, responder: str) -> Document:
@@ -191,8 +191,20 @@ def _status_timestamp(entry: Document, now: datetime) -> datetime:
 
 
 def parse_time(text: str) -> datetime:
-    """Parse a Kubernetes timestamp."""
-    return datetime.fromisoformat(text)
+    """Parse a Kubernetes timestamp. One outside Python's years 1 to 9999 is clamped to them."""
+    found = _match_zoned_time(text.upper())
+    if found is None:
+        return datetime.fromisoformat(text)
+    year, rest, sign, hours, minutes = found.groups(default="0")
+    if not MINYEAR <= int(year) <= MAXYEAR:
+        return _EARLIEST if int(year) < MINYEAR else _LATEST
+    # Kubernetes accepts offsets of up to 24:60, and Python's time zones do not.
+    offset = timedelta(hours=int(hours), minutes=int(minutes))
+    instant = datetime.fromisoformat(year + rest).replace(tzinfo=UTC)
+    try:
+        return instant + offset if sign == "-" else instant - offset
+    except OverflowError:
+        return _LATEST if sign == "-" else _EARLIEST
 
 
 def format_time(instant: datetime) -> str:

@@ -48,7 +48,7 @@ def run(
             loop.add_signal_handler(signum, task.cancel if task else loop.stop)
         with suppress(asyncio.CancelledError):
             async with connect(kubeconfig) as connection:
-                replica = Replica(connection, responders, namespace, lease)
+                replica = Replica(connection, responders, namespace, lease, kubeconfig)
                 async with serve_health(replica.not_ready_reasons, health_host, health_port):
                     await replica.run()
 
