@@ -32,6 +32,7 @@ from rules._text.texts import pluralize, printable
 from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Policy, Validation
 from rules.facts import Facts
+from webhook._type_errors import type_error_verdict
 from webhook.response import respond
 from webhook.review import decode
 
@@ -142,7 +143,9 @@ def _replay_line(
         _report_bad_line(line, error, counts)
         return _ReplayedLine(line, {"file": line.file, "line": line.number, "error": str(error)})
     verdict = ADMITTED
-    if review.request is not None:
+    if review.type_errors:
+        verdict = type_error_verdict(review, policy)
+    elif review.request is not None:
         validation = Validation(review.request, policy)
         facts = recorded.facts
         if authorizer is not None:

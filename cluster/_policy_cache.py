@@ -24,8 +24,9 @@ from cluster.store import Change, Index, Store
 from rules._drain.hold.limits import NOT_HELD, WaitDecision
 from rules._drain.warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.api import ApiType
-from rules.decode import Encoded, decode, decode_model
+from rules.decode import Encoded, decode
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy, selector_matches
+from rules.policy._stored import decode_policy
 
 _MAX_NAMESPACES: Final = 256
 _FALLBACK_SECONDS: Final = 2.0
@@ -186,7 +187,7 @@ class PolicyCache:
         informer = self.policies if namespace else self.cluster_policies
         pages = self._cluster.pages(informer.resource, namespace)
         try:
-            return [decode_model(model, each) async for page in pages for each in page.items]
+            return [decode_policy(model, each) async for page in pages for each in page.items]
         except NotFound:  # the watch has reported the policies that were deleted with their CRD
             return [each.value.policy for each in informer.store if each.key.namespace == namespace]
 

@@ -43,6 +43,7 @@ from rules.request import User
 
 _REVIEWS: Final = Resource("authorization.k8s.io", "v1", "subjectaccessreviews")
 _REVIEW: Final = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview"}
+_LARGE_METADATA: Final = ("annotations", "labels", "finalizers", "ownerReferences", "managedFields")
 
 
 class _PodSpec(ScheduledPodSpec):
@@ -134,12 +135,14 @@ class LookupClient:
     async def list_policies(self, namespace: str) -> list[Document]:
         """List a namespace's ResponderPolicies, or the ClusterResponderPolicies if it is "".
 
-        The list is empty if the CRD is not installed.
+        The list is empty if the CRD is not installed. It lacks the metadata that can be large.
         """
         resource = POLICIES if namespace else CLUSTER_POLICIES
         try:
             pages = self.cluster.pages(resource, namespace)
-            return [policy async for page in pages for policy in page.items]
+            return [
+                _without_large_metadata(policy) async for page in pages for policy in page.items
+            ]
         except NotFound:
             return []
 
@@ -190,6 +193,11 @@ class LookupClient:
     async def has_native_responders(self) -> bool:
         """Whether the Eviction API is built in, so that pods have ``spec.evictionResponders``."""
         return await self.cluster.is_built_in(EVICTIONS)
+
+
+def _without_large_metadata(document: Document) -> Document:
+    fields = document["metadata"].items()
+    return document | {"metadata": {k: v for k, v in fields if k not in _LARGE_METADATA}}
 
 
 @asynccontextmanager

@@ -25,7 +25,7 @@ from webhook.review import Review
 def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
     """Return ``verdict`` with the same decision and any further warnings."""
     request = review.request
-    if request is None or request.subresource:
+    if request is None or request.subresource or review.is_partial:
         return verdict
     if isinstance(request.object, AnyPolicy):
         rule, warnings = EFFECTIVE_POLICY, _policy_warnings(review, request.object, policy)
@@ -43,7 +43,7 @@ def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
 def _policy_warnings(review: Review, subject: AnyPolicy, policy: Policy) -> Iterator[FieldWarning]:
     try:
         empty_fields = find_empty_fields(review.raw)
-    except DecodeError:  # such as a duplicate key, which no API server sends
+    except DecodeError:  # such as a huge number, which no API server sends
         empty_fields = frozenset()
     yield from policy_warnings(subject, policy.installation, empty_fields)
 

@@ -18,6 +18,7 @@ from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
 from rules.request import Request
 from webhook._responder_keeper import ResponderKeeper
+from webhook._type_errors import type_error_verdict
 from webhook._warnings import with_warnings
 from webhook.metrics import WebhookMetrics
 from webhook.response import decision, denial_reason, encode, encode_mutation
@@ -62,6 +63,9 @@ class ValidatingEndpoint:
         """Start validating ``review``, which arrived at the ``perf_counter`` time ``began``."""
         if review.request is None:
             return PendingReview({}, lambda _: self._decide(review, ADMITTED, began))
+        if review.type_errors:
+            verdict = type_error_verdict(review, self._policy)
+            return PendingReview({}, lambda _: self._decide(review, verdict, began))
         validation = Validation(review.request, self._policy)
         return PendingReview(
             validation.needed_lookups(),
@@ -91,7 +95,7 @@ class MutatingEndpoint:
 
     def start_review(self, review: Review, began: float) -> PendingReview:
         """Start mutating ``review``, which arrived at the ``perf_counter`` time ``began``."""
-        if review.request is None:
+        if review.request is None or review.is_partial:  # /validate judges an undecodable object
             return PendingReview({}, lambda _: self._decide(review, UNCHANGED, began))
         request, document = review.request, review.document()
         if pending := self._start_restoring(review, request, document, began):

@@ -3,18 +3,20 @@
 Source: ``k8s.io/api/admission/v1``, Kubernetes 1.37.2.
 """
 
+from collections.abc import Sequence
 from datetime import datetime
 from functools import lru_cache
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import Raw, Struct
 
+from rules._partial_decoding import UndecodableField, decode_partially
 from rules._rule_parts.patch import Document
 from rules._text.texts import is_control_character
-from rules.api import ApiType, ObjectMeta
+from rules.api import ApiType, ObjectMeta, Pod
 from rules.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
 from rules.evaluate import validates_deletion
-from rules.field import Path
+from rules.field import FieldError, Path
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
 
 API_VERSION: Final = "admission.k8s.io/v1"
@@ -82,6 +84,14 @@ class _AnyObject(ApiType):
     metadata: ObjectMeta = ObjectMeta()
 
 
+class _DecodedObject(NamedTuple):
+    readable: ValidatedObject | None = None
+    undecodable: Sequence[UndecodableField] = ()
+
+
+_NO_OBJECT: Final = _DecodedObject()
+
+
 class Review(Struct, frozen=True, gc=False):
     """A decoded admission request. ``request`` is None if no rule applies to its resource."""
 
@@ -100,6 +110,10 @@ class Review(Struct, frozen=True, gc=False):
     """The request's object as undecoded JSON."""
     api_version: str = API_VERSION
     """The response must use the request's version."""
+    is_partial: bool = False
+    """Whether the request's object has undecodable fields, which ``request`` lacks."""
+    type_errors: tuple[FieldError, ...] = ()
+    """The errors of those fields, unless the stored object has the same values."""
 
     def document(self) -> Document:
         """Decode the request's object with all its fields. Raises DecodeError."""
@@ -121,6 +135,21 @@ def decode(data: bytes, now: datetime) -> Review:
     _check_uid(wire.uid)
     kind, resource, user = wire.kind, wire.resource, _decode_user(wire.user_info)
     schema = _find_kind_schema(kind, resource, wire.sub_resource)
+    request, new, old = None, _NO_OBJECT, _NO_OBJECT
+    if schema is not None:
+        new, old = _decode_objects(wire, operation, schema)
+        request = Request(
+            operation=operation,
+            now=now,
+            object=new.readable,
+            old_object=old.readable,
+            subresource=wire.sub_resource,
+            name=wire.name,
+            namespace=wire.namespace,
+            root=schema.root,
+            user=user,
+            dry_run=wire.dry_run,
+        )
     return Review(
         uid=wire.uid,
         operation=operation,
@@ -132,9 +161,11 @@ def decode(data: bytes, now: datetime) -> Review:
         namespace=wire.namespace,
         user=user,
         dry_run=wire.dry_run,
-        request=_build_request(wire, operation, schema, user, now) if schema is not None else None,
+        request=request,
         raw=wire.object,
         api_version=api_version,
+        is_partial=bool(new.undecodable),
+        type_errors=_new_type_errors(new, old) if new.undecodable else (),
     )
 
 
@@ -201,34 +232,31 @@ def _read_user(info: bytes) -> User:
 _read_cached_user: Final = lru_cache(maxsize=128)(_read_user)
 
 
-def _build_request(
-    wire: _AdmissionRequest, operation: Operation, schema: KindSchema, user: User, now: datetime
-) -> Request:
-    """Convert an AdmissionRequest for the rules, decoding only the objects that they validate."""
-    new, old = None, None
+def _decode_objects(
+    wire: _AdmissionRequest, operation: Operation, schema: KindSchema
+) -> tuple[_DecodedObject, _DecodedObject]:
+    """Decode the new and the old object, each only if the rules validate it."""
+    new = old = _NO_OBJECT
     if operation in (Operation.CREATE, Operation.UPDATE):
         new = _decode_object(schema, wire.object, "object", operation)
     if operation == Operation.UPDATE:
         old = _decode_object(schema, wire.old_object, "oldObject", operation)
     elif operation == Operation.DELETE:
-        old = _decode_deleted_object(schema, wire.old_object)
-    return Request(
-        operation=operation,
-        now=now,
-        object=new,
-        old_object=old,
-        subresource=wire.sub_resource,
-        name=wire.name,
-        namespace=wire.namespace,
-        root=schema.root,
-        user=user,
-        dry_run=wire.dry_run,
-    )
+        old = _DecodedObject(_decode_deleted_object(schema, wire.old_object))
+    return new, old
 
 
-def _decode_object(schema: KindSchema, raw: Raw, key: str, operation: Operation) -> ValidatedObject:
+def _new_type_errors(new: _DecodedObject, old: _DecodedObject) -> tuple[FieldError, ...]:
+    """An unchanged value is no error, so that a stored object can still lose its finalizers."""
+    stored = {each.error.field: each for each in old.undecodable}
+    return tuple(each.error for each in new.undecodable if stored.get(each.error.field) != each)
+
+
+def _decode_object(schema: KindSchema, raw: Raw, key: str, operation: Operation) -> _DecodedObject:
     try:
-        return read_object(schema, raw)
+        if schema.model is Pod:  # an API server has decoded it, so an error is the review's
+            return _DecodedObject(read_object(schema, raw))
+        return _DecodedObject(*decode_partially(schema.model, raw))
     except DecodeError as error:
         path = _REQUEST.child(key)
         if bytes(raw) == _NULL:

@@ -9,11 +9,11 @@ from typing import Any, Final
 from cli.validation._mentions import CHECKED_MENTIONS
 from cli.validation._policies.check import SELECTED_WORKLOADS, SELECTED_WORKLOADS_DOC
 from rules._drain.warnings import policies as policy_warnings
+from rules._partial_decoding import FIELD_TYPES as FIELD_TYPES  # noqa: PLC0414 - exported
 from rules.rule import Enforcement, Rule
 
 READABLE_FILE: Final = "readable-file"
 JSON_VALUES: Final = "json-values"
-FIELD_TYPES: Final = "field-types"
 KNOWN_KIND: Final = "known-kind"
 KNOWN_FIELDS: Final = "known-fields"
 STORED_OBJECT: Final = "stored-object"

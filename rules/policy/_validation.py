@@ -13,6 +13,7 @@ from rules.policies import (
     Operator,
     ResponderPolicySpec,
 )
+from rules.policy._stored import UnreadableSpec
 
 
 def selectors_of(spec: ResponderPolicySpec) -> dict[Path, LabelSelector]:
@@ -50,6 +51,8 @@ def _validate_requirement(path: Path, requirement: LabelRequirement) -> Iterator
 
 
 def field_and_selector_errors(spec: ResponderPolicySpec) -> Iterator[FieldError]:
+    if isinstance(spec, UnreadableSpec):
+        yield from spec.errors
     yield from (each.error for each in validate_fields(Path("spec"), spec, None, updating=False))
     for path, selector in selectors_of(spec).items():
         yield from validate_selector(path, selector)

@@ -8,8 +8,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
-from rules.decode import DecodeError, decode_model
+from rules.decode import DecodeError
 from rules.policies import AnyPolicy
+from rules.policy._stored import decode_policy
 from rules.policy._validation import is_invalid_policy
 
 
@@ -18,6 +19,6 @@ def read_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> tuple[Any
     policies: list[AnyPolicy] = []
     for document in documents:
         with suppress(DecodeError):
-            policies.append(decode_model(model, document))
+            policies.append(decode_policy(model, document))
     valid = (policy for policy in policies if not is_invalid_policy(policy))
     return tuple(sorted(valid, key=lambda policy: policy.metadata.name))

@@ -15,6 +15,7 @@ from typing import Final
 from rules._drain.wait.table import conditions_of, validate_duration
 from rules.field import FieldError, Path
 from rules.policies import AnyPolicy, WaitSpec
+from rules.policy._stored import UnreadableWait
 from rules.rule import Context, Rule
 
 WAIT_FIELD: Final = Path("spec.wait")
@@ -27,6 +28,8 @@ def _check(new: AnyPolicy, *, old: AnyPolicy | None, context: Context) -> Iterat
 
 def validate_wait(wait: WaitSpec) -> Iterator[FieldError]:
     """Yield errors for invalid values, but not missing ones, in a policy's ``spec.wait``."""
+    if isinstance(wait, UnreadableWait):
+        yield from wait.errors
     yield from validate_duration(WAIT_FIELD.child("atMost"), wait.at_most)
     for condition, value in conditions_of(wait):
         yield from condition.validate(WAIT_FIELD.child(condition.field), value)

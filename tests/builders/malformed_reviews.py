@@ -1,4 +1,4 @@
-"""Request bodies that are not valid AdmissionReviews."""
+"""Request bodies that are not valid AdmissionReviews, or whose object cannot be decoded."""
 
 from typing import Any, Final
 
@@ -115,6 +115,10 @@ BAD_BODIES: Final = {
     "subResource a bool": with_request(subResource=True),
     "dryRun a text": with_request(dryRun="true"),
     "dryRun a number": with_request(dryRun=1),
+    "generation beyond a double": GENERATION.replace(b"123456789", b"1e400"),
+    "generation of thousands of digits": GENERATION.replace(b"123456789", b"9" * 5000),
+}
+UNDECODABLE_OBJECTS: Final = {
     "metadata a text": with_object(metadata="x"),
     "labels a list": with_object(metadata={"labels": ["x"]}),
     "label a number": with_object(metadata={"labels": {"x": 1}}),
@@ -123,8 +127,6 @@ BAD_BODIES: Final = {
     "generation a float": with_object(metadata={"generation": 5.0}),
     "generation true": with_object(metadata={"generation": True}),
     "generation a text": with_object(metadata={"generation": "5"}),
-    "generation beyond a double": GENERATION.replace(b"123456789", b"1e400"),
-    "generation of thousands of digits": GENERATION.replace(b"123456789", b"9" * 5000),
     "generation over 63 bits": with_object(metadata={"generation": 2**63}),
     "controller a text": with_object(metadata={"ownerReferences": [{"controller": "true"}]}),
     "controller a number": with_object(metadata={"ownerReferences": [{"controller": 1}]}),

@@ -121,6 +121,12 @@ def test_replay_uses_the_timestamp_of_each_line_or_else_the_now_flag(usher: Ushe
     assert allowed("--now", NOW, line={"now": None, "review": review})
 
 
+def test_replay_denies_an_undecodable_object_as_the_webhook_does(usher: Usher) -> None:
+    (answer,) = _answers(usher("replay", "-", stdin=_lines(_request(intent=5))))
+    message = answer["response"]["status"]["message"]
+    assert message.endswith("spec.intent: Invalid value: 5: must be a string (rule field-types)")
+
+
 def test_replay_admits_kinds_that_usher_does_not_validate(usher: Usher) -> None:
     review = _review("Eviction", "CREATE", {"metadata": {}}, uid="x")
     review["request"]["kind"]["group"] = "policy"
@@ -139,7 +145,10 @@ def test_replay_admits_kinds_that_usher_does_not_validate(usher: Usher) -> None:
         ('{"now": "2026-07-01T12:00:00Z"}', "apiVersion: must be 'admission.k8s.io/v1'"),
         ('{"now": "yesterday", "review": {}}', "now: must be an RFC 3339 time"),
         ('{"now": 5, "review": {}}', "now: must be an RFC 3339 time"),
-        (_lines(_request(intent=5)).strip(), "request.object.spec.intent: must be a string"),
+        (
+            _lines(_review("Eviction", "UPDATE", {"metadata": {}}, uid="x")).strip(),
+            "request.oldObject: must be set on UPDATE",
+        ),
         ('{"' + "a" * MAX_LINE + '": 1}', "may not be longer than 8 MiB"),
         ("[" * 100_000, "100 levels"),
     ],

@@ -5,12 +5,33 @@ from typing import Any, Final
 
 import pytest
 
-from tests.builders.malformed_reviews import BAD_BODIES, CREATION, inserted, nested, with_request
+from tests.builders.malformed_reviews import (
+    BAD_BODIES,
+    CREATION,
+    UNDECODABLE_OBJECTS,
+    inserted,
+    nested,
+    with_request,
+)
 from tests.builders.reviews import creation, heartbeat
 from tests.patience import PATIENCE
 from tests.webhook.running import JSON, Running, answer, answers, head
 
 MIB: Final = 1024 * 1024
+
+
+def assert_denied_for_a_type(response: dict[str, Any]) -> None:
+    assert response["allowed"] is False
+    assert response["status"]["code"] == 422
+    assert response["auditAnnotations"]["rules"] == "field-types"
+
+
+@pytest.mark.parametrize("body", UNDECODABLE_OBJECTS.values(), ids=UNDECODABLE_OBJECTS)
+def test_undecodable_object_is_denied_and_not_mutated(site: Running, body: bytes) -> None:
+    assert_denied_for_a_type(site.call(data=body).response)
+    mutated = site.call(data=body, target="/mutate").response
+    assert mutated["allowed"] is True
+    assert "patch" not in mutated
 
 
 @pytest.mark.parametrize("body", BAD_BODIES.values(), ids=BAD_BODIES)
@@ -69,10 +90,10 @@ def test_deep_nesting_in_an_unread_field_is_a_400_or_changes_no_verdict(
         ("priority", 1e3),
     ],
 )
-def test_priority_that_is_not_an_int32_is_a_400(site: Running, old: str, new: Any) -> None:
+def test_priority_that_is_not_an_int32_is_denied(site: Running, old: str, new: Any) -> None:
     call = heartbeat()
     call["request"]["object"]["status"]["targetResponders"][0][old] = new
-    assert site.call(call).status == 400
+    assert_denied_for_a_type(site.call(call).response)
 
 
 TIMES: Final = {
@@ -91,8 +112,8 @@ TIMES: Final = {
 
 
 @pytest.mark.parametrize("time", TIMES.values(), ids=TIMES)
-def test_timestamp_that_go_rejects_is_a_400(site: Running, time: Any) -> None:
-    assert site.call(heartbeat(time)).status == 400
+def test_timestamp_that_go_rejects_is_denied(site: Running, time: Any) -> None:
+    assert_denied_for_a_type(site.call(heartbeat(time)).response)
 
 
 @pytest.mark.parametrize("time", ["2026-07-01T12:00:00.999999999Z", "2026-07-01T14:00:00+02:00"])

@@ -30,10 +30,10 @@ def broken(
 
 
 def test_decode_error_names_the_field_path() -> None:
-    with pytest.raises(
-        DecodeError, match=r"^request\.object\.spec\.target\.pod\.uid: must be a st"
-    ):
-        read(review("CREATE", {"spec": {"target": {"pod": {"uid": 7}}}}))
+    (error,) = read(review("CREATE", {"spec": {"target": {"pod": {"uid": 7}}}})).type_errors
+    assert str(error) == "spec.target.pod.uid: Invalid value: 7: must be a string"
+    with pytest.raises(DecodeError, match=r"^request\.object\.metadata\.uid: must be a string"):
+        read(review("CREATE", {"metadata": {"uid": 7}}, kind=("", "v1", "Pod")))
     with pytest.raises(DecodeError, match=r"^request\.uid: must not be empty$"):
         read(creation(uid=""))
     with pytest.raises(DecodeError, match=r"^must be one AdmissionReview object$"):

@@ -5,9 +5,10 @@ from typing import Any, Final, NamedTuple
 
 from rules._model_parts.field_validation import fields_of
 from rules.api import ApiType
-from rules.decode import Encoded, decode, load
+from rules.decode import Encoded, decode
 from rules.field import Path
 from rules.policies import AnyPolicy, ClusterResponderPolicySpec
+from rules.policy._stored import decode_policy
 
 _SPEC: Final = Path("spec")
 
@@ -17,16 +18,18 @@ class StoredPolicy(NamedTuple):
     empty_fields: frozenset[Path]
 
 
+class _SpecOnly(ApiType):
+    spec: Any = None
+
+
 def read_stored_policy(model: type[AnyPolicy], document: Encoded) -> StoredPolicy:
-    """Decode a policy, which may be invalid. Raises DecodeError."""
-    policy: AnyPolicy = decode(model, document)
-    return StoredPolicy(policy, find_empty_fields(document))
+    """Decode a policy, which may be invalid. Raises DecodeError if it is not a JSON object."""
+    return StoredPolicy(decode_policy(model, document), find_empty_fields(document))
 
 
 def find_empty_fields(policy: Encoded) -> frozenset[Path]:
     """Return the fields of a policy's spec that are false, "", [] or {}. Raises DecodeError."""
-    document = policy if isinstance(policy, Mapping) else load(bytes(policy))
-    return frozenset(_walk(ClusterResponderPolicySpec, document.get("spec"), _SPEC))
+    return frozenset(_walk(ClusterResponderPolicySpec, decode(_SpecOnly, policy).spec, _SPEC))
 
 
 def _walk(model: type[ApiType] | None, value: Any, path: Path) -> Iterator[Path]:
