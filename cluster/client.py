@@ -9,6 +9,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import aiohttp
 from msgspec import Raw, field
 
+from cluster._paging import PageTooLarge, next_limit, smaller_limit
 from cluster.backoff import jittered
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests, Unreachable
 from cluster.key import Key
@@ -91,15 +92,23 @@ class Cluster(Transport):
         """List objects without decoding them, so that the caller can keep only what it needs.
 
         ``fields`` is a field selector. ``is_cache_enough`` lets the API server respond from its
-        watch cache, in a single page.
+        watch cache, in a single page, unless that page is too large.
         """
         call = RequestAttributes("list", resource, namespace)
-        token, limit = "", _NODE_PAGE_SIZE if resource == NODES else PAGE_SIZE
+        max_limit = _NODE_PAGE_SIZE if resource == NODES else PAGE_SIZE
+        token, limit = "", max_limit
         while True:
             query = _selector_params(selector, fields) | {"limit": str(limit)}
             query |= {"continue": token} if token else _watch_cache_params(is_cache_enough)
             request = HttpRequest("GET", call, resource.path(namespace), query, accept=accept)
-            page = decode(_ListResponse, await self.response_body(request))
+            try:
+                body = await self.response_body(request)
+            except PageTooLarge:
+                # A watch cache may ignore the limit.
+                limit, is_cache_enough = smaller_limit(limit), False
+                continue
+            page = decode(_ListResponse, body)
+            limit = min(next_limit(limit, len(body)), max_limit)
             yield Page(list(page.items or ()), page.metadata.resource_version)
             token = page.metadata.continue_token
             if not token:
@@ -153,9 +162,6 @@ class Cluster(Transport):
                     yield event
         except (aiohttp.ClientError, OSError) as error:
             raise Unreachable(describe_error(error)) from None
-        except ValueError as error:
-            # Half a line, or one longer than any object can be.
-            raise ServerFailure(f"unreadable watch: {error}") from None
         finally:
             response.close()
 

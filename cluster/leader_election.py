@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 
 import structlog
 
+from cluster._renewal_priority import RenewalPriority, reserved_connection
 from cluster.backoff import jittered
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
@@ -111,6 +112,7 @@ class LeaderElector:
         self._last_logged = ""
         self.beat = monotonic()
         """The start of the last attempt on the monotonic clock, for /livez."""
+        self.renewals = RenewalPriority()
 
     def leads(self) -> bool:
         """Whether this candidate holds the Lease and its renew deadline has not passed."""
@@ -131,9 +133,10 @@ class LeaderElector:
         """Renew the Lease until it is lost."""
         while self.held_lease is not None:
             self.beat = monotonic()
-            pause = jittered(self.timings.retry)
-            await asyncio.sleep(min(pause, max(0.0, self._renew_deadline - monotonic())))
-            await self.try_renew()
+            pause = min(jittered(self.timings.retry), max(0.0, self._renew_deadline - monotonic()))
+            with self.renewals.attempt(pause):
+                await asyncio.sleep(pause)
+                await self.try_renew()
             if monotonic() >= self._renew_deadline:
                 self.held_lease = None
         _log.warning("lost the Lease; stopping all writes", lease=self.key.name)
@@ -151,7 +154,8 @@ class LeaderElector:
         self._on_change(False)  # noqa: FBT003 - see acquire
         lease = self._updated_lease(held, released=True)
         try:
-            await self.cluster.replace(LEASES, self.key, lease)
+            with reserved_connection():
+                await self.cluster.replace(LEASES, self.key, lease)
         except ClusterFailure as failure:
             _log.warning("cannot release the Lease; it will expire", error=str(failure))
         else:
@@ -163,7 +167,8 @@ class LeaderElector:
             left = self._renew_deadline - monotonic() if self.held_lease else self.timings.renew
             try:
                 async with asyncio.timeout(min(max(left, 0.0), self.timings.attempt_timeout)):
-                    await self._run_with_conflict_retry(step)
+                    with reserved_connection():
+                        await self._run_with_conflict_retry(step)
             except (TimeoutError, Conflict):
                 return False
             except ClusterFailure as failure:

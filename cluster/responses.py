@@ -3,6 +3,7 @@
 import os
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple, TypeVar
 
@@ -11,6 +12,7 @@ import msgspec
 from msgspec import Raw
 
 from cluster._denials import ADMISSION_NOT_READY
+from cluster._nesting import without_deep_values
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -63,8 +65,10 @@ class RequestAttributes(NamedTuple):
 
 
 def decode(model: type[_ModelT], text: bytes | Raw) -> _ModelT:
-    try:
+    with suppress(DecodeError):
         return read(model, text)
+    try:
+        return read(model, without_deep_values(bytes(text)))
     except DecodeError as error:
         raise ServerFailure(f"cannot decode the response: {error}") from None
 

@@ -16,7 +16,9 @@ import structlog
 from cluster import clock
 from cluster._connection_pool import ConnectionPool
 from cluster._credential_failure import CredentialsUnavailable
+from cluster._paging import is_divisible, read_page
 from cluster._permissions import PermissionHistory
+from cluster._renewal_priority import USES_RESERVED_CONNECTION
 from cluster.configuration import Configuration, ConnectionSettings
 from cluster.connections import make_connector
 from cluster.failures import (
@@ -43,7 +45,7 @@ _CONNECT_SECONDS: Final = 10.0
 _TIMEOUT: Final = aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS, sock_connect=_CONNECT_SECONDS)
 STREAM_TIMEOUT: Final = aiohttp.ClientTimeout(total=None, sock_connect=_CONNECT_SECONDS)
 _BUFFER_BYTES: Final = 2**21
-"""Room for one watch event: more than etcd's limit for an object (1.5 MiB)."""
+"""How much of a response is received ahead of its reader."""
 JSON: Final = "application/json"
 NO_ANSWER: Final = "<error>"
 """The status of a request without a response, as in client-go's metrics."""
@@ -81,6 +83,7 @@ class Transport:
         self._observe = observe
         self._retries = retries
         self._session: aiohttp.ClientSession
+        self._reserved_session: aiohttp.ClientSession
         self._own_sessions: dict[asyncio.Task[Any] | None, aiohttp.ClientSession] = {}
         self.time = ServerTime()
         """The API server's time, from the Date headers of its responses."""
@@ -91,11 +94,12 @@ class Transport:
 
     async def __aenter__(self) -> Self:
         await self._configuration.load()
-        self._session = _open_session()
+        self._session, self._reserved_session = _open_session(), _open_session()
         return self
 
     async def __aexit__(self, *_: object) -> None:
         await self._session.close()
+        await self._reserved_session.close()
 
     @asynccontextmanager
     async def own_connection(self) -> AsyncIterator[None]:
@@ -110,8 +114,9 @@ class Transport:
 
     def close_shared_connections(self) -> None:
         """Make all other requests connect again. Those in flight fail."""
-        if isinstance(pool := self._session.connector, ConnectionPool):
-            pool.shut_down_sockets()
+        for session in (self._session, self._reserved_session):
+            if isinstance(pool := session.connector, ConnectionPool):
+                pool.shut_down_sockets()
 
     async def response_body(self, request: HttpRequest) -> bytes:
         """Return the body of a successful response, retrying as ``Retry-After`` asks."""
@@ -133,6 +138,8 @@ class Transport:
         response = await self.send_with_reauth(request)
         try:
             await self.check_status(response, request.call)
+            if is_divisible(request.query):
+                return await read_page(response)
             return await response.read()
         except (aiohttp.ClientError, OSError) as error:
             raise Unreachable(describe_error(error)) from None
@@ -170,7 +177,8 @@ class Transport:
         self, settings: ConnectionSettings, request: HttpRequest
     ) -> aiohttp.ClientResponse:
         sent_at, proxy = monotonic(), self._configuration.proxy
-        session = self._own_sessions.get(asyncio.current_task(), self._session)
+        shared = self._reserved_session if USES_RESERVED_CONNECTION.get() else self._session
+        session = self._own_sessions.get(asyncio.current_task(), shared)
         try:
             async with asyncio.timeout(_TIMEOUT_SECONDS):
                 response = await session.request(

@@ -9,10 +9,11 @@ from collections.abc import AsyncGenerator
 from typing import Final, NamedTuple
 
 import aiohttp
+from aiohttp.http_exceptions import LineTooLong
 from msgspec import Raw
 
 from cluster.backoff import JITTER
-from cluster.failures import WatchStalled
+from cluster.failures import ServerFailure, WatchStalled
 from cluster.responses import RequestAttributes, decode, failure_from_status
 from rules.api import ApiType
 from rules.decode import Encoded
@@ -21,6 +22,9 @@ WATCH_SECONDS: Final = 100
 """The server-side timeout of a watch. Up to 20% jitter keeps watches from ending together."""
 _WATCH_TIMEOUT_SECONDS: Final = WATCH_SECONDS * (1 + JITTER) + 30.0
 """A watch that is still open after this time has stalled, or lags by at least 30 seconds."""
+_MAX_EVENT_BYTES: Final = 32 * 2**20
+"""An API server accepts objects of up to 3 MiB, and JSON has six bytes for a character like ``<``.
+A longer event ends the watch, and the list that follows reads its object."""
 
 
 class WatchEvent(NamedTuple):
@@ -48,7 +52,9 @@ async def read_events(
     while True:
         try:
             async with asyncio.timeout_at(deadline) as limit:
-                line = await content.readline()
+                line = await content.readline(max_line_length=_MAX_EVENT_BYTES)
+        except LineTooLong:
+            raise ServerFailure(f"{call}: an event exceeds {_MAX_EVENT_BYTES} bytes") from None
         except TimeoutError:
             if not limit.expired():
                 raise  # ETIMEDOUT: the kernel found the connection dead.

@@ -47,8 +47,15 @@ class Fault(NamedTuple):
 class Response:
     def __init__(self, status, body=None, readline=None, content_type="application/json"):
         self.status, self.ok, self.content_type = status, status < 400, content_type
-        self.headers, self.content = {}, SimpleNamespace(readline=readline)
-        self._body = body
+        self.headers, self.content = (
+            {},
+            SimpleNamespace(readline=readline, readany=self._next_chunk),
+        )
+        self._body, self._is_read = body, False
+
+    async def _next_chunk(self):
+        was_read, self._is_read = self._is_read, True
+        return b"" if was_read else await self.read()
 
     async def read(self):
         return json.dumps(self._body).encode()
@@ -115,7 +122,7 @@ class ScriptedCluster(Cluster):
                 raise type(fault.error)(fault.error.message)
             return Response(fault.error.code, {"message": fault.error.message})
         if request.call.verb == "watch":
-            return Response(200, readline=lambda: self._next_event(request.call.name))
+            return Response(200, readline=lambda **_: self._next_event(request.call.name))
         if request.accept == _PROTOBUF:
             return Response(404, content_type=_PROTOBUF)
         return Response(200, self._answer(call, request))

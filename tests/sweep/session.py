@@ -63,8 +63,10 @@ class _Body:
         self.text = msgspec.json.encode(document)
         self._lines = iter([self.text])
 
-    async def readline(self):
+    async def readline(self, **_):
         return next(self._lines, b"")
+
+    readany = readline
 
 
 class _Response:

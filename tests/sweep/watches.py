@@ -25,7 +25,7 @@ class Watch:
         self._timer = self._loop.call_later(seconds, self._end)
         storage.watches.append(self)
 
-    async def readline(self):
+    async def readline(self, **_):
         while not self._is_broken:
             if not self._is_over:
                 self._collect()
