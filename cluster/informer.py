@@ -8,8 +8,10 @@ from time import monotonic
 from typing import Any, Final, Generic, TypeVar
 
 import structlog
+from cachetools import LRUCache
 from prometheus_client import Counter
 
+from cluster._containment import FailureLog
 from cluster._watch_check import WatchOutdated, check_watch, watch_connection
 from cluster.backoff import jittered, retry_after
 from cluster.client import Cluster
@@ -23,6 +25,7 @@ from cluster.failures import (
     Unreachable,
     WatchStalled,
 )
+from cluster.key import Key
 from cluster.resources import Resource
 from cluster.store import (
     Change,
@@ -51,11 +54,17 @@ _CATCH_UP_SECONDS: Final = 10.0
 """How long a larger cache waits for its watch to catch up. Large resources change constantly."""
 _SHORT_WATCH: Final = 1.0
 """An empty watch shorter than this many seconds was cut off. A normal watch lasts minutes."""
+_EVENTS_PER_YIELD: Final = 100
+"""Reading events that have already arrived would otherwise never yield to the event loop."""
+_MAX_UNDECODABLE: Final = 16_384
 _STALLED: Final = "the watch of {resource} has stalled"
 
 
 class Informer(Generic[ValueT]):
-    """Lists and watches one resource, in one namespace or in all."""
+    """Lists and watches one resource, in one namespace or in all.
+
+    An error in decoding an object, or in a callback, is logged once and affects no other object.
+    """
 
     def __init__(  # noqa: PLR0913
         self,
@@ -88,6 +97,9 @@ class Informer(Generic[ValueT]):
         self._fields = fields
         self._version = ""
         self._failures = failures
+        self._errors = FailureLog()
+        self._undecodable: LRUCache[tuple[Key, str], None] = LRUCache(_MAX_UNDECODABLE)
+        """The key and UID of each object that has been logged as undecodable."""
         self._backoff = _FIRST_BACKOFF
         self._is_watchable = True
         """Whether the last watch worked. If not, relists back off."""
@@ -126,6 +138,9 @@ class Informer(Generic[ValueT]):
                 _log.info("watch expired; relisting", resource=str(self.resource))
             except ClusterFailure as failure:
                 await self._back_off(failure)
+            except Exception as error:  # noqa: BLE001 - the other resources can still be read
+                self._errors.report(f"read {self.resource}", error)
+                await self._back_off(ServerFailure(f"internal error: {error!r}"))
 
     async def list_once(self) -> None:
         """Fill the cache with one list, before :meth:`run`. Errors go to :attr:`failure`."""
@@ -175,6 +190,11 @@ class Informer(Generic[ValueT]):
             return
         if (entry := self._decode_entry(document, metadata)) is not None:
             self._notify(self.store.cache_response(entry))
+
+    def decode_again(self, document: Encoded) -> None:
+        """Cache an object that may be unchanged, because ``read`` now keeps more of it."""
+        if (entry := self._decode_entry(document, _metadata_of(document))) is not None:
+            self._notify(self.store.reload(entry))
 
     async def _follow(self) -> None:
         """List if necessary, and renew the watch until a request fails."""
@@ -229,7 +249,7 @@ class Informer(Generic[ValueT]):
 
     async def _watch(self) -> None:
         started = monotonic()
-        has_events = False
+        count = 0
         watch = self._cluster.watch(
             self.resource,
             self._version,
@@ -240,10 +260,13 @@ class Informer(Generic[ValueT]):
         )
         async with aclosing(watch) as events:
             async for event in events:
-                has_events = self._is_watchable = True
+                self._is_watchable = True
                 self._handle_event(event)
                 self._mark_healthy()
-        if not has_events and monotonic() - started < _SHORT_WATCH:
+                count += 1
+                if count % _EVENTS_PER_YIELD == 0:
+                    await asyncio.sleep(0)
+        if not count and monotonic() - started < _SHORT_WATCH:
             # A proxy or load balancer is closing the watch.
             raise WatchStalled(f"watch {self.resource}: closed immediately")
         self._is_watchable = True  # the watch ended normally
@@ -256,10 +279,10 @@ class Informer(Generic[ValueT]):
         elif event.type == "BOOKMARK" or self.store.has_version(*metadata.identity):
             # Our own writes were already cached from their responses.
             self.store.advance_version(parse_resource_version(metadata.resource_version))
+        elif (entry := self._read_foreign_write(event.object, metadata)) is not None:
+            self._notify(self.store.put(entry))
         else:
-            self._on_foreign_write(event.object)
-            if (entry := self._decode_entry(event.object, metadata)) is not None:
-                self._notify(self.store.put(entry))
+            self.store.advance_version(parse_resource_version(metadata.resource_version))
         self._version = metadata.resource_version
 
     def _reuse_or_decode_entry(self, document: Encoded) -> Entry[ValueT] | None:
@@ -269,25 +292,46 @@ class Informer(Generic[ValueT]):
         cached = self.store.get(key)
         if cached is not None and (cached.uid, cached.version) == (uid, version) and version > -1:
             return cached
-        self._on_foreign_write(document)
-        return self._decode_entry(document, metadata)
+        entry = self._read_foreign_write(document, metadata)
+        if entry is None and cached is not None and cached.uid == uid:
+            return cached  # the object still exists, so its last readable version stays in force
+        return entry
+
+    def _read_foreign_write(self, document: Encoded, metadata: Metadata) -> Entry[ValueT] | None:
+        entry = self._decode_entry(document, metadata)
+        try:
+            self._on_foreign_write(document)
+        except Exception as error:  # noqa: BLE001 - see the class
+            key = Key(metadata.namespace, metadata.name)
+            self._errors.report(f"inspect one of {self.resource}", error, key)
+        return entry
 
     def _decode_entry(self, document: Encoded, metadata: Metadata) -> Entry[ValueT] | None:
         try:
             return Entry(*metadata.identity, self._decode(document))
-        except DecodeError as error:
+        except Exception as error:  # noqa: BLE001 - see the class
+            self._log_undecodable(metadata, error)
+            return None
+
+    def _log_undecodable(self, metadata: Metadata, error: Exception) -> None:
+        key, uid, _ = metadata.identity
+        if (key, uid) not in self._undecodable:
+            self._undecodable[key, uid] = None
             _log.error(
                 "skipping an object that cannot be decoded",
                 resource=str(self.resource),
-                namespace=metadata.namespace,
-                name=metadata.name,
-                error=str(error),
+                namespace=key.namespace,
+                name=key.name,
+                error=str(error) if isinstance(error, DecodeError) else repr(error),
             )
-            return None
 
     def _notify(self, changes: Iterable[Change[ValueT]]) -> None:
         for change in changes:
-            self._on_change(change)
+            try:
+                self._on_change(change)
+            except Exception as error:  # noqa: BLE001 - see the class
+                key = next(entry.key for entry in change if entry)
+                self._errors.report(f"handle a change of {self.resource}", error, key)
 
     def _watch_established(self) -> None:
         self.is_watching = True

@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
+from cluster._containment import FailureLog
 from cluster.key import Key
 from rules.api import ApiType
 from rules.decode import Encoded, decode
@@ -108,6 +109,7 @@ class Index(Generic[ValueT]):
         self._value_of = value_of
         self._rank_of = rank_of
         self._by_value: dict[Hashable, Entry[ValueT] | list[Entry[ValueT]]] = {}
+        self._failures = FailureLog()
 
     def find(self, value: Hashable) -> Sequence[Entry[ValueT]]:
         """Return the sorted entries indexed under ``value``, valid until the index changes."""
@@ -115,7 +117,7 @@ class Index(Generic[ValueT]):
         return (found,) if isinstance(found, Entry) else found
 
     def add(self, entry: Entry[ValueT]) -> None:
-        value = self._value_of(entry)
+        value = self._indexed_value(entry)
         if value is None:
             return
         found = self._by_value.get(value)
@@ -128,7 +130,7 @@ class Index(Generic[ValueT]):
 
     def remove(self, entry: Entry[ValueT]) -> None:
         """Remove an entry, which must have been added before."""
-        value = self._value_of(entry)
+        value = self._indexed_value(entry)
         if value is None:
             return
         found = self._by_value[value]
@@ -136,6 +138,13 @@ class Index(Generic[ValueT]):
             del found[bisect_left(found, self._rank_of(entry), key=self._rank_of)]
         else:
             del self._by_value[value]
+
+    def _indexed_value(self, entry: Entry[ValueT]) -> Hashable | None:
+        try:
+            return self._value_of(entry)
+        except Exception as error:  # noqa: BLE001 - the store must not be left half updated
+            self._failures.report("index an object", error, entry.key)
+            return None
 
 
 class Store(Generic[ValueT]):
@@ -250,6 +259,13 @@ class Store(Generic[ValueT]):
         if cached is not None and entry.version <= cached.version:
             return []
         return self._put(entry)
+
+    def reload(self, entry: Entry[ValueT]) -> list[Change[ValueT]]:
+        """Like :meth:`cache_response`, but also replace the value of the version that is cached."""
+        cached = self._entries.get(entry.key)
+        if cached is not None and (cached.uid, cached.version) == (entry.uid, entry.version):
+            return self._put(entry)
+        return self.cache_response(entry)
 
     def _put(self, entry: Entry[ValueT]) -> list[Change[ValueT]]:
         cached = self._entries.get(entry.key)

@@ -7,8 +7,9 @@ from datetime import datetime
 from functools import cache
 from typing import Final
 
-from prometheus_client import CollectorRegistry, Counter, disable_created_metrics
+from prometheus_client import Counter, disable_created_metrics
 
+from cluster._containment import ContainedRegistry
 from cluster.metrics import MetricFactory, register_process_metrics
 from controller.eviction.planning import measurements
 from controller.eviction.planning.measurements import REASONS, OutcomeLabel, ResponderLabel
@@ -28,7 +29,7 @@ class Metrics:
     def __init__(self) -> None:
         # The *_created series would only add noise.
         disable_created_metrics()  # type: ignore[no-untyped-call]
-        self.registry = CollectorRegistry()
+        self.registry = ContainedRegistry()
         new = MetricFactory(self.registry, PREFIX)
         self.writes = new.counter(
             "writes", "Writes to the API server.", "resource", "subresource", "result"

@@ -16,6 +16,7 @@ import msgspec
 import structlog
 from prometheus_client import Counter as CounterMetric
 
+from cluster._containment import FailureLog
 from cluster._policy_cache import PolicyCache
 from cluster.backoff import jittered
 from cluster.client import Cluster
@@ -40,7 +41,7 @@ COUNT_SECONDS: Final = 60.0
 _MIN_INTERVAL_SECONDS: Final = 1.0
 """The pause after each count, so that a burst of edits shares one pass over the pods."""
 _BATCH_SIZE: Final = 500
-"""How many pods to count before yielding to the event loop, a few milliseconds of work."""
+"""How many pods to count, or selectors to match, before yielding to the event loop."""
 _UNEXPORTED_FAILURES: Final = CounterMetric("failures", "", ("resource", "type"), registry=None)
 Labels: TypeAlias = Mapping[str, str]
 _PodCounts: TypeAlias = Counter[tuple[str, frozenset[str] | None]]
@@ -71,6 +72,7 @@ class PolicyReconciler(AddOn):
         self._seen: set[tuple[str, int]] = set()
         """The UID and generation of each policy that was counted, even if its write failed."""
         self._last_errors: list[str] = []
+        self._failures = FailureLog()
 
     async def run(self) -> None:
         """Update new and edited policies at once, and all of them periodically."""
@@ -110,8 +112,14 @@ class PolicyReconciler(AddOn):
         installation = replace(self._installation, has_upstream_controller=self._is_standing_down())
         for position, (policy, empty_fields) in enumerate(unseen):
             pods = (SelectedPods(*group, number) for group, number in counts[position].items())
+            await asyncio.sleep(0)
             now = self._cluster.time.now()
-            status = plan_status(policy, pods, installation, now, empty_fields)
+            try:
+                status = plan_status(policy, pods, installation, now, empty_fields)
+            except Exception as failure:  # noqa: BLE001 - the other policies still get theirs
+                key = Key(policy.metadata.namespace, policy.metadata.name)
+                self._failures.report("plan a policy's status", failure, key)
+                continue
             informer = cache.policies if policy.metadata.namespace else cache.cluster_policies
             if status != policy.status and (error := await self._write(informer, policy, status)):
                 errors.append(error)
@@ -138,22 +146,29 @@ class PolicyReconciler(AddOn):
             for position, policy in enumerate(policies)
         )
 
+        work = 0
+
         @lru_cache(maxsize=4096)
         def selecting(namespace: str, labels: tuple[tuple[str, str], ...]) -> list[int]:
+            nonlocal work
             entry, pod_labels = namespaces.get(Key("", namespace)), dict(labels)
+            candidates = index.candidates(namespace, pod_labels)
+            work += len(candidates)
             return [
                 position
-                for position in index.candidates(namespace, pod_labels)
+                for position in candidates
                 if policy_selects_pod(policies[position], pod_labels, entry.value if entry else {})
             ]
 
         counts: defaultdict[int, _PodCounts] = defaultdict(Counter)
-        for number, pod in enumerate(self._pods):
+        for pod in self._pods:
             if positions := selecting(pod.key.namespace, pod.value.labels):
                 group = pod.key.namespace, _responder_names(pod.value)
                 for position in positions:
                     counts[position][group] += 1
-            if number % _BATCH_SIZE == 0:
+            work += 1 + len(positions)
+            if work >= _BATCH_SIZE:
+                work = 0
                 await asyncio.sleep(0)
         return counts
 

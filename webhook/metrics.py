@@ -7,8 +7,9 @@ from functools import cache
 from typing import Final, TypeVar
 
 from aiohttp.web import HTTPException
-from prometheus_client import CollectorRegistry, Counter, Histogram, disable_created_metrics
+from prometheus_client import Counter, Histogram, disable_created_metrics
 
+from cluster._containment import ContainedRegistry
 from cluster.metrics import MetricFactory, register_process_metrics
 from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS
@@ -40,7 +41,7 @@ class WebhookMetrics:
     def __init__(self) -> None:
         # The *_created series would double the output.
         disable_created_metrics()  # type: ignore[no-untyped-call]
-        self.registry = CollectorRegistry()
+        self.registry = ContainedRegistry()
         new = MetricFactory(self.registry, _PREFIX)
         self._requests = new.counter("requests", "Admission requests.", *_LABELS)
         # Created now, so that the error rate has a series before the first request.

@@ -11,6 +11,9 @@ import pytest
 
 from tests.controller.schedules import run_schedule
 from tests.fewer import count
+from tests.internal_errors import no_internal_errors
+
+__all__ = ["no_internal_errors"]
 
 COUNT: Final = int(os.environ.get("USHER_SCHEDULES", count(500, in_ci=20)))
 CHUNK: Final = 50
