@@ -10,6 +10,7 @@ from operator import attrgetter
 from time import monotonic
 from typing import Any, Final, NamedTuple, Self
 
+import structlog
 from cachetools import LRUCache, TTLCache
 from prometheus_client import Counter
 
@@ -26,11 +27,13 @@ from rules._drain.warnings.empty_fields import StoredPolicy, read_stored_policy
 from rules.api import ApiType
 from rules.decode import Encoded, decode
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy, selector_matches
-from rules.policy._stored import decode_policy
+from rules.policy._stored import decode_errors, decode_policy
 
 _MAX_NAMESPACES: Final = 256
 _FALLBACK_SECONDS: Final = 2.0
 """How long a direct list is reused while a watch fails."""
+
+_log = structlog.get_logger()
 
 
 class WaitPolicies:
@@ -105,7 +108,7 @@ class PolicyCache:
         self._locks = KeyedLocks()
         self.listeners: list[Callable[[], None]] = []
         """Called after each change of a policy or of a namespace's labels."""
-        watch = partial(Informer[Any], cluster, changed=self._changed, failures=failures)
+        watch = partial(Informer[Any], cluster, changed=self._policy_changed, failures=failures)
         by_namespace: Store[StoredPolicy] = Store(namespace=Index(attrgetter("key.namespace")))
         self.policies: Informer[StoredPolicy] = watch(
             POLICIES, partial(read_stored_policy, ResponderPolicy), by_namespace
@@ -113,7 +116,9 @@ class PolicyCache:
         self.cluster_policies: Informer[StoredPolicy] = watch(
             CLUSTER_POLICIES, partial(read_stored_policy, ClusterResponderPolicy), Store()
         )
-        self.namespaces: Informer[Mapping[str, str]] = watch(NAMESPACES, _read_labels, Store())
+        self.namespaces: Informer[Mapping[str, str]] = watch(
+            NAMESPACES, _read_labels, Store(), changed=self._changed
+        )
 
     async def run(self) -> None:
         async with asyncio.TaskGroup() as group:
@@ -196,6 +201,17 @@ class PolicyCache:
         pages = self._cluster.pages(NAMESPACES, selector=f"kubernetes.io/metadata.name={name}")
         labels = [item["metadata"]["labels"] async for page in pages for item in page.items]
         return labels[0] if labels else {}
+
+    def _policy_changed(self, change: Change[StoredPolicy]) -> None:
+        before, errors = (decode_errors(each.value.policy) if each else () for each in change)
+        if change.new is not None and errors and errors != before:
+            _log.warning(
+                "a policy cannot be decoded, and counts as invalid",
+                namespace=change.new.key.namespace,
+                name=change.new.key.name,
+                error=str(errors[0]),
+            )
+        self._changed(change)
 
     def _changed(self, _change: Change[Any]) -> None:
         self._selections.clear()

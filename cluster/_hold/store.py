@@ -16,7 +16,7 @@ from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import Resource
 from cluster.store import Change, CompactCachedObject, Index, Store
-from rules._drain.hold.decoding import decode_hold, in_current_format
+from rules._drain.hold.decoding import decode_damaged_hold, in_current_format
 from rules._drain.hold.record import RELEASE_ANNOTATION, EvictionHold, new_hold
 from rules.decode import Encoded, decode, read
 from rules.policies import POLICY_GROUP, POLICY_VERSION
@@ -160,7 +160,7 @@ class HoldStore:
         await self._cluster.merge(HOLDS, Key(namespace, uid), patch)
 
     def _decode(self, document: Encoded) -> EvictionHold:
-        return decode_hold(document, self._cluster.time.now())
+        return decode_damaged_hold(document, self._cluster.time.now())
 
     def _pack(self, document: Encoded) -> _PackedHold:
         # The encoder's buffer is larger than its result, so keep a copy.

@@ -57,5 +57,12 @@ def decode_policy(model: type[AnyPolicy], document: Encoded) -> AnyPolicy:
     return decoded
 
 
+def decode_errors(policy: AnyPolicy) -> tuple[FieldError, ...]:
+    """Return the errors of the fields that made :func:`decode_policy` invalidate a policy."""
+    parts = policy.spec, policy.spec.wait
+    unreadable = (each for each in parts if isinstance(each, UnreadableSpec | UnreadableWait))
+    return tuple(error for each in unreadable for error in each.errors)
+
+
 def _errors_in(path: str, errors: Iterable[FieldError]) -> tuple[FieldError, ...]:
     return tuple(each for each in errors if f"{each.field}.".startswith(f"{path}."))

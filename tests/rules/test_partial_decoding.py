@@ -6,13 +6,17 @@ from datetime import timedelta
 import pytest
 
 from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.decoding import decode_damaged_hold
+from rules._drain.hold.phases import Step, take_step
 from rules._drain.warnings.empty_fields import read_stored_policy
 from rules._drain.warnings.policy_status import validation_errors
 from rules._partial_decoding import decode_partially
 from rules.api import Eviction, ObjectMeta, ResponderStatus
 from rules.decode import DecodeError
 from rules.policies import ClusterResponderPolicy, ResponderPolicy, policy_selects_pod
+from rules.policy._stored import decode_errors
 from rules.policy.reading import read_policies
+from tests.builders.reviews import NOW
 
 DEEP = json.loads('{"f:a":' * 200 + "{}" + "}" * 200)
 RESPONDERS = [{"name": "acme.io/x", "priority": 1000}]
@@ -51,6 +55,12 @@ def test_anything_but_an_object_is_an_error(document):
         decode_partially(Eviction, document)
 
 
+def test_call_resumes_a_hold_with_an_unknown_phase_and_an_undecodable_field(form):
+    status = {"phase": "Odd", "reason": "kept", "workload": {"ready": 2**63 - 1}}
+    hold = take_step(decode_damaged_hold(form({"status": status}), NOW), Step.HOLD)
+    assert (hold.is_waiting, hold.status.reason, hold.status.workload.ready) == (True, "kept", 0)
+
+
 def policy(metadata=None, status=None, **spec):
     selector = {"matchLabels": {"app": "db"}}
     return {
@@ -74,6 +84,7 @@ def test_undecodable_wait_holds_as_an_invalid_one(form, wait, path):
     (found,) = policy_waits([stored])
     assert (found.error.field, found.at_most) == (path, timedelta.max)
     assert next(validation_errors(stored)).startswith(f"{path}: Invalid value")
+    assert decode_errors(stored) == (found.error,)
     assert not policy_selects_pod(stored, {"app": "web"}, {})
     assert read_policies(ResponderPolicy, [document]) == (stored,)
 

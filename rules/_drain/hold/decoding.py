@@ -6,11 +6,13 @@ from typing import Final
 from msgspec.structs import replace
 
 from rules._drain.hold.clock import without_history
-from rules._drain.hold.record import WAIT_RETRY_WINDOW, EvictionHold, is_recent
+from rules._drain.hold.record import WAIT_RETRY_WINDOW, EvictionHold, Phase, is_recent
+from rules._partial_decoding import decode_partially
 from rules._text.times import ZERO
 from rules.decode import Encoded, decode
 
 _UNKNOWN_CALLER: Final = "an earlier release"
+_PHASES: Final = frozenset(Phase)
 
 
 def decode_hold(document: Encoded, now: datetime) -> EvictionHold:
@@ -18,12 +20,25 @@ def decode_hold(document: Encoded, now: datetime) -> EvictionHold:
     return in_current_format(decode(EvictionHold, document), now)
 
 
+def decode_damaged_hold(document: Encoded, now: datetime) -> EvictionHold:
+    """Decode a record without its undecodable fields, so that its next write repairs it.
+
+    A lost clock starts again, and a lost turn is given again. Raises DecodeError for a non-object.
+    """
+    hold, _ = decode_partially(EvictionHold, document)
+    return in_current_format(hold, now)
+
+
 def in_current_format(hold: EvictionHold, now: datetime) -> EvictionHold:
     """Convert a record of Usher 0.4, whose clocks do not name the caller that started them.
 
     That release did not renew a record during a request or a paused scale-down, so the record
     counts as renewed at ``now``. It also started clocks at cluster-autoscaler's taint.
+
+    A phase that this release does not know counts as Abandoned, from which a call resumes the hold.
     """
+    if hold.status.phase not in _PHASES:
+        hold = hold.with_status(phase=Phase.ABANDONED.value)
     status, clocks = hold.status, hold.status.clocks
     if clocks.started_by or not clocks.running_since:
         return hold
