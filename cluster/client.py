@@ -111,6 +111,7 @@ class Cluster(Transport):
             limit = min(next_limit(limit, len(body)), max_limit)
             yield Page(list(page.items or ()), page.metadata.resource_version)
             token = page.metadata.continue_token
+            del body, page  # or they would stay in memory while the next page arrives
             if not token:
                 return
 
