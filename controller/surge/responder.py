@@ -4,12 +4,14 @@ import re
 from collections.abc import AsyncGenerator, Callable, Iterator
 from contextlib import aclosing, asynccontextmanager, contextmanager, suppress
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
+import msgspec
 from prometheus_client import Counter
 from usher_responder import GiveUp, Turn, respond, responder
+from usher_responder._summary import Summary, summarize
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
-from usher_responder.protocol import Document, State, field_manager, state_of, status_patch
+from usher_responder.protocol import Document, State, field_manager, responder_status, status_patch
 
 from cluster._watch_check import check_watch, watch_connection
 from cluster.client import Cluster
@@ -20,7 +22,8 @@ from cluster.store import parse_resource_version
 from controller.surge._turn import INTERIM_MESSAGES
 from controller.surge.reconciler import SurgeReconciler
 from controller.surge.registration import NAME
-from rules.decode import decode
+from rules.api import ApiType
+from rules.decode import Encoded, decode
 
 _WATCHES_PER_LIST: Final = 3
 """After these, about five minutes, the SDK lists again, and surge rereads all its Deployments."""
@@ -83,20 +86,32 @@ class SdkEvictionClient:
             )
 
     @asynccontextmanager
-    async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
-        """List and watch the Evictions that are labelled with the responder's name."""
-        evictions: list[Document] = []
-        version = ""
+    async def follow(
+        self, responder: str, *, read: Callable[[Document], Any] = lambda eviction: eviction
+    ) -> AsyncGenerator[Listing, None]:
+        """List and watch the Evictions that are labelled with the responder's name.
+
+        The list has only what ``read`` returns for each Eviction.
+        """
         async with watch_connection(self._cluster):
             with _raise_as_sdk_errors(), self._count_failures():
-                async for page in self._cluster.pages(EVICTIONS, selector=responder):
-                    evictions += page.items
-                    version = page.version
-            self._watched.clear()
-            for eviction in evictions:
-                self._remember(eviction, responder)
+                listed, version = await self._list(responder, read)
             async with aclosing(self._watch_events(responder, version)) as events:
-                yield Listing(evictions, events)
+                yield Listing(listed, events)
+
+    async def _list(self, responder: str, read: Callable[[Document], Any]) -> tuple[list[Any], str]:
+        listed: list[Any] = []
+        active: dict[Key, Document] = {}
+        version = ""
+        async for page in self._cluster.encoded_pages(EVICTIONS, selector=responder):
+            for eviction in map(_decode_eviction, page.items):
+                listed.append(read(eviction))
+                if turn := _active_turn(eviction, responder):
+                    active[_key(eviction)] = turn
+            version = page.version
+            del page  # or it would stay in memory while the next one arrives
+        self._watched = active
+        return listed, version
 
     async def _watch_events(self, responder: str, version: str) -> AsyncGenerator[Event, None]:
         # The SDK starts all listed turns before it reads the first event.
@@ -106,12 +121,15 @@ class SdkEvictionClient:
                 watch = self._cluster.watch(EVICTIONS, version, selector=responder)
                 async with aclosing(watch) as events:
                     async for event in events:
-                        eviction, is_deleted = decode(dict, event.object), event.type == "DELETED"
+                        eviction, is_deleted = (
+                            _decode_eviction(event.object),
+                            event.type == "DELETED",
+                        )
                         version = eviction["metadata"]["resourceVersion"]
                         if event.type != "BOOKMARK":
                             self._watched.pop(_key(eviction), None)
-                            if not is_deleted:
-                                self._remember(eviction, responder)
+                            if not is_deleted and (turn := _active_turn(eviction, responder)):
+                                self._watched[_key(eviction)] = turn
                             yield Event(eviction, is_deleted)
                 await check_watch(self._cluster, EVICTIONS, "", parse_resource_version(version))
 
@@ -124,9 +142,39 @@ class SdkEvictionClient:
                 self._failures.labels(str(EVICTIONS), failure.metric_label).inc()
             raise
 
-    def _remember(self, eviction: Document, responder: str) -> None:
-        if state_of(eviction, responder) is State.ACTIVE:
-            self._watched[_key(eviction)] = eviction
+
+class _Metadata(ApiType):
+    namespace: str = ""
+    name: str = ""
+    uid: str = ""
+    resource_version: str = ""
+    creation_timestamp: str = ""
+
+
+class _Eviction(ApiType):
+    """The fields that the SDK reads. It validates ``spec`` and ``status`` itself."""
+
+    metadata: _Metadata = _Metadata()
+    spec: Any = None
+    status: Any = None
+
+
+def _decode_eviction(document: Encoded) -> Document:
+    eviction = decode(_Eviction, document)
+    metadata = msgspec.to_builtins(eviction.metadata)
+    return {"metadata": metadata, "spec": eviction.spec, "status": eviction.status}
+
+
+def _active_turn(eviction: Document, responder: str) -> Document | None:
+    """Return what a report needs of the Eviction, or None unless ``responder`` is active in it."""
+    summary = summarize(eviction, responder)
+    if not (isinstance(summary, Summary) and summary.state is State.ACTIVE):
+        return None
+    status = {
+        "targetResponders": [{"name": responder, "state": "Active"}],
+        "responders": [responder_status(eviction, responder)],
+    }
+    return eviction | {"status": status}
 
 
 def _key(eviction: Document) -> Key:

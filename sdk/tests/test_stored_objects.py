@@ -197,7 +197,9 @@ def test_every_timestamp_that_the_api_accepts_is_read_and_answered(text, utc):
     assert completed == format_time(max(now, parse_time(utc)))
 
 
-@pytest.mark.parametrize("value", [..., None, 7, [[]], {"a": {}}, "2026-07-01", *list(EXTREME_TIMES)[::3]])
+@pytest.mark.parametrize(
+    "value", [..., None, 7, [[]], {"a": {}}, "2026-07-01", *list(EXTREME_TIMES)[::3]]
+)
 @pytest.mark.parametrize("is_withdrawn", [False, True])
 async def test_no_value_in_any_field_of_one_eviction_stops_the_other_turns(value, is_withdrawn):
     journal, evictions = [], FakeEvictions()

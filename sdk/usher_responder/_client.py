@@ -212,4 +212,5 @@ def _status_message(error: client.ApiException) -> str:
     try:
         return str(json.loads(error.body or "")["message"])
     except (ValueError, KeyError, TypeError):
-        return str(error.body or error.reason)
+        body = error.body.decode(errors="replace") if isinstance(error.body, bytes) else error.body
+        return str(body or error.reason)

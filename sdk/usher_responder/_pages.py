@@ -10,7 +10,7 @@ from kubernetes_asyncio import client
 
 from usher_responder.protocol import Document
 
-_MAX_PAGE_ITEMS: Final = 250
+_MAX_PAGE_ITEMS: Final = 100
 _MAX_PAGE_BYTES: Final = 2 * 2**20
 """Only a page with a single object may be larger."""
 _SHRINK_FACTOR: Final = 8
@@ -26,7 +26,8 @@ async def list_in_pages(
     other error: part of a list must not pass for all of it. Raises the client library's errors.
     """
     items: list[Any] = []
-    limit, position = _MAX_PAGE_ITEMS, {}
+    position: dict[str, str] = {}
+    limit = _MAX_PAGE_ITEMS
     while True:
         response = await request_page(limit=limit, **position)
         body = await _read_body(response, is_bounded=limit > 1)
@@ -56,7 +57,7 @@ async def _read_body(response: aiohttp.ClientResponse, *, is_bounded: bool) -> b
     async with response:
         if response.status != HTTPStatus.OK:
             error = client.ApiException(status=response.status, reason=response.reason)
-            error.body = (await response.read()).decode(errors="replace")
+            error.body = await response.read()
             raise error
         body = bytearray()
         while chunk := await response.content.readany():

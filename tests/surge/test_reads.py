@@ -6,11 +6,14 @@ from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
+from usher_responder import Responder
 from usher_responder.evictions import ClusterError, MissingError
+from usher_responder.protocol import State, state_of, status_patch
+from usher_responder.testing import FakeEvictions
 
 from cluster.failures import Gone, NotFound, Unreachable
 from cluster.key import Key
-from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, PODS
+from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, EVICTIONS, PODS
 from cluster.watch import WatchEvent
 from controller.surge.model import ReplicaOverride, Surge
 from controller.surge.responder import SdkEvictionClient
@@ -174,6 +177,24 @@ async def test_responders_watch_is_resumed_from_its_last_version_until_that_expi
     async with SdkEvictionClient(world, lambda: None).follow(SURGE_RESPONDER) as (_, events):
         assert [each async for each in events] == []
     assert world.versions == ("", "1", "11")
+
+
+async def test_responder_keeps_only_its_own_part_of_active_evictions(world):
+    fake, surge = FakeEvictions(), Responder(SURGE_RESPONDER, print)
+    active, ended, odd = (fake.add(surge, pod=name) for name in ("active", "ended", "odd"))
+    fake.withdraw(ended)
+    odd.document["spec"] = {"target": {}}
+    active.document["metadata"]["annotations"] = {"large": "x" * 250_000}
+    for each in (active, ended, odd):
+        metadata = each.document["metadata"]
+        world.stored[EVICTIONS, Key(metadata["namespace"], metadata["name"])] = each.document
+    client = SdkEvictionClient(world, lambda: None)
+    async with client.follow(SURGE_RESPONDER, read=lambda each: each["metadata"]["name"]) as found:
+        assert found.evictions == ["pod-1-active", "pod-2-ended", "pod-3-odd"]
+    (kept,) = client._watched.values()
+    assert state_of(kept, SURGE_RESPONDER) is State.ACTIVE
+    assert status_patch(kept, {}) == status_patch(active.document, {})
+    assert len(str(kept)) < 1000
 
 
 @pytest.mark.parametrize(
