@@ -89,3 +89,18 @@ def limit(hold, seen, minutes):
 def overridden(hold):
     annotations = {RELEASE_ANNOTATION: "true"}
     return replace(hold, metadata=replace(hold.metadata, annotations=annotations))
+
+
+def staggered_policies(count):
+    """Policies whose daily windows follow each other, and some that wait for the pod's work."""
+
+    def wait(number):
+        minute = number * 24 * 60 // count
+        window = {"from": f"{minute // 60:02}:{minute % 60:02}", "for": "1h"}
+        return {"atMost": "24h", "windows": [window]} if number % 5 else WAITS["busy"]
+
+    documents = (
+        {"metadata": {"name": f"p{number}"}, "spec": {"podSelector": {}, "wait": wait(number)}}
+        for number in range(count)
+    )
+    return [decode_model(ResponderPolicy, each) for each in documents]

@@ -51,7 +51,8 @@ def _hold_message(call: EvictionCall, findings: Findings) -> str:
 
 
 def _dry_run_reason(call: EvictionCall, findings: Findings) -> str:
-    if (wait := findings.wait).is_provisional and wait.is_limit and wait.until:
+    wait = findings.wait
+    if wait.is_provisional and wait.is_limit and wait.until and not wait.is_end_unknown:
         longest = format_duration(wait.until - call.now.replace(microsecond=0))
         return printable(f"{wait.reason}, for at most {longest}")
     if findings.wait_state is WaitState.HOLDS or findings.shared_pdb or findings.found.problem:

@@ -38,6 +38,7 @@ class PodOnNode(NamedTuple):
     hold: EvictionHold
     inputs: HoldInputs
     requests: Sequence[EvictionRequest] = ()
+    """Only the gate's counts."""
     is_node_bound: bool = False
     """Whether it is a DaemonSet pod or a static pod, for which the autoscaler does not wait."""
 
@@ -109,7 +110,7 @@ def end_pause(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Eviction
     hold = reset_clocks(hold, now)
     if hold.is_waiting and hold.status.clocks.policies:
         reason = f"{_RESUMED}: {decision.message}" if inputs.pod else _RESUMED
-        hold = hold.with_status(reason=truncate(reason, MAX_TEXT), limit_time=decision.limit)
+        hold = hold.with_status(reason=truncate(reason, MAX_TEXT), limit_time=decision.shown_limit)
     return hold.with_status(
         deferred=False,
         autoscaler=False,

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
+from hashlib import sha256
 from threading import Lock
 from typing import Final, NamedTuple
 
@@ -20,7 +21,7 @@ from rules.field import FieldError
 from rules.policies import AnyPolicy, WaitSpec
 from rules.policy.wait import WAIT_FIELD, validate_wait
 
-_MAX_VALIDATED: Final = 256
+_MAX_VALIDATED: Final = 4096
 """How many results of validation are cached. Every call needs those of its pod's policies."""
 
 
@@ -108,7 +109,12 @@ def policy_waits(policies: Iterable[AnyPolicy]) -> Iterator[PolicyWait]:
             yield PolicyWait(name, wait, _first_error(wait))
 
 
-@cached(LRUCache(_MAX_VALIDATED), key=repr, lock=Lock())  # a selector's labels are not hashable
+def _digest(wait: WaitSpec) -> bytes:
+    """A selector's labels are not hashable, and its text can be too large to keep."""
+    return sha256(repr(wait).encode()).digest()
+
+
+@cached(LRUCache(_MAX_VALIDATED), key=_digest, lock=Lock())
 def _first_error(wait: WaitSpec) -> FieldError | None:
     errors = (each.error for each in validate_fields(WAIT_FIELD, wait, None, updating=False))
     return next(errors, None) or next(validate_wait(wait), None)

@@ -4,9 +4,11 @@ No policy uses up another's time: a policy's clock for one :class:`ConditionKind
 other policy holds the pod by an earlier kind. The administrator's cap bounds the total.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Final, NamedTuple
+from heapq import nlargest
+from operator import itemgetter
+from typing import Final, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
@@ -19,6 +21,12 @@ from rules.policies import AnyPolicy, HttpGet
 
 DEFAULT_WAIT_LIMIT: Final = timedelta(hours=24)
 """The default of the administrator's cap on ``atMost``."""
+_LOOK_AHEAD_CHECKS: Final = 2000
+"""How many policies and windows one search for the end of a hold may check, over all its steps."""
+_MIN_LOOK_AHEAD_STEPS: Final = 3
+"""Enough for any number of policies, unless their windows take turns."""
+
+_EndT = TypeVar("_EndT", datetime, timedelta)
 
 
 class WaitDecision(NamedTuple):
@@ -47,6 +55,9 @@ class WaitDecision(NamedTuple):
     """Until when the eviction of a released pod may wait for its replacement."""
     goes_last: bool = False
     """Whether the pod's own wait is over, and it stays only for the other pods of its node."""
+    is_end_unknown: bool = False
+    """Whether the search for the end was cut short. ``until`` is then the administrator's cap,
+    which is not shown, because the hold may end long before."""
 
     @property
     def holds(self) -> bool:
@@ -63,15 +74,19 @@ class WaitDecision(NamedTuple):
         return self.holds and self.until == self.limit
 
     @property
+    def shown_limit(self) -> datetime | None:
+        return None if self.is_end_unknown else self.limit
+
+    @property
     def recorded_limit(self) -> datetime | None:
-        return self.surge_until or self.limit
+        return None if self.is_end_unknown else self.surge_until or self.limit
 
     @property
     def surge_limit_text(self) -> str:
         """What to append to a message about the replacement, if ``atMost`` limits it."""
-        return (
-            f"; waiting until {format_time(self.surge_until)} at most" if self.surge_until else ""
-        )
+        if self.surge_until is None or self.is_end_unknown:
+            return ""
+        return f"; waiting until {format_time(self.surge_until)} at most"
 
     def released(self, cause: str) -> "WaitDecision":
         """Return the decision for a pod that goes for ``cause``, although a condition is unmet."""
@@ -110,25 +125,35 @@ def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) 
     claims, clocks = _claims(waits, pod, stored, cap, now)
     if not (holding := [each for each in claims if each.end > now]):
         return _expired(claims, clocks, cap) if claims else NOT_HELD._replace(clocks=clocks)
-    until, later = _look_ahead(waits, pod, claims, clocks, cap, now)
-    reason = _reason(holding, cap, now)
+    end = _look_ahead(waits, pod, claims, clocks, cap, now)
+    until, later = end or (_end_of_cap(clocks, cap, now), [])
+    reason = message = _reason(holding, cap, now)
+    if end is None:
+        message += (
+            "; the pod has too many policies and windows to compute its limit "
+            f"(controller.waitLimit caps it at {format_duration(cap)})"
+        )
+    elif later:
+        message += f"; waiting until {format_time(until)} at most"
+    running = set(stored.policies)
     is_availability = all(each.clock.is_availability for each in holding)
     is_past_at_most = all(add_duration(each.start, each.policy.at_most) <= now for each in holding)
     only_goes_last = pod.must_go_down or pod.awaits_neighbors
     return WaitDecision(
-        f"{reason}; waiting until {format_time(until)} at most" if later else reason,
+        message,
         until,
         until if later else max(until, *(each.limit for each in holding)),
         reason,
         clocks,
         is_provisional=any(
-            each.clock.start_time == now and each.clock not in stored.policies
+            each.clock.start_time == now and each.clock not in running
             for each in (*holding, *later)
         ),
         probes=_probes(holding) if all(each.clock.ends_with_drain for each in holding) else (),
         is_lasting=any(each.unmet.is_lasting for each in holding),
         awaits_workload=is_availability and not only_goes_last,
         goes_last=is_availability and (only_goes_last or is_past_at_most),
+        is_end_unknown=end is None,
     )
 
 
@@ -144,13 +169,23 @@ def hold_to_limit(reason: str, start: datetime, limit: timedelta, now: datetime)
 
 def longest_wait(policies: Iterable[AnyPolicy], cap: timedelta) -> timedelta:
     """Return the longest hold that ``policies`` allow, whether or not a condition holds now."""
-    waits, ends = list(policy_waits(policies)), list[tuple[str, timedelta]]()
+    waits, ends = list(policy_waits(policies)), dict[int, timedelta]()
     for kind in ConditionKind:
-        ahead = tuple(ends)
-        for wait in (each for each in waits if kind in each.kinds):
-            start = max((end for name, end in ahead if name != wait.name), default=timedelta())
-            ends.append((wait.name, start + min(wait.at_most, cap)))
-    return min(cap, max((end for _, end in ends), default=timedelta()))
+        ahead = _latest_two(ends)
+        for position, wait in enumerate(waits):
+            if kind in wait.kinds:
+                start = max((end for other, end in ahead if other != position), default=timedelta())
+                end = start + min(wait.at_most, cap)
+                ends[position] = max(end, ends.get(position, end))
+    return min(cap, max(ends.values(), default=timedelta()))
+
+
+def _latest_two(ends: Mapping[int, _EndT]) -> list[tuple[int, _EndT]]:
+    """Return the positions and ends of the two policies that end last.
+
+    For any policy, one of them is the latest of the others.
+    """
+    return nlargest(2, ends.items(), key=itemgetter(1))
 
 
 def _claims(
@@ -161,18 +196,23 @@ def _claims(
     known = {(each.policy, each.condition): each for each in stored.policies}
     claims: list[_Claim] = []
     clocks: list[PolicyClock] = []
+    ends: dict[int, datetime] = {}
+    kinds = [each.kinds_for(pod) for each in waits]
     for kind in ConditionKind:
-        ahead = [each for each in claims if each.end > now]
-        for wait in (each for each in waits if kind in each.kinds_for(pod)):
+        ahead = [(other, end) for other, end in _latest_two(ends) if end > now]
+        for position, wait in enumerate(waits):
+            if kind not in kinds[position]:
+                continue
             clock = known.get((wait.name, kind), PolicyClock(wait.name, kind.value))
             origin = attempt if clock.ends_with_drain else start
             own = _started(clock.start_time, now) if known else origin
-            own = max((own, *(each.end for each in ahead if each.policy is not wait)))
+            own = max((own, *(end for other, end in ahead if other != position)))
             clocks.append(replace(clock, start_time=own))
             if unmet := wait.unmet(kind, pod, now):
                 wanted = _uncapped_limit(kind, pod, add_duration(own, wait.at_most))
                 limit = min(wanted, add_duration(origin, cap))
                 claims.append(_Claim(wait, kind, unmet, clocks[-1], own, limit, limit < wanted))
+                ends[position] = max(claims[-1].end, ends.get(position, now))
     has_start = stored.start_time or not all(each.ends_with_drain for each in clocks)
     clocks.sort(key=lambda each: each.policy)  # caches list policies in any order
     return claims, Clocks(start if has_start else None, attempt, stored.started_by, tuple(clocks))
@@ -192,16 +232,29 @@ def _look_ahead(
     clocks: Clocks,
     cap: timedelta,
     time: datetime,
-) -> tuple[datetime, list[_Claim]]:
+) -> tuple[datetime, list[_Claim]] | None:
     """Return when nothing holds the pod if only time passes, and what is still unmet then.
 
-    A window that closes before another policy lets go defers that policy's clock again.
+    A window that closes before another policy lets go defers that policy's clock again. Each such
+    step checks every policy, so the search returns None when it has used up its checks.
     """
     windows = [w for wait in waits if len(waits) > 1 and not wait.error for w in wait.spec.windows]
+    steps = max(_MIN_LOOK_AHEAD_STEPS, _LOOK_AHEAD_CHECKS // (len(waits) + len(windows)))
     while (end := max((each.end for each in claims), default=time)) > time:
+        if (steps := steps - 1) < 0:
+            return None
         time = min((end, *(next_close_time(window, time) for window in windows)))
         claims, clocks = _claims(waits, pod, clocks, cap, time)
     return time, claims
+
+
+def _end_of_cap(clocks: Clocks, cap: timedelta, now: datetime) -> datetime:
+    """Return when the administrator's cap has ended the time of every clock."""
+    starts = (
+        clocks.attempt_time if each.ends_with_drain else clocks.start_time
+        for each in clocks.policies
+    )
+    return add_duration(max(start or now for start in starts), cap)
 
 
 def _started(stored: datetime | None, now: datetime) -> datetime:

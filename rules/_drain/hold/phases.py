@@ -139,7 +139,10 @@ def decide_hold(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDe
         others = decide_wait(pod._replace(turn_problem=""), hold.status.clocks, inputs.cap, now)
         message = others.message if others.reason else "keepAvailable asks surge for a replacement"
         return others._replace(
-            message=message, surge_until=decision.until, goes_last=decision.goes_last
+            message=message,
+            surge_until=decision.until,
+            goes_last=decision.goes_last,
+            is_end_unknown=decision.is_end_unknown or others.is_end_unknown,
         )
     if inputs.is_disrupted:
         return decision.released("a responder may already have taken it out of service")

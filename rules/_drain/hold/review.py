@@ -176,7 +176,7 @@ def _with_remaining_limit(hold: EvictionHold, inputs: HoldInputs, now: datetime)
     if not hold.is_waiting or hold.status.limit_time or not hold.status.clocks.policies:
         return hold
     decision = decide_hold(hold, inputs, now)
-    if decision.is_provisional or not decision.holds:
+    if decision.is_provisional or decision.is_end_unknown or not decision.holds:
         return hold
     return hold.with_status(limit_time=decision.limit, reason=truncate(decision.message, MAX_TEXT))
 

@@ -68,7 +68,7 @@ class HoldWriter:
         if hold is None or findings.wait_state is not WaitState.HOLDS or not wait.is_provisional:
             return findings
         stored = self._holds.get(call.namespace, hold.metadata.name) or hold
-        if stored.is_waiting and stored.status.limit_time == wait.limit:
+        if stored.is_waiting and stored.status.limit_time == wait.shown_limit:
             return findings
         if (decision := decide_hold(stored, findings.inputs, call.now)).holds:
             wait = decision
