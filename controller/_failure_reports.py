@@ -26,7 +26,6 @@ from cluster.resources import EVICTION_REQUESTS
 from cluster.store import Change, Entry
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import MAX_REQUESTS
-from controller.eviction.planning.request import is_done
 from controller.eviction.planning.writes import status_write
 from controller.eviction.routing import WorkItem, target_uid
 from rules._lifecycle.controller_failure import (
@@ -34,7 +33,7 @@ from rules._lifecycle.controller_failure import (
     controller_failure,
     with_controller_failure,
 )
-from rules._lifecycle.request_metadata import is_queued, wants_eviction
+from rules._lifecycle.request_metadata import is_done, is_queued, wants_eviction
 from rules._text.texts import printable, truncate
 from rules._text.times import format_time
 from rules.api import EvictionRequest, PodReference

@@ -14,10 +14,9 @@ from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from controller.eviction.planning.deadline import has_request_expired
-from controller.eviction.planning.request import is_done
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
-from rules._lifecycle.request_metadata import deadline_of, wants_eviction
+from rules._lifecycle.request_metadata import deadline_of, is_done, wants_eviction
 from rules.decode import decode_model
 
 

@@ -14,7 +14,13 @@ from cli.status import formatting
 from cli.status.overview import Overview, Phase, PodEviction, stuck_terminating_cause
 from cluster.key import Key
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED, parse_requested_deadline
-from rules._lifecycle.request_metadata import RETRY_WINDOW, deadline_of, is_queued, wants_eviction
+from rules._lifecycle.request_metadata import (
+    RETRY_WINDOW,
+    deadline_of,
+    is_done,
+    is_queued,
+    wants_eviction,
+)
 from rules._lifecycle.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
 from rules._text.times import ZERO, add_duration
 from rules.api import ConditionType, EvictionRequest
@@ -180,7 +186,7 @@ def _reasons_not_evictable(
         yield history.refusals[uid]
     if uid not in history.asked or (request is not None and is_queued(request)):
         return
-    if request is None or not wants_eviction(request):
+    if request is None or not (wants_eviction(request) or is_done(request)):
         yield _WITHDRAWN
         return
     invalid = condition_of(request.status.conditions, ConditionType.FAILED)

@@ -19,7 +19,7 @@ from rules._lifecycle.request_metadata import (
     wants_eviction,
 )
 from rules._text.times import format_time
-from rules.api import API_VERSION, EvictionRequest, Intent
+from rules.api import API_VERSION, EvictionRequest, Intent, PodReference
 
 
 def pod_request_name(uid: str) -> str:
@@ -114,6 +114,8 @@ class DrainSpec:
         stored = requests.get(self.request_key(pod))
         if stored is None or not wants_eviction(stored):
             return False
+        if stored.spec.target.pod != PodReference(name=pod.metadata.name, uid=pod.metadata.uid):
+            return False  # another's request has the name, and the write will report that
         if has_missed_deadline(stored) and deadline_of(stored) != self.deadline:
             return False
         return self._request_annotations().items() <= stored.metadata.annotations.items()

@@ -20,12 +20,12 @@ from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
-from controller.eviction.planning.request import is_done
 from rules._drain.hold.record import EvictionHold
 from rules._lifecycle.old_hold_format import is_in_wait_phase
 from rules._lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     GATE_REQUESTER,
+    is_done,
     is_queued,
     wants_eviction,
     withdrawal_patch,

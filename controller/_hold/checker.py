@@ -1,6 +1,6 @@
 """Tells the controller's reconcilers whether a policy holds a pod, and records that they asked."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -23,11 +23,11 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._hold.pod_cache import HeldPodCache
 from controller._newly_ready import NewlyReadyPods
+from controller.eviction._pod_labels import PartialLabels
 from controller.eviction.caches import InformerCaches
 from controller.eviction.planning._policy_responders import policy_responders
 from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.planning.events import involved_objects
-from controller.eviction.planning.request import is_done
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
@@ -46,7 +46,7 @@ from rules._drain.hold.pod_view import waiting_pod
 from rules._drain.hold.record import Clocks, ConditionKind, EvictionHold, is_recent, new_hold
 from rules._drain.hold.requests import first_hold, is_open
 from rules._drain.hold.responders import has_disruption_started, has_surge_ended
-from rules._lifecycle.current_eviction import has_ended, relevant_eviction
+from rules._lifecycle.current_eviction import has_ended
 from rules._lifecycle.request_metadata import GATE_REQUESTER, is_descheduler_request
 from rules.api import Eviction, EvictionRequest, EvictionResponder, PodReference
 from rules.decode import DecodeError, decode
@@ -125,6 +125,9 @@ class WaitChecker:
         policies = await self._policies.read_wait_policies(key.namespace)
         if not policies or (entry := self._view.pods.get(key)) is None:
             return ()
+        if isinstance(entry.value.labels, PartialLabels):  # it may lack a new policy's label
+            pod = await self.pods.get(key, entry.uid)
+            return policies.selecting(pod.labels) if pod else ()
         return policies.selecting(dict(entry.value.labels))
 
     async def check(self, key: Key, uid: str, *, is_cache_enough: bool = False) -> WaitDecision:
@@ -191,7 +194,7 @@ class WaitChecker:
             namespace,
             PodReference(name=key.name, uid=uid),
             entry.value.health.node if entry else "",
-            (each.value for each in self._view.requests_of(namespace, uid)),
+            filter(None, [self._view.gate_request(namespace, uid)]),
             self.unfinished_eviction(namespace, uid),
         )
 
@@ -225,12 +228,11 @@ class WaitChecker:
         """Whether the pod's node has a ``NoSchedule`` taint that the pod does not tolerate."""
         return bool(node.taints) and node.repels(await self.pods.tolerations(key, uid))
 
-    def open_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
+    def open_requests(self, namespace: str, uid: str) -> Iterator[EvictionRequest]:
+        """Yield the pod's open requests, queued ones first. There can be thousands."""
         now = self._cluster.time.now()
-        requests = (entry.value for entry in self._view.requests_of(namespace, uid))
-        return [
-            r for r in requests if is_open(r) and not (is_done(r) or has_request_expired(r, now))
-        ]
+        requests = self._view.open_requests(namespace, uid)
+        return (each for each in requests if not has_request_expired(each, now))
 
     def goes_last(self, namespace: str, uid: str) -> bool:
         """Whether the pod's record says that it waits for the other pods of its node."""
@@ -242,7 +244,7 @@ class WaitChecker:
         return eviction is not None and has_disruption_started(eviction)
 
     def unfinished_eviction(self, namespace: str, uid: str) -> Eviction | None:
-        eviction = relevant_eviction(each.value for each in self._view.evictions_of(namespace, uid))
+        eviction = self._view.relevant_eviction(namespace, uid)
         return eviction if eviction is not None and not has_ended(eviction) else None
 
     async def _gather(
@@ -266,10 +268,10 @@ class WaitChecker:
         return hold, inputs
 
     def _attempt_for(self, hold: EvictionHold, inputs: HoldInputs) -> Attempt | None:
-        requests = self.open_requests(hold.metadata.namespace, hold.spec.pod.uid)
-        if request := next(filter(needs_no_retry, requests), None):
+        requests = partial(self.open_requests, hold.metadata.namespace, hold.spec.pod.uid)
+        if request := next(filter(needs_no_retry, requests()), None):
             return Attempt(Step.PROCEED, inputs, request.spec.requester, Source.REQUEST)
-        return Attempt(Step.PROCEED, inputs, _CONTROLLER) if requests else None
+        return Attempt(Step.PROCEED, inputs, _CONTROLLER) if any(requests()) else None
 
     async def is_still_requested(self, hold: EvictionHold) -> bool:
         """``--withdraw`` deletes the record last, and a stale request must not bring it back."""

@@ -14,9 +14,10 @@ async def read_pod(core: AddOnContext, hold: EvictionHold) -> PodOnNode:
     key, uid = Key(hold.metadata.namespace, hold.spec.pod.name), hold.spec.pod.uid
     inputs = await core.waits.inputs(key, await core.waits.pods.get(key, uid))
     entry = core.view.pods.get(key)
+    request = core.view.gate_request(key.namespace, uid)
     return PodOnNode(
         hold,
         inputs,
-        [each.value for each in core.view.requests_of(key.namespace, uid)],
+        [request] if request else [],
         is_node_bound=entry is not None and entry.value.health.workload.startswith(_NODE_BOUND),
     )

@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from typing import Final
 
 from prometheus_client import Counter
@@ -12,7 +13,6 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._hold.checker import needs_no_retry
 from controller.add_on import AddOnContext
-from controller.eviction.planning.request import is_done
 from controller.eviction.routing import WorkItem
 from rules._drain.hold.clock import met_policies
 from rules._drain.hold.node import NodeState
@@ -22,7 +22,7 @@ from rules._drain.hold.requests import awaits_responders, has_old_hold, is_open
 from rules._drain.hold.review import Observation, OpenRequests, may_have_missed_cordon, review_hold
 from rules._drain.node import NodeDrainState
 from rules._lifecycle import old_hold_format
-from rules._lifecycle.request_metadata import GATE_REQUESTER, last_eviction_call_time
+from rules._lifecycle.request_metadata import is_done, last_eviction_call_time
 from rules._text.times import ZERO
 from rules.api import TERMINAL_PHASES, EvictionRequest
 
@@ -60,13 +60,11 @@ class HoldReconciler:
 
     def _unrecorded_request(self, namespace: str, uid: str) -> EvictionRequest | None:
         """Return a request that calls for a record, in case the gate has not written one."""
-        if self._holds.informer.synced.is_set():
-            for entry in self._core.view.requests_of(namespace, uid):
-                request = entry.value
-                is_gate = request.spec.requester == GATE_REQUESTER
-                if has_old_hold(request) or (is_gate and is_open(request) and not is_done(request)):
-                    return request
-        return None
+        request = self._core.view.gate_request(namespace, uid)
+        if request is None or not self._holds.informer.synced.is_set():
+            return None
+        is_pending = is_open(request) and not is_done(request)
+        return request if is_pending or has_old_hold(request) else None
 
     async def run(self, item: WorkItem) -> timedelta | None:
         """Reconcile one record. Raises ClusterFailure and NotLeadingError."""
@@ -117,22 +115,26 @@ class HoldReconciler:
             return Observation(is_leaving=True)
         is_requested = any(map(needs_no_retry, self._waits.open_requests(namespace, uid)))
         inputs = HoldInputs(None) if is_requested else await self._read_inputs(key, hold)
-        stored = (entry.value for entry in self._core.view.requests_of(namespace, uid))
+        gate_request = self._core.view.gate_request(namespace, uid)
         return Observation(
             inputs,
             requests=self._open_requests(namespace, uid),
-            is_withdrawn=any(r.spec.requester == GATE_REQUESTER and not is_open(r) for r in stored),
+            is_withdrawn=gate_request is not None and not is_open(gate_request),
             is_usher_paused=self._core.lead.pause is not None,
         )
 
     def _open_requests(self, namespace: str, uid: str) -> OpenRequests | None:
-        if not (requests := self._waits.open_requests(namespace, uid)):
+        requests = partial(self._waits.open_requests, namespace, uid)
+        if (first := next(requests(), None)) is None:
             return None
         eviction = self._waits.unfinished_eviction(namespace, uid)
-        awaits = any(awaits_responders(each, eviction) for each in requests)
-        if any(map(needs_no_retry, requests)):
+        # An Eviction answers for all active requests, and a queued request would be the first.
+        deciding = [first] if eviction else requests()
+        awaits = any(awaits_responders(each, eviction) for each in deciding)
+        if any(map(needs_no_retry, requests())):
             return OpenRequests(awaits)
-        return OpenRequests(awaits, max(last_eviction_call_time(each) or ZERO for each in requests))
+        calls = (last_eviction_call_time(each) or ZERO for each in requests())
+        return OpenRequests(awaits, max(calls, default=ZERO))
 
     async def _is_leaving(self, key: Key, uid: str) -> bool:
         pods = self._core.view.pods
@@ -157,11 +159,12 @@ class HoldReconciler:
         return node
 
     async def _remove(self, hold: EvictionHold) -> None:
-        for entry in self._core.view.requests_of(hold.metadata.namespace, hold.spec.pod.uid):
-            if has_old_hold(entry.value):  # first, or it would seed a new record
-                await self._core.writer.merge(
-                    EVICTION_REQUESTS.name, entry.key, old_hold_format.REMOVAL_PATCH
-                )
+        request = self._core.view.gate_request(hold.metadata.namespace, hold.spec.pod.uid)
+        if request is not None and has_old_hold(request):  # first, or it would seed a new record
+            key = Key(hold.metadata.namespace, request.metadata.name)
+            await self._core.writer.merge(
+                EVICTION_REQUESTS.name, key, old_hold_format.REMOVAL_PATCH
+            )
         if hold.is_stored:
             await self._holds.delete(hold)
 

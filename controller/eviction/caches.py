@@ -5,7 +5,7 @@ To save memory, objects keep only the fields that the controller reads.
 
 import re
 import sys
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from datetime import datetime
 from functools import lru_cache
 from operator import attrgetter
@@ -16,8 +16,11 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from cluster.store import Entry, Index, Store
+from controller.eviction._large_values import short_owners, short_responders, short_text
+from controller.eviction._pod_labels import MAX_LABELS, reduce_labels
 from controller.eviction.compression import CompressedObject, pack_eviction, pack_request
 from controller.eviction.ownership import ManagedFields, drop_unowned_requester_labels
+from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import (
     Snapshot,
@@ -29,8 +32,16 @@ from rules._compat.extended_tuple import ExtendedTuple
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import PodCondition, is_ready, is_service
-from rules._drain.hold.requests import has_old_hold
-from rules._lifecycle.request_metadata import CACHED_ANNOTATIONS, wants_eviction
+from rules._drain.hold.requests import has_old_hold, is_open
+from rules._lifecycle.current_eviction import relevance_rank
+from rules._lifecycle.old_hold_format import HELD_LABEL
+from rules._lifecycle.request_metadata import (
+    CACHED_ANNOTATIONS,
+    gate_request_name,
+    is_done,
+    is_gate_request,
+    wants_eviction,
+)
 from rules._model_parts.pod_parts import BasePodMeta
 from rules._rule_parts.mutation import ApiMode
 from rules._text.times import ZERO
@@ -43,6 +54,7 @@ from rules.api import (
     EvictionStatus,
     ObjectMeta,
     OwnerReference,
+    PodReference,
 )
 from rules.decode import Encoded, decode, read
 
@@ -50,7 +62,8 @@ _STEM_LENGTH: Final = 200
 """Evictions are indexed by this many characters of their pod's name. At least that many survive
 when an Eviction's name is cut to 253.
 """
-_match_eviction_name = re.compile(r"pod-[0-9]{1,18}-(.*)", re.ASCII | re.DOTALL).fullmatch
+_ROLES: Final = frozenset(ParticipantRole)
+_match_eviction_name = re.compile(r"pod-([0-9]{1,18})-(.*)", re.ASCII | re.DOTALL).fullmatch
 _match_plain_pod = re.compile(rb"([^{/]*)/([^/]*)/(.*)", re.DOTALL).fullmatch
 
 
@@ -58,6 +71,8 @@ MAX_REQUESTS: Final = MAX_REQUESTERS
 """How many requests take part in an Eviction: no more fit in its status (v1alpha1/types.go). The
 others still get its outcome.
 """
+_MAX_EVICTIONS: Final = 20
+"""How many of a pod's Evictions a snapshot has. Only the first can affect the pod or a request."""
 
 
 class PodHealth(NamedTuple):
@@ -112,19 +127,34 @@ class InformerCaches:
     def __init__(self) -> None:
         self.pods: Store[PodCacheEntry] = Store(uid=_UidIndex())
         self.evictions: Store[Eviction] = Store(
-            target=Index(_target_pod_key),
-            stem=Index(_pod_name_prefix),
+            target=Index(_target_pod_key, _eviction_sort_key),
+            stem=Index(_pod_name_prefix, _highest_counter_first),
             evicting=Index(_namespace_if_evictor_active),
         )
         self.requests: Store[EvictionRequest] = Store(
-            target=Index(_target_pod_key, _request_sort_key)
+            target=Index(_target_pod_key, _request_sort_key),
+            open=Index(_target_if_open, _queued_first),
         )
         self.budgets: Store[DisruptionBudget] = Store(namespace=Index(attrgetter("key.namespace")))
         self.settled: dict[str, EvictionStatus] = {}
         """By Eviction UID, the status that the controller last wrote and need not react to."""
 
     def evictions_of(self, namespace: str, uid: str) -> Sequence[Entry[Eviction]]:
+        """Return a pod's Evictions, the relevant one first."""
         return self.evictions.find("target", (namespace, uid))
+
+    def relevant_eviction(self, namespace: str, uid: str) -> Eviction | None:
+        found = self.evictions.find("target", (namespace, uid), 1)
+        return found[0].value if found else None
+
+    def open_requests(self, namespace: str, uid: str) -> Iterator[EvictionRequest]:
+        """Yield a pod's queued requests, and then the active ones that have not ended."""
+        return (entry.value for entry in self.requests.find("open", (namespace, uid)))
+
+    def gate_request(self, namespace: str, uid: str) -> EvictionRequest | None:
+        """Return the gate's request for a pod, in any state."""
+        entry = self.requests.get(Key(namespace, gate_request_name(uid)))
+        return entry.value if entry and is_gate_request(entry.value) else None
 
     def requests_of(
         self, namespace: str, uid: str, most: int | None = None
@@ -137,19 +167,19 @@ class InformerCaches:
     ) -> Snapshot:
         """Collect the cached objects needed to reconcile the Eviction or request ``about``.
 
-        It includes the pod's first :data:`MAX_REQUESTS` requests, and always ``about`` itself.
+        It includes the pod's first requests and Evictions, and always ``about`` itself.
         """
         pod = about.spec.target.pod
         if pod is None:
             if isinstance(about, Eviction):
                 return Snapshot(evictions=(about,))
             return Snapshot(eviction_requests=(about,))
-        stem = (namespace, pod.name[:_STEM_LENGTH])
         requests = {e.key: e.value for e in self.requests_of(namespace, pod.uid, MAX_REQUESTS)}
+        evictions = {entry.key: entry.value for entry in self._related_evictions(namespace, pod)}
         if isinstance(about, EvictionRequest):
             requests[Key(namespace, about.metadata.name)] = about
-        related = (*self.evictions_of(namespace, pod.uid), *self.evictions.find("stem", stem))
-        evictions = {entry.key: entry.value for entry in related}
+        else:
+            evictions[Key(namespace, about.metadata.name)] = about
         named = self.pods.get(Key(namespace, pod.name))
         pods = {entry.key: entry for entry in self.pods.find("uid", (namespace, pod.uid))}
         pods |= {named.key: named} if named else {}
@@ -163,6 +193,13 @@ class InformerCaches:
                 if eviction.metadata.uid in terminal_times
             },
         )
+
+    def _related_evictions(self, namespace: str, pod: PodReference) -> Iterator[Entry[Eviction]]:
+        """Yield the pod's most relevant Evictions, and those whose names a new one must avoid."""
+        yield from self.evictions.find("target", (namespace, pod.uid), _MAX_EVICTIONS)
+        # Pods with longer names can share a stem, and their counters say nothing about each other.
+        most = _MAX_EVICTIONS if len(pod.name) < _STEM_LENGTH else None
+        yield from self.evictions.find("stem", (namespace, pod.name[:_STEM_LENGTH]), most)
 
 
 def _target_pod_key(entry: Entry[Eviction] | Entry[EvictionRequest]) -> tuple[str, str] | None:
@@ -180,6 +217,26 @@ def _request_sort_key(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key
     return 0 if wants_eviction(kept) else 2, created, entry.key
 
 
+def _target_if_open(entry: Entry[EvictionRequest]) -> tuple[str, str] | None:
+    kept = entry.kept
+    is_pending = isinstance(kept, EvictionRequest) and is_open(kept) and not is_done(kept)
+    return _target_pod_key(entry) if is_pending else None
+
+
+def _queued_first(entry: Entry[EvictionRequest]) -> tuple[bool, datetime, Key]:
+    request = entry.value
+    return wants_eviction(request), request.metadata.creation_timestamp or ZERO, entry.key
+
+
+def _eviction_sort_key(entry: Entry[Eviction]) -> tuple[object, Key]:
+    return relevance_rank(entry.value), entry.key
+
+
+def _highest_counter_first(entry: Entry[Eviction]) -> tuple[int, Key]:
+    match = _match_eviction_name(entry.key.name)
+    return -int(match[1]) if match else 0, entry.key
+
+
 def _namespace_if_evictor_active(entry: Entry[Eviction]) -> str | None:
     is_evicting = isinstance(entry.kept, Eviction) and active_evictor_status(entry.kept) is not None
     return entry.key.namespace if is_evicting else None
@@ -187,7 +244,7 @@ def _namespace_if_evictor_active(entry: Entry[Eviction]) -> str | None:
 
 def _pod_name_prefix(entry: Entry[Eviction]) -> tuple[str, str] | None:
     match = _match_eviction_name(entry.key.name)
-    return (entry.key.namespace, match[1][:_STEM_LENGTH]) if match else None
+    return (entry.key.namespace, match[2][:_STEM_LENGTH]) if match else None
 
 
 class _MetaWithManagedFields(ObjectMeta):
@@ -199,14 +256,17 @@ class _WatchedEviction(Eviction):
 
 
 def read_eviction(document: Encoded) -> Eviction:
-    """Decode an Eviction without its annotations and managed fields. Raises DecodeError."""
+    """Decode an Eviction, keeping only the metadata that Usher reads. Raises DecodeError."""
     watched = decode(_WatchedEviction, document)
     metadata, status = watched.metadata, watched.status
     labels = drop_unowned_requester_labels(metadata.labels, metadata.managed_fields)
+    roles = {name: _deduplicate(value) for name, value in labels.items() if value in _ROLES}
     return Eviction(
         api_version=_deduplicate(watched.api_version),
         kind=_deduplicate(watched.kind),
-        metadata=_slim_metadata(metadata, labels={k: _deduplicate(v) for k, v in labels.items()}),
+        metadata=_slim_metadata(
+            metadata, labels=roles, owner_references=short_owners(metadata.owner_references)
+        ),
         spec=watched.spec,
         status=replace(
             status,
@@ -219,16 +279,19 @@ def read_eviction(document: Encoded) -> Eviction:
 
 
 def read_request(document: Encoded) -> EvictionRequest:
-    """Decode a request, keeping only the annotations that Usher reads. Raises DecodeError."""
+    """Decode a request, keeping only the metadata that Usher reads. Raises DecodeError."""
     request = decode(EvictionRequest, document)
-    annotations = request.metadata.annotations
-    relevant = {name: annotations[name] for name in CACHED_ANNOTATIONS if name in annotations}
+    annotations, labels = request.metadata.annotations, request.metadata.labels
+    relevant = {
+        name: short_text(annotations[name]) for name in CACHED_ANNOTATIONS if name in annotations
+    }
     if has_old_hold(request):  # its callers move to the pod's record
         relevant = annotations
+    held = {HELD_LABEL: labels[HELD_LABEL]} if HELD_LABEL in labels else {}
     return EvictionRequest(
         api_version=_deduplicate(request.api_version),
         kind=_deduplicate(request.kind),
-        metadata=_slim_metadata(request.metadata, annotations=relevant),
+        metadata=_slim_metadata(request.metadata, annotations=relevant, labels=held),
         spec=request.spec,
         status=_deduplicate(request.status),
     )
@@ -248,15 +311,23 @@ def request_cache_entry(document: Encoded) -> EvictionRequest | CompressedObject
     return pack_request(read_request(document))
 
 
-def _slim_metadata(metadata: ObjectMeta, **changes: dict[str, str]) -> ObjectMeta:
-    """Copy metadata with ``changes``. Annotations can be large, and are dropped unless given."""
+def _slim_metadata(metadata: ObjectMeta, **changes: Any) -> ObjectMeta:
+    """Copy metadata with ``changes``. The fields that can be large are dropped unless given."""
     kept = {name: getattr(metadata, name) for name in ObjectMeta.__struct_fields__}
-    return ObjectMeta(**kept | {"annotations": {}} | changes)
+    large: dict[str, Any] = {
+        "annotations": {},
+        "labels": {},
+        "finalizers": (),
+        "owner_references": (),
+    }
+    return ObjectMeta(**kept | large | changes)
 
 
 def decode_pdb(document: Encoded) -> DisruptionBudget:
     """Decode a PodDisruptionBudget for the cache. Raises DecodeError."""
-    return decode(DisruptionBudget, document)
+    pdb = decode(DisruptionBudget, document)
+    controllers = short_owners(each for each in pdb.metadata.owner_references if each.controller)
+    return replace(pdb, metadata=replace(pdb.metadata, owner_references=controllers))
 
 
 class _WatchedPodMeta(BasePodMeta):
@@ -279,20 +350,32 @@ class _WatchedPod(TargetPod):
     status: _WatchedPodStatus = _WatchedPodStatus()
 
 
-def read_pod(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
-    """Reduce a pod to its cache entry. Raises DecodeError."""
+def read_pod(
+    document: Encoded,
+    mode: ApiMode = ApiMode.AUTO,
+    selected_keys: Callable[[str], frozenset[str]] | None = None,
+) -> PodCacheEntry:
+    """Reduce a pod to its cache entry. Raises DecodeError.
+
+    ``selected_keys`` returns the label keys that selectors name in a namespace. With it, the entry
+    of a pod with very many labels has only some of them.
+    """
     pod = decode(_WatchedPod, document)
     metadata = pod.metadata
     workload = workload_of(metadata.owner_references, metadata.labels, metadata.annotations)
     health = PodHealth(
         sys.intern(pod.spec.node_name),
-        sys.intern(workload),
+        sys.intern(short_text(workload)),
         sys.intern(pod.status.phase),
         is_ready(pod.status.conditions),
         metadata.deletion_timestamp is not None,
     )
     health = _shared_health(health, is_service=is_service(workload, pod.spec.restart_policy))
-    labels = _intern_labels(tuple(sorted(metadata.labels.items())))
+    labels: tuple[tuple[str, str], ...]
+    if selected_keys is not None and len(metadata.labels) > MAX_LABELS:
+        labels = reduce_labels(metadata.labels, selected_keys(metadata.namespace))
+    else:
+        labels = _intern_labels(tuple(sorted(metadata.labels.items())))
     return PodCacheEntry(pack_pod(pod, mode), labels=labels, health=health)
 
 
@@ -316,14 +399,14 @@ def pack_pod(pod: TargetPod, mode: ApiMode) -> bytes:
     """
     metadata, spec, status = pod.metadata, pod.spec, pod.status
     annotations = {} if mode is ApiMode.NATIVE else metadata.annotations
-    responders = annotations.get(RESPONDERS_ANNOTATION)
+    text = annotations.get(RESPONDERS_ANNOTATION)
     kept = TargetPod(
         metadata=BasePodMeta(
             name=metadata.name,
             namespace=metadata.namespace,
             uid=metadata.uid,
             deletion_timestamp=metadata.deletion_timestamp,
-            annotations={} if responders is None else {RESPONDERS_ANNOTATION: responders},
+            annotations={} if text is None else {RESPONDERS_ANNOTATION: short_responders(text)},
         ),
         spec=TargetPodSpec(
             eviction_responders=() if mode is ApiMode.CRD else spec.eviction_responders,

@@ -13,9 +13,8 @@ from msgspec.structs import replace
 
 from cluster.store import CompactCachedObject
 from controller.eviction.planning import conditions
-from controller.eviction.planning.request import is_done
 from controller.eviction.planning.writes import request_reference
-from rules._lifecycle.request_metadata import wants_eviction
+from rules._lifecycle.request_metadata import is_done, wants_eviction
 from rules._lifecycle.states import FINAL_CONDITIONS, is_condition_true
 from rules.api import EVICTOR, Eviction, EvictionRequest, EvictionStatus
 from rules.decode import read

@@ -8,10 +8,9 @@ from cluster.store import Change, Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.progression import active_evictor_status
-from controller.eviction.planning.request import is_done
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.request_metadata import allows_default_evictor, deadline_of
+from rules._lifecycle.request_metadata import allows_default_evictor, deadline_of, is_done
 from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Eviction, EvictionRequest, OwnerReference

@@ -39,7 +39,7 @@ from rules._lifecycle.request_metadata import (
 )
 from rules._lifecycle.slot_requests import refusal_count
 from rules._lifecycle.turns import ActiveResponder, find_active_responder
-from rules.api import Eviction, EvictionRequest
+from rules.api import EvictionRequest
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 _WAIT_CACHE_SECONDS: Final = 4.0
@@ -93,7 +93,8 @@ class QueueReader:
         drains, replicas = await self._read_uncached(namespace, requests)
         if fresh:
             drains |= fresh.drains
-        waits = {each.metadata.name: await self._check_wait(each) for each in requests}
+        checked: dict[str, WaitDecision] = {}
+        waits = {each.metadata.name: await self._check_wait(each, checked) for each in requests}
         # Nothing is awaited from here on, so pods and PDBs are counted at the same moment.
         now = self._core.cluster.time.now()
         held = []
@@ -132,8 +133,13 @@ class QueueReader:
         cluster = self._core.cluster
         return drains, {each: await read_replicas(cluster, namespace, each) for each in workloads}
 
-    async def _check_wait(self, request: EvictionRequest) -> WaitDecision:
-        """Decide whether a policy holds the pod. Only for a queued drain is this an attempt."""
+    async def _check_wait(
+        self, request: EvictionRequest, checked: dict[str, WaitDecision]
+    ) -> WaitDecision:
+        """Decide whether a policy holds the pod. Only for a queued drain is this an attempt.
+
+        ``checked`` collects the attempts of this pass by pod UID, so that a pod has only one.
+        """
         if (pod := request.spec.target.pod) is None:
             return NOT_HELD
         if not is_queued(request):
@@ -143,10 +149,11 @@ class QueueReader:
         if request.spec.requester == GATE_REQUESTER or not is_queued(request):
             return NOT_HELD
         # A blocked request is not granted in this pass, so a recent decision is good enough.
-        decision = self._waits.get(pod.uid) if queued_reason(request) else None
+        decision = (self._waits if queued_reason(request) else checked).get(pod.uid)
         if decision is None:
             key = Key(request.metadata.namespace, pod.name)
-            decision = self._waits[pod.uid] = await self._core.waits.check(key, pod.uid)
+            decision = await self._core.waits.check(key, pod.uid)
+            self._waits[pod.uid] = checked[pod.uid] = decision
         # A command queues only pods under a PDB, to which `keepAvailable` usually leaves them.
         hold = self._core.waits.holds.get(request.metadata.namespace, pod.uid)
         takes_turns = hold is not None and hold.status.workload.takes_turns
@@ -230,11 +237,8 @@ class QueueReader:
         }
 
     def _active_turn(self, pod: Entry[PodCacheEntry]) -> ActiveResponder | None:
-        for entry in self._core.view.evictions_of(pod.key.namespace, pod.uid):
-            # An Eviction that has ended is compressed.
-            if isinstance(entry.kept, Eviction):
-                return find_active_responder(entry.kept.status)
-        return None
+        eviction = self._core.waits.unfinished_eviction(pod.key.namespace, pod.uid)
+        return find_active_responder(eviction.status) if eviction else None
 
 
 def _waiting_since(turn: ActiveResponder, now: datetime) -> datetime | None:

@@ -4,13 +4,13 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from controller.eviction.planning.request import is_done
 from rules._drain.hold.drain import WithdrawalCause, drain_of_request, give_up_cause
 from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
     GATE_REQUESTER,
     is_descheduler_request,
+    is_done,
     last_eviction_call_time,
     wants_eviction,
 )

@@ -13,7 +13,7 @@ evicted another pod instead, so only a new call can claim a free slot.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from datetime import datetime, timedelta
 from enum import Enum, auto
@@ -197,7 +197,7 @@ class _EvictionSlotAllocator:
         self._now = now
         self._patience = patience
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}
-        self._offered: list[EvictionCandidate] = []
+        self._offered: dict[str, EvictionCandidate] = {}
         self._line = line
         self._surging_nodes: set[str] = set()
         """The nodes on which this pass starts a surge."""
@@ -258,10 +258,10 @@ class _EvictionSlotAllocator:
     def _is_offered_to_another(self, held: GatedPod) -> bool:
         if self._is_in_line(held) and self._offers_by_node[held.node] >= MAX_OFFERS:
             return True
-        return self._find_blocker(held.pod, self._offered) is not None
+        return self._find_blocker(held.pod, self._offered.values()) is not None
 
     def _find_blocker(
-        self, pod: EvictionCandidate, reserved: Sequence[EvictionCandidate] = ()
+        self, pod: EvictionCandidate, reserved: Iterable[EvictionCandidate] = ()
     ) -> EvictionBlocker | None:
         if pod.name in self._started:
             return None
@@ -287,7 +287,7 @@ class _EvictionSlotAllocator:
             }
             yield GateRequestUpdate(QueueAction.OFFER, held.request, changes)
         if self._is_client_retrying(held) and self._now - offered < OFFER_TIME:
-            self._offered.append(held.pod)
+            self._offered[held.pod.name] = held.pod
             if self._is_in_line(held):
                 self._offers_by_node[held.node] += 1
 

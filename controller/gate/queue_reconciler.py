@@ -35,6 +35,8 @@ from rules._lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
     GATE_REQUESTER,
     RETRY_WINDOW,
+    is_done,
+    is_marked_as_queued,
     is_queued,
     queued_reason,
     wants_eviction,
@@ -76,7 +78,8 @@ class GateQueueReconciler:
         self._reader = QueueReader(core, self._pdbs)
         self._surges = SurgeLimiter(core)
         self._requests: dict[str, dict[str, EvictionRequest]] = {}
-        """The active and queued requests that take slots, by namespace and name."""
+        """The active and queued requests that take slots, by namespace and name. One that ends in
+        the queue stays until its annotations are removed."""
         self._unconfirmed: set[Key] = set()
         """Requests whose grant may have been written. They hold a slot until the cache updates."""
 
@@ -96,9 +99,8 @@ class GateQueueReconciler:
         self._unconfirmed.discard(key)
         requests = self._requests.pop(key.namespace, {})
         requests.pop(key.name, None)
-        request = change.new.kept if change.new else None
-        # A request that has ended is compressed.
-        if isinstance(request, EvictionRequest) and _is_active_or_queued(request):
+        request = change.new.value if change.new else None
+        if request is not None and (_holds_slot(request) or is_marked_as_queued(request)):
             requests[key.name] = request
         if requests:
             self._requests[key.namespace] = requests
@@ -115,9 +117,10 @@ class GateQueueReconciler:
         """
         namespace, caches = item.key.namespace, self._core.view
         # Nodes are read after this copy, so a cordon that a request records is never missed.
-        requests = list(self._requests.get(namespace, {}).values())
-        if not requests:
+        known = list(self._requests.get(namespace, {}).values())
+        if not known:
             return None
+        requests = [each for each in known if not is_done(each)]
         state, line, updates = await self._plan_with_fresh_grants(namespace, requests)
         # Nothing has been awaited since the plan, so no other namespace has taken the same node.
         for update in updates:
@@ -126,8 +129,8 @@ class GateQueueReconciler:
         now = self._core.cluster.time.now()
         updates += (
             dequeue_request(each)
-            for each in requests
-            if is_queued(each) and caches.pods.was_deleted(target_uid(each))
+            for each in known
+            if is_done(each) or (is_queued(each) and caches.pods.was_deleted(target_uid(each)))
         )
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
         await self._surges.reset_clocks(state, line, updates)
@@ -207,7 +210,7 @@ class GateQueueReconciler:
         return None
 
 
-def _is_active_or_queued(request: EvictionRequest) -> bool:
+def _holds_slot(request: EvictionRequest) -> bool:
     is_gate = request.spec.requester == GATE_REQUESTER
     takes_slots = is_gate or SLOTS_ANNOTATION in request.metadata.annotations
-    return (takes_slots and wants_eviction(request)) or is_queued(request)
+    return takes_slots and wants_eviction(request) and not is_done(request)

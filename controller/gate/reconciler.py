@@ -27,7 +27,6 @@ from controller.gate.planning import GateRequestPlan, plan_gate_request
 from controller.metrics import Metrics
 from rules._drain.hold.drain import WithdrawalCause, describe_withdrawal
 from rules._drain.node import NodeDrainState
-from rules._lifecycle.current_eviction import relevant_eviction
 from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION, GATE_REQUESTER
 from rules.api import EvictionRequest, Intent, PodReference
 from rules.decode import Encoded
@@ -153,7 +152,6 @@ class GateReconciler:
         node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
         reason = describe_withdrawal(cause, node, self._idle_timeout)
         _log.info(f"The eviction was withdrawn: {reason}.", namespace=namespace, pod=pod.name)
-        evictions = self._cache.evictions_of(namespace, pod.uid)
-        eviction = relevant_eviction(entry.value for entry in evictions)
+        eviction = self._cache.relevant_eviction(namespace, pod.uid)
         if eviction is not None:
             self._events.withdrawn(reason, involved_objects(eviction))

@@ -9,6 +9,8 @@ from datetime import timedelta
 from time import monotonic
 from typing import Final, NamedTuple
 
+import structlog
+
 from cluster import clock
 from cluster.failures import (
     ClusterFailure,
@@ -26,7 +28,7 @@ from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, request_write
 from controller.eviction.routing import NODE_REQUEST, WorkItem, target_uid
 from controller.eviction.writer import InvalidWriteError, Writer
-from controller.node_health.index import NodeHealthIndex
+from controller.node_health.index import NodeHealthIndex, as_node_health_request
 from controller.node_health.metrics import NodeMetrics
 from controller.node_health.planning.plan import NodeHealthPlan, PodBatch, request_key
 from controller.node_health.planning.pods import NodeHealthRequest, NodePod
@@ -38,6 +40,8 @@ REFUSED_SECONDS: Final = 300.0
 """The delay before a rejected request is retried."""
 _AMBIGUOUS_FAILURES: Final = (Unreachable, ServerFailure)
 """The failures after which a write may still have been applied."""
+
+_log = structlog.get_logger()
 
 
 class _PendingWrite(NamedTuple):
@@ -193,7 +197,14 @@ class NodeRequestWriter:
         if write.is_limited and node.is_healthy:
             return
         if entry is not None:
-            self._retry_creation_later(item, write)  # another request has this name
+            if as_node_health_request(entry, self._requester) is None:
+                _log.warning(
+                    "cannot request the eviction, because another EvictionRequest has its name",
+                    namespace=item.key.namespace,
+                    name=item.key.name,
+                    pod=write.pod_name,
+                )
+            self._retry_creation_later(item, write)
             return
         self._begin_write(item, write)
         self._sending.add(item)

@@ -38,6 +38,16 @@ def relevant_eviction(evictions: Iterable[Eviction]) -> Eviction | None:
     return max(newest_first, key=lambda e: _transition_time(e, ConditionType.FAILED), default=None)
 
 
+def relevance_rank(eviction: Eviction) -> tuple[object, ...]:
+    """Sort key that puts first what :func:`relevant_eviction` selects."""
+    if has_succeeded(eviction):
+        return 0, ZERO - _transition_time(eviction, ConditionType.TARGET_EVICTED)
+    if not has_ended(eviction):
+        return 1, _creation_order(eviction)
+    created, _, (_, _, counter), _ = _creation_order(eviction)
+    return 2, ZERO - _transition_time(eviction, ConditionType.FAILED), ZERO - created, -counter
+
+
 def has_succeeded(eviction: Eviction) -> bool:
     return is_condition_true(eviction.status.conditions, ConditionType.TARGET_EVICTED)
 

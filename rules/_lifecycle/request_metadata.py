@@ -14,9 +14,10 @@ from rules._lifecycle.slot_requests import (
     REFUSAL_ANNOTATIONS,
     SLOTS_ANNOTATION,
 )
+from rules._lifecycle.states import EVICTION_INVALID, condition_of, is_condition_true
 from rules._text.formats import MAX_LABEL_BYTES
 from rules._text.times import parse_time
-from rules.api import EvictionRequest, Intent
+from rules.api import ConditionStatus, ConditionType, EvictionRequest, Intent
 
 GATE_REQUESTER: Final = "gate.usher.dev/eviction"
 """The requester for held ``pods/eviction`` calls."""
@@ -87,6 +88,17 @@ def drain_label(node: str) -> str:
     return f"{node[: MAX_LABEL_BYTES - _DIGEST_LENGTH - 1].rstrip('-.')}-{digest}"
 
 
+def gate_request_name(pod_uid: str) -> str:
+    return f"gate-{pod_uid}"
+
+
+def is_gate_request(request: EvictionRequest) -> bool:
+    """Whether this is the one request that the gate keeps for its target pod."""
+    pod = request.spec.target.pod
+    has_name = pod is not None and request.metadata.name == gate_request_name(pod.uid)
+    return has_name and request.spec.requester == GATE_REQUESTER
+
+
 def deadline_of(request: EvictionRequest) -> datetime | None:
     """Return the request's deadline, or None if it is missing or malformed."""
     return time_from_annotation(request, DEADLINE_ANNOTATION)
@@ -122,8 +134,26 @@ def allows_default_evictor(request: EvictionRequest) -> bool:
     return wants_eviction(request) and not is_held_call
 
 
+def is_done(request: EvictionRequest) -> bool:
+    """Whether the request's status, at its current generation, says evicted or invalid."""
+    status = request.status
+    failed = condition_of(status.conditions, ConditionType.FAILED)
+    is_invalid = (
+        failed is not None
+        and failed.status == ConditionStatus.TRUE
+        and failed.reason == EVICTION_INVALID
+    )
+    is_final = is_invalid or is_condition_true(status.conditions, ConditionType.TARGET_EVICTED)
+    return is_final and status.observed_generation == request.metadata.generation
+
+
 def is_queued(request: EvictionRequest) -> bool:
     """Whether the EvictionRequest is waiting for the controller to activate it."""
+    return is_marked_as_queued(request) and not is_done(request)
+
+
+def is_marked_as_queued(request: EvictionRequest) -> bool:
+    """Whether the request is queued, or has ended in the queue and still has its annotations."""
     return (
         (
             request.spec.requester == GATE_REQUESTER

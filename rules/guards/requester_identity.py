@@ -5,7 +5,8 @@ This is the verb ``request`` on ``evictionrequesters.lifecycle.k8s.io``, for the
 references and finalizers. Controllers, the garbage collector and the namespace controller may
 delete requests and change their owners and finalizers. Controllers may also update a request
 annotated ``usher.dev/slots``. Once a request is being deleted, any user with update permission may
-remove its finalizers.
+remove its finalizers. Writing a hold of Usher 0.3 on the gate's request sets a pod's clock, and
+needs the permission in all namespaces.
 
 Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
 withdrawing its request, adding a missing owner or setting a past deadline.
@@ -36,11 +37,12 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._lifecycle.request_metadata import ANNOTATION_PREFIX
+from rules._lifecycle.old_hold_format import HOLD_ANNOTATIONS
+from rules._lifecycle.request_metadata import ANNOTATION_PREFIX, is_gate_request
 from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._rule_parts.ownership import changed_ownership
 from rules.api import EvictionRequest
-from rules.facts import Lookup, requester_permission
+from rules.facts import Lookup, Permission, requester_permission
 from rules.field import FieldError, Path, forbidden
 from rules.request import Operation
 from rules.rule import Context, DenialReason, Rule
@@ -58,7 +60,7 @@ def _lookups(
     new: EvictionRequest, *, old: EvictionRequest | None, context: Context
 ) -> Iterator[Lookup]:
     if _needs_permission(new, old, context):
-        yield requester_permission(new.spec.requester, context.namespace)
+        yield _permission(new, old, context)
 
 
 def _check(
@@ -66,14 +68,35 @@ def _check(
 ) -> Iterator[FieldError]:
     if not _needs_permission(new, old, context):
         return
-    permission = requester_permission(new.spec.requester, context.namespace)
-    if not context.facts.permits(permission):
-        yield forbidden(
-            _FIELD,
-            f"'{context.user.name}' may not {_VERBS[context.operation]} of "
-            f"'{new.spec.requester}' in namespace '{context.namespace}'; a Role with this rule "
-            f"grants it: {permission.rbac_rule}",
-        )
+    permission = _permission(new, old, context)
+    if context.facts.permits(permission):
+        return
+    if _writes_old_hold(new, old, context):
+        denied = f"write a hold of Usher 0.3 on a request of '{new.spec.requester}'"
+        grant = "a ClusterRoleBinding"
+    else:
+        verb = _VERBS[context.operation]
+        denied = f"{verb} of '{new.spec.requester}' in namespace '{context.namespace}'"
+        grant = "a Role"
+    yield forbidden(
+        _FIELD,
+        f"'{context.user.name}' may not {denied}; {grant} with this rule grants it: "
+        f"{permission.rbac_rule}",
+    )
+
+
+def _permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> Permission:
+    namespace = "" if _writes_old_hold(new, old, context) else context.namespace
+    return requester_permission(new.spec.requester, namespace)
+
+
+def _writes_old_hold(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
+    """Whether the write adds or changes anything that would move into the pod's EvictionHold."""
+    if context.operation == Operation.DELETE or not is_gate_request(new):
+        return False
+    if new.metadata.annotations.keys().isdisjoint(HOLD_ANNOTATIONS):
+        return False
+    return old is None or _intent_and_annotations(new) != _intent_and_annotations(old)
 
 
 def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:

@@ -9,6 +9,7 @@ from typing import Any, Final
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
+from structlog.testing import capture_logs
 
 from cluster.failures import (
     ClusterFailure,
@@ -347,7 +348,9 @@ def test_foreign_request_with_the_same_name_is_kept_and_blocks_nothing() -> None
     world.requests[taken] = theirs
     theirs["metadata"]["resourceVersion"] = "1"
     world.turn(Health.UNREACHABLE, "n0", "n2")
-    leader = lead(world, 40)
+    with capture_logs() as logs:
+        leader = lead(world, 40)
+    assert [each["name"] for each in logs if "has its name" in each["event"]] == [taken]
     assert len(world.requests) == 2 * PODS_OF_A_NODE
     assert world.requests[taken]["spec"]["requester"] == "a.io/b"
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 2

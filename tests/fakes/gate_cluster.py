@@ -13,7 +13,7 @@ from msgspec import Raw
 
 from cluster._hold.store import HOLDS
 from cluster.client import Page, WatchEvent
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected, Unreachable
 from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import (
@@ -172,6 +172,10 @@ class World:
     async def merge(self, resource: Resource, key: Key, patch: Mapping[str, Any]) -> Json:
         await self._before_write()
         self.asked.append(f"merge {resource.name}/{key.name}")
+        spec = self._objects[resource.name, key].get("spec", {})
+        for name in {"requester", "target"} & patch.get("spec", {}).keys():
+            if patch["spec"][name] != spec[name]:
+                raise Rejected(f"spec.{name}: field is immutable")
         self.put(resource, merged(self._objects[resource.name, key], patch))
         return self._objects[resource.name, key]
 

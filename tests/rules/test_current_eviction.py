@@ -1,6 +1,6 @@
 """Which of several Evictions of one pod counts."""
 
-from rules._lifecycle.current_eviction import new_eviction_name, relevant_eviction
+from rules._lifecycle.current_eviction import new_eviction_name, relevance_rank, relevant_eviction
 from rules._text.times import parse_time
 from rules.api import Condition, Eviction, EvictionStatus, ObjectMeta
 
@@ -19,6 +19,7 @@ def _eviction(name: str, created: int = 0, ended: str = "", at: int = 0) -> Evic
 
 def _relevant(*evictions: Eviction) -> str | None:
     found = relevant_eviction(evictions)
+    assert min(evictions, key=relevance_rank, default=None) is found
     return found.metadata.name if found else None
 
 

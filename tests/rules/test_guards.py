@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION
+from rules._lifecycle.old_hold_format import WAIT_START_ANNOTATION
+from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
 from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._rule_parts.callers import Caller
 from rules.api import EvictionRequest
@@ -14,7 +15,7 @@ from rules.facts import USER_LOOKUP, Lookup
 from rules.field import Path
 from rules.guards import eviction_right, requester_identity
 from rules.guards.controller_fields import _lookups
-from rules.request import Operation
+from rules.request import Operation, User
 
 
 @pytest.mark.parametrize(
@@ -65,3 +66,33 @@ def test_controller_skips_the_requester_check_when_it_activates_a_request_queued
     context = SimpleNamespace(caller=caller, namespace="db", operation=Operation.UPDATE)
     new, old = request("Eviction", is_delegated=True), request("Withdrawn", was_delegated)
     assert bool(list(requester_identity.RULE.asks(new, old=old, context=context))) == is_checked
+
+
+def _gate_request(start, name="gate-1", **metadata):
+    metadata |= {"name": name, "annotations": {WAIT_START_ANNOTATION: start} if start else {}}
+    spec = {"requester": GATE_REQUESTER, "target": {"pod": {"name": "db-0", "uid": "1"}}}
+    return decode_model(EvictionRequest, {"metadata": metadata, "spec": spec})
+
+
+@pytest.mark.parametrize(
+    ("operation", "old", "new", "is_allowed"),
+    [
+        (Operation.CREATE, None, _gate_request("noon"), False),
+        (Operation.UPDATE, _gate_request(""), _gate_request("noon"), False),
+        (Operation.UPDATE, _gate_request("dawn"), _gate_request("noon"), False),
+        (Operation.UPDATE, _gate_request("noon"), _gate_request(""), True),
+        (Operation.UPDATE, _gate_request("noon"), _gate_request("noon", finalizers=["a"]), True),
+        (Operation.DELETE, _gate_request("noon"), _gate_request("noon"), True),
+        (Operation.CREATE, None, _gate_request("noon", name="ignored"), True),
+    ],
+)
+def test_permission_in_one_namespace_writes_no_hold_of_an_old_release(
+    operation, old, new, is_allowed
+):
+    facts = SimpleNamespace(permits=lambda permission: permission.namespace == "db")
+    context = SimpleNamespace(
+        caller=Caller(), namespace="db", operation=operation, user=User("lead"), facts=facts
+    )
+    errors = [str(each) for each in requester_identity.RULE.update(new, old=old, context=context)]
+    assert len(errors) == (0 if is_allowed else 1)
+    assert all("'lead' may not write a hold of Usher 0.3" in each for each in errors)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from rules._drain.hold.autoscaler import is_scale_down_denied
 from rules._drain.hold.record import Clocks
 from rules._drain.hold.requests import awaits_responders, first_hold
 from rules._lifecycle.old_hold_format import (
@@ -10,11 +11,14 @@ from rules._lifecycle.old_hold_format import (
     WAIT_START_ANNOTATION,
 )
 from rules._lifecycle.request_metadata import (
+    AUTOSCALER_ANNOTATION,
     CALL_TIME_ANNOTATION,
     CALLER_PREFIX,
+    CORDONED_NODE_ANNOTATION,
     DRAIN_REQUESTER,
     GATE_REQUESTER,
     QUEUED_ANNOTATION,
+    is_queued,
 )
 from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._text.times import format_time
@@ -54,13 +58,13 @@ def first(*requests, eviction=None):
         (request(WAITING), "Released", 180),
         (request(STARTED | QUEUED, labels=[HELD_LABEL]), "Responding", 180),
         (request(STARTED, "Eviction"), "Responding", 180),
-        (request(STARTED | QUEUED, requester=DRAIN_REQUESTER), "Responding", 180),
+        (request(STARTED | QUEUED, requester=DRAIN_REQUESTER), "", 240),
         (request(STARTED), "", 240),
         (request(WAITING, requester="tenant.acme.io/x", labels=[HELD_LABEL]), "", 240),
         (request(STARTED | QUEUED, "Eviction", "tenant.acme.io/x"), "", 240),
     ],
 )
-def test_clock_of_an_old_release_is_taken_over_only_from_ushers_own_open_requests(
+def test_clock_of_an_old_release_is_taken_over_only_from_the_gates_open_requests(
     old, phase, minutes
 ):
     hold = first(old)
@@ -76,6 +80,30 @@ def test_clock_taken_over_from_an_old_request_is_kept_only_while_the_pod_is_busy
     assert review(review(hold, 2, idle), 3, idle).status.clocks == Clocks()
     unselected = review(hold, 3, inputs()).status
     assert (unselected.clocks, unselected.limit_time) == (Clocks(), None)
+
+
+def test_old_request_pauses_no_scale_down_before_the_autoscaler_calls():
+    cordoned = WAITING | {CORDONED_NODE_ANNOTATION: "node-1"}
+    assert first(request(cordoned, labels=[HELD_LABEL])).status.cordoned
+    hold = first(request(cordoned | {AUTOSCALER_ANNOTATION: "true"}, labels=[HELD_LABEL]))
+    assert hold.is_waiting
+    assert not is_scale_down_denied(hold)
+    assert not hold.status.cordoned  # the autoscaler uncordons between its attempts
+
+
+@pytest.mark.parametrize(
+    ("condition", "generation", "expected"),
+    [
+        ({"type": "Failed", "reason": "EvictionInvalid"}, 1, False),
+        ({"type": "TargetEvicted"}, 1, False),
+        ({"type": "Failed", "reason": "EvictionInvalid"}, 2, True),
+        ({"type": "Failed", "reason": "CanceledDueToNoRequesters"}, 1, True),
+    ],
+)
+def test_request_that_has_ended_is_not_queued(condition, generation, expected):
+    conditions = [condition | {"status": "True"}]
+    stored = request(QUEUED, conditions=conditions, observedGeneration=generation)
+    assert is_queued(stored) is expected
 
 
 def held_eviction(created, heartbeat=START):

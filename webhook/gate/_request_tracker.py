@@ -8,6 +8,7 @@ from typing import TypeAlias
 from cluster._hold.events import HoldEvents
 from cluster.event import pod_reference
 from cluster.recorder import Record
+from rules._lifecycle.states import EVICTION_INVALID
 from rules._text.times import format_duration
 from rules.api import PodReference
 from rules.policies import SURGE_RESPONDER
@@ -54,7 +55,14 @@ class RequestTracker:
     def update(self, namespace: str, pod: PodReference) -> None:
         """Start or stop tracking ``pod``, depending on whether its eviction is still delayed."""
         progress = self._get_progress(namespace, pod)
-        if progress.is_requested and progress.state in HELD_STATES:
+        # The state waits for the Eviction watch, whose bookmark would not call this method again.
+        is_evicted = progress.own is not None and progress.own.is_successful
+        is_invalid = progress.own is not None and progress.own.failure == EVICTION_INVALID
+        if (
+            progress.is_requested
+            and progress.state in HELD_STATES
+            and not (is_evicted or is_invalid)
+        ):
             self._requests.setdefault(pod.uid, _TrackedRequest(self._now()))
             return
         request = self._requests.pop(pod.uid, None)
@@ -62,7 +70,7 @@ class RequestTracker:
             return
         waited = self._now() - request.since
         self._metrics.holds.observe(waited.total_seconds())
-        if progress.state is EvictionState.SUCCEEDED:  # there is no pod any more
+        if is_evicted:  # there is no pod any more
             return
         reference = pod_reference(namespace, pod)
         if skipped := _skipped_responders(request, progress):

@@ -18,7 +18,7 @@ from rules._drain.hold.record import EvictionHold
 from rules._drain.hold.requests import first_hold, has_old_hold
 from rules._drain.hold.responders import may_disrupt
 from rules._lifecycle.current_eviction import has_ended, relevant_eviction
-from rules._lifecycle.request_metadata import GATE_LABEL, GATE_REQUESTER
+from rules._lifecycle.request_metadata import GATE_LABEL, gate_request_name, is_gate_request
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
 from rules.decode import Encoded, decode
 from webhook.gate.decision import EvictionState
@@ -131,7 +131,7 @@ class GateCache:
         self, namespace: str, pod: PodReference, node: str, eviction: Eviction | None
     ) -> EvictionHold:
         """Return the pod's record, or the one that it would start with."""
-        old = self._old_holds.get(Key(namespace, f"gate-{pod.uid}"))
+        old = self._old_holds.get(Key(namespace, gate_request_name(pod.uid)))
         stored = self.holds.get(namespace, pod.uid)
         return stored or first_hold(namespace, pod, node, [old] if old else [], eviction)
 
@@ -174,7 +174,7 @@ class GateCache:
 
     def _read_request(self, document: Encoded) -> GateEvictionRequest:
         request = decode(EvictionRequest, document)
-        if request.spec.requester != GATE_REQUESTER:  # any requester can set the gate's label
+        if not is_gate_request(request):  # any requester can set the gate's label
             return GateEvictionRequest(PodReference(), stands=False, call_time=None)
         key = Key(request.metadata.namespace, request.metadata.name)
         self._old_holds.pop(key, None)
@@ -183,8 +183,8 @@ class GateCache:
         return read_gate_request(request)
 
     def _find_request(self, namespace: str, pod: PodReference) -> Entry[GateEvictionRequest] | None:
-        named = self._requests.store.find("name", (namespace, pod.name))
-        return next((each for each in named if each.value.pod.uid == pod.uid), None)
+        entry = self._requests.store.get(Key(namespace, gate_request_name(pod.uid)))
+        return entry if entry and entry.value.pod == pod else None
 
     def _find_eviction(self, namespace: str, uid: str) -> Eviction | None:
         found = self._evictions.store.find("target", (namespace, uid))

@@ -26,10 +26,9 @@ from rules._lifecycle.current_eviction import (
     new_eviction_name,
     relevant_eviction,
 )
-from rules._lifecycle.request_metadata import is_queued, queued_reason, wants_eviction
-from rules._lifecycle.states import EVICTION_INVALID, condition_of, is_condition_true
+from rules._lifecycle.request_metadata import is_done, is_queued, queued_reason, wants_eviction
 from rules._text.times import ZERO
-from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
+from rules.api import Eviction, EvictionRequest, PodReference
 
 POD_WAIT: Final = timedelta(seconds=3)
 """How long after a request's creation its pod may appear, because both may have been created at
@@ -77,19 +76,6 @@ def _sync_with_eviction(
         # Create the Eviction first, because the request's status refers to it.
         return Plan((_new_eviction_write(key, request, pod, snapshot), *plan.writes))
     return plan
-
-
-def is_done(request: EvictionRequest) -> bool:
-    """Whether the request's status, at its current generation, says evicted or invalid."""
-    status = request.status
-    failed = condition_of(status.conditions, ConditionType.FAILED)
-    is_invalid = (
-        failed is not None
-        and failed.status == ConditionStatus.TRUE
-        and failed.reason == EVICTION_INVALID
-    )
-    is_final = is_invalid or is_condition_true(status.conditions, ConditionType.TARGET_EVICTED)
-    return is_final and status.observed_generation == request.metadata.generation
 
 
 def _remaining_wait_for_pod(

@@ -10,8 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from cluster.key import Key
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from controller.eviction.planning.request import is_done
 from rules._lifecycle.current_eviction import has_ended
+from rules._lifecycle.request_metadata import is_done
 from rules.api import API_VERSION, Eviction, EvictionRequest, Intent, ResponderState
 from rules.decode import DecodeError, decode_model
 

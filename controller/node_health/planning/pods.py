@@ -12,9 +12,9 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from cluster.key import Key
-from controller.eviction.planning.request import is_done
 from controller.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
 from rules._drain.disruption.tolerations import tolerates
+from rules._lifecycle.request_metadata import is_done
 from rules._lifecycle.states import is_condition_true
 from rules._model_parts.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithPhase
 from rules._rule_parts.mutation import ApiMode

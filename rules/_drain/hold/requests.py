@@ -10,7 +10,6 @@ from rules._lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     CALLER_PREFIX,
     CORDONED_NODE_ANNOTATION,
-    DRAIN_REQUESTER,
     GATE_REQUESTER,
     is_queued,
     last_eviction_call_time,
@@ -42,9 +41,12 @@ def awaits_responders(request: EvictionRequest, eviction: Eviction | None) -> bo
 
 
 def has_old_hold(request: EvictionRequest) -> bool:
-    """Whether Usher 0.3 keeps a hold on this request. Anyone can annotate other requests."""
+    """Whether Usher 0.3 keeps a hold on this request.
+
+    Only the gate's own counts, on which the guard ``requester-identity`` lets no tenant write one.
+    """
     has_clock = old_hold_format.WAIT_START_ANNOTATION in request.metadata.annotations
-    return request.spec.requester in (GATE_REQUESTER, DRAIN_REQUESTER) and (
+    return request.spec.requester == GATE_REQUESTER and (
         old_hold_format.is_in_wait_phase(request) or (has_clock and is_open(request))
     )
 
@@ -67,7 +69,7 @@ def first_hold(
     start = min(filter(None, starts), default=None)
     clocks = Clocks(start, start, "an EvictionRequest") if start else Clocks()
     hold = new_hold(namespace, pod, node, clocks)
-    for request in sorted(old, key=lambda each: each.spec.requester == GATE_REQUESTER):
+    for request in old:
         hold = _with_old_state(hold, request)
     return hold
 
@@ -79,7 +81,7 @@ def _was_held(eviction: Eviction) -> bool:
 
 
 def _with_old_state(hold: EvictionHold, request: EvictionRequest) -> EvictionHold:
-    annotations, is_gate = request.metadata.annotations, request.spec.requester == GATE_REQUESTER
+    annotations = request.metadata.annotations
     hold = take_step(hold, Step.AWAIT if is_open(request) else Step.HOLD)
     if hold.is_waiting and old_hold_format.HELD_LABEL not in request.metadata.labels:
         hold = take_step(hold, Step.ADMIT)
@@ -91,10 +93,10 @@ def _with_old_state(hold: EvictionHold, request: EvictionRequest) -> EvictionHol
     return hold.with_status(
         reason=annotations.get(old_hold_format.WAIT_REASON_ANNOTATION, ""),
         limit_time=time_from_annotation(request, old_hold_format.WAIT_LIMIT_ANNOTATION),
-        last_call_time=last_eviction_call_time(request) if is_gate else None,
+        last_call_time=last_eviction_call_time(request),
         last_caller=annotations.get(CALLER_ANNOTATION, ""),
         callers=callers,
-        requested=hold.status.requested or not is_gate,
-        cordoned=CORDONED_NODE_ANNOTATION in annotations,
-        autoscaler=AUTOSCALER_ANNOTATION in annotations,
+        # Only a call pauses a scale-down. Until then, the autoscaler's uncordon must end nothing.
+        cordoned=CORDONED_NODE_ANNOTATION in annotations
+        and AUTOSCALER_ANNOTATION not in annotations,
     )

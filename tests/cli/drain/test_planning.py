@@ -87,6 +87,21 @@ def test_request_is_rewritten_for_a_new_deadline_and_kept_without_one() -> None:
     assert drain_state(WEB, requests=stored(WEB, urgent)).waiting == (WEB,)
 
 
+def test_request_for_another_pod_does_not_count_because_of_its_name() -> None:
+    spec = {"intent": "Eviction", "target": {"pod": {"name": "other", "uid": "other"}}}
+    taken = {DRAIN_SPEC.request_key(WEB): decode_model(EvictionRequest, {"spec": spec})}
+    assert drain_state(WEB, requests=taken).due == (WEB,)
+
+
+def test_request_that_ends_in_the_queue_does_not_withdraw_the_drain() -> None:
+    status = {"observedGeneration": 1} | failed("EvictionInvalid")
+    ended = {"metadata": {"generation": 1}, "spec": {"intent": "Withdrawn"}, "status": status}
+    requests = {DRAIN_SPEC.request_key(WEB): decode_model(EvictionRequest, ended)}
+    memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
+    (left,) = drain_state(WEB, requests=requests, memory=memory).left
+    assert left.reason == "cannot be evicted: So it is."
+
+
 def test_pods_outside_the_drain_are_not_requested() -> None:
     elsewhere = decode_model(DrainedPod, {"spec": {"nodeName": "node-2"}})
     ended, daemon = pod(phase="Succeeded"), pod(ownerReferences=[owner("DaemonSet")])

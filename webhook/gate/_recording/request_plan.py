@@ -23,6 +23,7 @@ from rules._lifecycle.request_metadata import (
     QUEUE_ANNOTATIONS,
     QUEUED_ANNOTATION,
     RETRY_WINDOW,
+    gate_request_name,
     withdrawal_patch,
 )
 from rules._text.texts import truncate
@@ -122,7 +123,7 @@ def request_document(
         "apiVersion": API_VERSION,
         "kind": "EvictionRequest",
         "metadata": {
-            "name": f"gate-{pod.uid}",
+            "name": gate_request_name(pod.uid),
             "namespace": namespace,
             "labels": {GATE_LABEL: "true"},
             "annotations": annotations,

@@ -13,10 +13,12 @@ import structlog
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.facts import ClusterStateFinder
-from cluster.failures import ClusterFailure, Conflict
+from cluster.failures import ClusterFailure, Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
-from rules.decode import Encoded
+from rules._lifecycle.request_metadata import is_done
+from rules.api import EvictionRequest
+from rules.decode import Encoded, decode
 from rules.facts import NO_FACTS, CordonLookup, PodToEvictLookup
 from webhook.gate import messages
 from webhook.gate._findings import EvictionCall, Findings
@@ -24,6 +26,7 @@ from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWr
 from webhook.gate._recording.request_plan import RequestWrite, build_write, plan_write
 from webhook.gate._request_tracker import RequestTracker
 from webhook.gate.cache import GateCache
+from webhook.gate.progress import read_gate_request
 
 _log = structlog.get_logger()
 
@@ -72,9 +75,16 @@ class RequestWriter:
             cordoned_node=node if facts.answers.get(cordon) is True else "",
             use_slots=self._use_slots,
         )
-        learn, places = self._cache.cache_response, self._writes.places
+        is_new = kind is RequestWrite.REQUEST and not findings.progress.is_requested
+
+        def learn(written: Encoded) -> None:
+            self._cache.cache_response(written)
+            if is_new:
+                _require_usable(decode(EvictionRequest, written))
+
+        places = self._writes.places
         await write(self._cluster, document, learn, places, patch, exists=own is not None)
-        if kind is RequestWrite.REQUEST and not findings.progress.is_requested:
+        if is_new:
             names = [each.name for each in findings.found.responders]
             text = messages.held_event_message(names)
             self._tracker.start(call.namespace, findings.pod(call.name), text, names)
@@ -86,6 +96,16 @@ class RequestWriter:
         facts = await self._finder.find(call.user, {lookup: True}, WRITE_RETRY_SECONDS)
         target = facts.pod_to_evict(lookup)
         return target is not None and target.pod.uid == findings.pod(call.name).uid
+
+
+def _require_usable(request: EvictionRequest) -> None:
+    """Raise WriteError if the controller will never start the request that was just written."""
+    name = request.metadata.name
+    if request.metadata.deletion_timestamp is not None:
+        finalizers = ", ".join(request.metadata.finalizers)
+        raise WriteError(f"EvictionRequest {name} is being deleted, and waits for: {finalizers}")
+    if is_done(request) and (message := read_gate_request(request).message):
+        raise WriteError(f"EvictionRequest {name} has ended; delete it to try again: {message}")
 
 
 async def write(
@@ -103,12 +123,23 @@ async def write(
     """
     metadata = document["metadata"]
     key = Key(metadata["namespace"], metadata["name"])
+    changes = patch or document
 
     async def create_or_patch() -> Encoded:
-        if not exists:
-            with suppress(Conflict):
-                return await cluster.create(EVICTION_REQUESTS, key.namespace, document)
-        return await cluster.merge(EVICTION_REQUESTS, key, patch or document)
+        if exists:
+            return await cluster.merge(EVICTION_REQUESTS, key, changes)
+        with suppress(Conflict):
+            return await cluster.create(EVICTION_REQUESTS, key.namespace, document)
+        # These fields are immutable, so the patch fails on another's request with the same name.
+        identity = {name: document["spec"][name] for name in ("requester", "target")}
+        spec = changes.get("spec", {}) | identity
+        try:
+            return await cluster.merge(EVICTION_REQUESTS, key, changes | {"spec": spec})
+        except Rejected as failure:
+            raise WriteError(
+                f"EvictionRequest {key.name} exists, and the gate cannot update it; delete it if "
+                f"it is not the gate's: {failure.explanation}"
+            ) from failure
 
     deadline = inf
     for wait in backoff_delays():
