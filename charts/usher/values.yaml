@@ -294,7 +294,7 @@ controller:
   # Delete a finished EvictionRequest and its Eviction after this long. 0 keeps them, which
   # costs memory in every replica. See docs/controller.md#deadlines-and-cleanup.
   requestTTL: 86400
-  # Delete a finished Eviction that has no requests after this long. 0 keeps it.
+  # Delete a finished Eviction with no requests, or with a successor, after this long. 0 keeps it.
   orphanTTL: 3600
   # Treat a drain as given up after this long without a retry. With 0, neither silence nor an
   # uncordon gives up a drain. See docs/gate.md#when-a-drain-is-given-up.

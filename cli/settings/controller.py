@@ -214,7 +214,8 @@ class ControllerOptions(
     orphan_ttl: Annotated[
         timedelta,
         Option(
-            "Delete a finished Eviction without requests after this long. 0 disables.",
+            "Delete a finished Eviction with no requests, or with a successor, after this long. "
+            "0 disables.",
             type=_DURATION,
         ),
     ] = timedelta()

@@ -138,8 +138,8 @@ class ChangeRouter:
             return
         if new is None or _outcome_conditions(old) != _outcome_conditions(new):
             yield from self._request_items_for_pod(entry.key.namespace, target_uid(entry.value))
-            if new is not None and has_ended(new.value) and not new.value.metadata.owner_references:
-                yield _work_item(ReconcileKind.METADATA, new)  # starts the TTL of an orphan
+        if new is not None and (old is None or has_ended(old.value) != has_ended(new.value)):
+            yield from self._expiry_items(new)
         if new is None:  # a former duplicate may now be the relevant Eviction
             yield from self._eviction_items(entry, ReconcileKind.EVICTION)
 
@@ -167,6 +167,15 @@ class ChangeRouter:
         namespace = next(entry.key.namespace for entry in change if entry is not None)
         for entry in self._cache.evictions.find("evicting", namespace):
             yield _work_item(EVICTOR, entry)
+
+    def _expiry_items(self, entry: Entry[Eviction]) -> Iterator[WorkItem]:
+        """Start the TTL of a new or just ended Eviction, and of the one that it has displaced."""
+        superseded = self._cache.evictions_of(entry.key.namespace, target_uid(entry.value))[1:2]
+        for eviction in superseded:
+            if eviction.key != entry.key and has_ended(eviction.value):
+                yield _work_item(ReconcileKind.METADATA, eviction)
+        if has_ended(entry.value) and (superseded or not entry.value.metadata.owner_references):
+            yield _work_item(ReconcileKind.METADATA, entry)
 
     def _evictor_items(self, entry: Entry[Eviction]) -> Iterator[WorkItem]:
         if active_evictor_status(entry.value) is not None:

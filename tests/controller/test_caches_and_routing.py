@@ -254,6 +254,17 @@ def test_eviction_enqueues_its_requests_when_its_outcome_changes() -> None:
     assert set(woken) >= set(items(ReconcileKind.REQUEST, key=REQUEST))
 
 
+def test_successor_starts_the_ttl_of_the_ended_eviction_before_it() -> None:
+    conditions = [{"type": "Failed", "status": "True", "reason": "X"}]
+    failed = [eviction(f"pod-{number}-web", conditions=conditions) for number in (8, 9)]
+    successor = eviction("pod-10-web")
+    router = ChangeRouter(view(evictions=[*failed, successor]))
+    woken = set(router.route_eviction(change(None, successor, read_eviction)))
+    assert {item for item in woken if item.key.name != "pod-10-web"} == set(
+        items(ReconcileKind.METADATA, key=Key(NAMESPACE, "pod-9-web"))
+    )
+
+
 def test_controllers_own_status_write_does_not_enqueue_the_eviction_for_another_sync() -> None:
     seen = view(evictions=[eviction()])
     written = change(eviction(), eviction(**active()), read_eviction)

@@ -126,6 +126,29 @@ def test_orphaned_eviction_expires_after_its_ttl() -> None:
     )
 
 
+@pytest.mark.parametrize("has_successor_ended", [False, True])
+def test_ended_eviction_with_a_successor_expires_although_a_request_owns_it(
+    *, has_successor_ended: bool
+) -> None:
+    extras = PlanningOptions(orphan_ttl=HOUR)
+    owner = {"apiVersion": "v1", "kind": "X", "name": "x", "uid": served_objects.uid(9)}
+    seen = snapshot("CanceledDueToNoRequesters", ownerReferences=[owner])
+    (first,) = seen.evictions
+    second = replace(
+        first,
+        metadata=replace(first.metadata, name="pod-2-web", uid=served_objects.uid(4)),
+        status=first.status if has_successor_ended else replace(first.status, conditions=()),
+    )
+    seen = replace(seen, evictions=(first, second))
+
+    def expiry(name: str, age: timedelta) -> TtlExpiry:
+        return check_ttl(ReconcileKind.METADATA, Key(NAMESPACE, name), seen, START + age, extras)
+
+    assert expiry("pod-1-web", timedelta()) == TtlExpiry(after=HOUR)
+    assert expiry("pod-1-web", HOUR) == TtlExpiry(is_due=True)
+    assert expiry("pod-2-web", HOUR) == TtlExpiry()
+
+
 def test_eviction_with_a_request_owner_or_deletion_timestamp_does_not_expire() -> None:
     extras = PlanningOptions(orphan_ttl=HOUR)
     owner = {"apiVersion": "v1", "kind": "X", "name": "x", "uid": served_objects.uid(9)}

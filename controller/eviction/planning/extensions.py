@@ -12,12 +12,11 @@ from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
-from controller.eviction.planning.request import is_done
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan
 from rules._lifecycle.current_eviction import has_ended, relevant_eviction
-from rules._lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW, wants_eviction
+from rules._lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW, is_done, wants_eviction
 from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
 from rules.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
 
@@ -35,7 +34,7 @@ class PlanningOptions:
     request_ttl: timedelta = _OFF
     """How long an EvictionRequest is kept after its end."""
     orphan_ttl: timedelta = _OFF
-    """How long a finished Eviction without any request is kept."""
+    """How long a finished Eviction is kept if it has no request, or has a successor."""
     deadline: timedelta = _OFF
     """How long an Eviction may take from its creation to its end."""
     counts_silence: bool = True
@@ -109,7 +108,7 @@ def _ttl_expiry(
             return _expiry_from_conditions(request.status.conditions, ttl, now)
     if sync == ReconcileKind.METADATA and options.orphan_ttl > _OFF:
         eviction = snapshot.eviction(key)
-        if eviction and _is_orphaned_eviction(eviction, snapshot, key.namespace):
+        if eviction and _is_unneeded_eviction(eviction, snapshot, key.namespace):
             return _expiry_from_conditions(eviction.status.conditions, options.orphan_ttl, now)
     return TtlExpiry()
 
@@ -124,12 +123,18 @@ def _is_request_finished(request: EvictionRequest, snapshot: Snapshot, namespace
     return ResolvedTarget.find(snapshot, namespace, pod).pod is None
 
 
-def _is_orphaned_eviction(eviction: Eviction, snapshot: Snapshot, namespace: str) -> bool:
-    """Whether an Eviction has ended and has neither owners nor requests."""
+def _is_unneeded_eviction(eviction: Eviction, snapshot: Snapshot, namespace: str) -> bool:
+    """Whether an Eviction has ended, and has either a successor or no owners and requests."""
     pod, metadata = eviction.spec.target.pod, eviction.metadata
-    if not has_ended(eviction) or metadata.owner_references or metadata.deletion_timestamp:
+    if not has_ended(eviction) or metadata.deletion_timestamp:
         return False
-    return pod is None or not snapshot.requests_of(namespace, pod)
+    if pod is None:
+        return not metadata.owner_references
+    # Requests, the gate and the retry delay read only the pod's relevant Eviction.
+    relevant = relevant_eviction(snapshot.evictions_of(namespace, pod))
+    if relevant is not None and relevant.metadata.name != metadata.name:
+        return True
+    return not metadata.owner_references and not snapshot.requests_of(namespace, pod)
 
 
 def _expiry_from_conditions(
