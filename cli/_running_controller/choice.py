@@ -56,6 +56,8 @@ class _Rank(NamedTuple):
     is_named: bool
     is_in_registered_namespace: bool
     has_registered_name: bool
+    leads_at_default: bool
+    """A tenant can write any times into a Lease, but cannot choose its namespace."""
     time: datetime
 
 
@@ -136,6 +138,7 @@ class FoundLeases:
             is_named=key == self.named,
             is_in_registered_namespace=any(key.namespace == e.namespace for e in self.registered),
             has_registered_name=any(key.name == each.name for each in self.registered),
+            leads_at_default=bool(state.leader) and key in self.expected,
             # Two leaders take turns in renewing last, so compare when they were elected.
             time=state.since or state.heard or ZERO,
         )

@@ -14,7 +14,8 @@ from cluster._own_objects import RUNBOOK
 from cluster._permissions import retry_until_decided
 from cluster.client import Cluster
 from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
-from cluster.failures import ClusterFailure, Forbidden, Rejected
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
+from cluster.key import Key
 from cluster.resources import LEASES
 from rules._text.times import format_time
 
@@ -74,44 +75,60 @@ async def resume_controllers(cluster: Cluster, found: FoundLeases) -> list[Lease
     return await _annotate(cluster, [(before, annotations) for before in leases_to_change(found)])
 
 
-async def wait_for_renewal(cluster: Cluster, stored: Leadership) -> Leadership | None:
-    """Return the Lease's state once it is renewed or has no leader; None if neither happens.
+async def wait_for_renewals(
+    cluster: Cluster, stored: Sequence[Leadership]
+) -> dict[Key, Leadership]:
+    """Return the state of each Lease that is renewed in time, or has no leader.
 
     A renewal after the write of ``stored`` proves that the leader is alive and has read the write.
+    All Leases share one time limit, because a tenant can create any number that nobody renews.
     """
-    state = stored
-    with suppress(TimeoutError, ClusterFailure):
+    confirmed = {each.lease: each for each in stored if not each.leader}
+    waiting = {each.lease: each.heard for each in stored if each.leader}
+    with suppress(TimeoutError):
         async with asyncio.timeout(_CONFIRMATION_SECONDS):
-            while state.leader and state.heard == stored.heard:
+            while waiting:
                 await asyncio.sleep(_POLL_SECONDS)
-                lease = await cluster.get(LEASES, stored.lease)
-                state = read_leader_status(stored.lease, lease, cluster.time.now())
-            return state
-    return None
+                for key, heard in list(waiting.items()):
+                    try:
+                        lease = await cluster.get(LEASES, key)
+                    except ClusterFailure:
+                        del waiting[key]
+                        continue
+                    state = read_leader_status(key, lease, cluster.time.now())
+                    if not state.leader or state.heard != heard:
+                        confirmed[key] = state
+                        del waiting[key]
+    return confirmed
 
 
 async def _annotate(
     cluster: Cluster, writes: Sequence[tuple[Leadership, Mapping[str, str | None]]]
 ) -> list[LeaseChange]:
-    """Change each Lease that the user may change. Raises Forbidden if there is none."""
-    changes, denials = [], []
+    """Change each Lease that can be changed. Raises ClusterFailure if there is none.
+
+    A tenant's Lease can reject the change, and must not keep it from the controller's.
+    """
+    changes, failures = [], []
     for before, annotations in writes:
         key = before.lease
         write = partial(cluster.merge, LEASES, key, {"metadata": {"annotations": annotations}})
         try:
             lease = await retry_until_decided(write)
-        except Forbidden as denied:
-            denials.append(denied)
-        except Rejected as denial:
-            if not is_from_other_rule(denial.message):
-                raise
-            raise Rejected(
-                f"another admission rule rejects the controller's Lease: {denial}. If it requires "
-                f"a label, run 'kubectl label lease -n {key.namespace} {key.name} --overwrite "
-                f"KEY=VALUE'. Otherwise exempt the Lease from it; see {RUNBOOK}"
-            ) from None
+        except (Conflict, Forbidden, NotFound, Rejected) as failure:
+            failures.append(_with_remedy(failure, key))
         else:
             changes.append(LeaseChange(before, read_leader_status(key, lease, cluster.time.now())))
     if not changes:
-        raise denials[0]
+        raise failures[0]
     return changes
+
+
+def _with_remedy(failure: ClusterFailure, key: Key) -> ClusterFailure:
+    if not (isinstance(failure, Rejected) and is_from_other_rule(failure.message)):
+        return failure
+    return Rejected(
+        f"another admission rule rejects the controller's Lease: {failure}. If it requires "
+        f"a label, run 'kubectl label lease -n {key.namespace} {key.name} --overwrite "
+        f"KEY=VALUE'. Otherwise exempt the Lease from it; see {RUNBOOK}"
+    )

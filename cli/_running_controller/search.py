@@ -14,6 +14,8 @@ from cluster.responses import decode
 from rules._text.texts import printable
 
 _NOT_OF_NODES: Final = "metadata.namespace!=kube-node-lease"
+_MAX_REREADS: Final = 20
+"""A cluster has few controllers, but a tenant can create any number of Leases that look alike."""
 
 
 async def search_leases(cluster: Cluster, expected: Sequence[Key]) -> FoundLeases:
@@ -33,7 +35,8 @@ async def search_leases(cluster: Cluster, expected: Sequence[Key]) -> FoundLease
     except ClusterFailure as failure:  # the search must not keep anyone from pausing
         list_error, list_failure = printable(f"cannot list Leases: {failure}"), failure
     # The list comes from a cache, which may lack a pause that has just been stored.
-    current = await _get_leases(cluster, listed.keys() - documents.keys(), [])
+    others = [key for key in listed if key not in documents]
+    current = await _get_leases(cluster, others[:_MAX_REREADS], [])
     documents = listed | current | documents
     found = FoundLeases(
         expected, documents, cluster.time.now(), list_error=list_error, list_failure=list_failure

@@ -5,7 +5,7 @@ from typing import Annotated, Final
 import click
 
 from cli._running_controller.choice import FoundLeases, lease_name
-from cli._running_controller.pause import LeaseChange, pause_controllers, wait_for_renewal
+from cli._running_controller.pause import LeaseChange, pause_controllers, wait_for_renewals
 from cli._running_controller.search import search_leases
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.clients import ClusterOptions, connect, run
@@ -52,8 +52,9 @@ async def _pause(options: PauseOptions) -> int:
     async with connect(options.load_kubeconfig(), "usher-pause") as cluster:
         found = await search_leases(cluster, options.leases())
         changes = await pause_controllers(cluster, found, options.reason)
+        renewed = await wait_for_renewals(cluster, [change.after for change in changes])
         for change in changes:
-            click.echo(_describe(change, await wait_for_renewal(cluster, change.after)))
+            click.echo(_describe(change, renewed.get(change.after.lease)))
         await _warn_of_upstream(cluster, changes[0].after)
         return await _report_other_controllers(cluster, found, changes)
 

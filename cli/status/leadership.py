@@ -32,7 +32,7 @@ def read_leader_status(key: Key, lease: Document, now: datetime) -> Leadership:
     spec = lease.get("spec") or {}
     renewed = parse_lease_time(spec.get("renewTime"))
     duration = timedelta(seconds=spec.get("leaseDurationSeconds") or 0)
-    is_held = bool(spec.get("holderIdentity")) and renewed is not None and now <= renewed + duration
+    is_held = bool(spec.get("holderIdentity")) and renewed is not None and now - renewed <= duration
     annotations = lease["metadata"].get("annotations") or {}
     settings = read_controller_settings(annotations)
     if clock_jump := parse_lease_time(annotations.get(STEADY_SINCE)):

@@ -31,6 +31,7 @@ CHOICES = {
     "leader that stands down": ({OLD: lease(60), NEW: lease(1, STANDING_DOWN)}, [], NEW),
     "leader that is not paused": ({OLD: lease(1, {PAUSED: ""}), NEW: lease(2)}, [OLD], NEW),
     "registered leader": ({OLD: lease(1), NEW: lease(2)}, [NEW], NEW),
+    "leader in a default namespace": ({OLD: lease(2), NEW: lease(-3600)}, [], OLD),
     "stopped last": ({OLD: lease(90), NEW: lease(60)}, [], NEW),
     "Service with a prefix": (
         {OLD: lease(60), NEW: lease(90)},
