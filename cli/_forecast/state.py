@@ -13,6 +13,7 @@ from cli._forecast.objects.storage import PersistentVolume, Storage
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.templates import Templates
 from cli._forecast.preflight.workloads import WorkloadObjects
+from cli._unreadable import UnreadableObject
 from cli.status.leadership import Leadership
 from cluster._patch_limits import MissingPolicy
 from cluster._registration.faults import Fault
@@ -75,6 +76,8 @@ class ClusterState:
     """The missing permission without which the nodes' free room is unknown."""
     are_protections_known: bool = True
     """Whether all PDBs and policies could be listed, and the labels that policies select."""
+    unreadable: Sequence[UnreadableObject] = ()
+    """The listed objects that no other field has, because they cannot be decoded."""
 
     @property
     def workload_objects(self) -> WorkloadObjects:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Annotated
 
 from cli.clients import ClusterOptions, run
-from cli.exits import BAD_INPUT, CLEAN
+from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli.manifests.sources import find_sources
 from cli.output.destinations import ReportOptions, write_report
 from cli.progress import progress_counter, with_progress_bar
@@ -46,7 +46,9 @@ def audit(options: AuditOptions) -> int:
         report = run(_audit_cluster(kubeconfig, options), page="docs/validate-and-audit.md")
     write_report(report, options.output, quiet=options.quiet)
     code = report.exit_code
-    return CLEAN if options.report and code != BAD_INPUT else code
+    if code == BAD_INPUT and not options.files:
+        code = VIOLATIONS  # a stored object that cannot be decoded is not the user's input
+    return CLEAN if options.report else code
 
 
 def _audit_dump(options: AuditOptions) -> Report:

@@ -12,7 +12,7 @@ from cli.validation.admission import ValidationSettings, violation_finding
 from cli.validation.findings import Finding
 from rules._lifecycle.states import is_condition_true
 from rules.api import ConditionType, Eviction, EvictionRequest
-from rules.decode import decode_object
+from rules.decode import DecodeError, decode_object
 from rules.evaluate import Validation
 from rules.facts import Facts, NamedPod, PodsByNameAndUid
 from rules.guards import target_truth
@@ -56,5 +56,8 @@ def check_target_evicted(
 def _decode_eviction_or_request(manifest: Manifest) -> Eviction | EvictionRequest | None:
     if manifest.kind_schema is None:
         return None
-    found = decode_object(manifest.kind_schema, manifest.value)
+    try:
+        found = decode_object(manifest.kind_schema, manifest.value)
+    except DecodeError:  # the validation has reported it
+        return None
     return found if isinstance(found, Eviction | EvictionRequest) else None

@@ -36,7 +36,7 @@ from cluster._permissions import is_permission_missing
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
-from cluster.resources import EVICTIONS
+from cluster.resources import EVICTIONS, PODS
 from rules._rule_parts.mutation import ApiMode
 from rules._text.texts import printable
 from rules.decode import decode
@@ -95,11 +95,12 @@ class DrainRun:
         if not is_refused and dry_run is not DryRun.CLIENT:
             await self._server_dry_run(drain)
         if is_refused or dry_run is not DryRun.NONE:
-            return VIOLATIONS if is_blocked else CLEAN
+            return VIOLATIONS if _report_unreadable_pods(observer, spec) or is_blocked else CLEAN
         self._printer.print_findings(results)
         async with observer.run_informers():
             await drain.wait_for_watches()
-            return await self._cordon_and_evict(drain, spec, volumes)
+            code = await self._cordon_and_evict(drain, spec, volumes)
+        return VIOLATIONS if _report_unreadable_pods(observer, spec) else code
 
     async def withdraw(self, cluster: Cluster, targets: Targets) -> int:
         """Withdraw the EvictionRequests for the target nodes or pods. Return the exit code."""
@@ -239,6 +240,15 @@ class DrainRun:
         for cause in causes:
             click.echo(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
         return with_denied_surges(context, pods)
+
+
+def _report_unreadable_pods(observer: StatusCache[DrainedPod], spec: DrainSpec) -> bool:
+    """Name the pods that the drain may have missed. Return whether there are any."""
+    pods = (each for each in observer.unreadable() if each.resource == PODS)
+    missed = [each for each in pods if spec.pods is None or each.uid in spec.pods]
+    for each in missed:
+        click.echo(f"Not evicted: {each}", err=True)
+    return bool(missed)
 
 
 def _field_selectors(nodes: tuple[str, ...]) -> list[str]:

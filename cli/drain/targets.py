@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
+from cli._unreadable import list_readable
 from cli.exits import InputError
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
@@ -13,7 +14,6 @@ from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
 from rules._text.texts import printable
-from rules.decode import decode
 
 
 class Targets(NamedTuple):
@@ -55,8 +55,8 @@ async def list_pods(
     pods: list[DrainedPod] = []
     with _translate_selector_error(selector):
         for node in nodes:
-            pages = cluster.encoded_pages(PODS, namespace, selector, fields=f"spec.nodeName={node}")
-            pods += [decode(DrainedPod, item) async for page in pages for item in page.items]
+            options = {"selector": selector, "fields": f"spec.nodeName={node}"}
+            pods += await list_readable(cluster, PODS, DrainedPod, namespace, **options)
     return pods
 
 

@@ -9,18 +9,19 @@ from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.objects.settings import ControllerSettings
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.reading.preflight import complete_context, explain_denials
-from cli.drain.pdb_limits import list_pdbs
+from cli._unreadable import collect_unreadable, list_readable
 from cli.drain.targets import list_pods
 from cli.status._rejections import GateError, describe_rejections, list_rejections
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PartialPod, Phase, PodEviction, PodFilter, summarize_pod
-from cluster._reads import get_or_none, list_decoded
+from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.key import Key
-from cluster.resources import NODES
+from cluster.resources import DISRUPTION_BUDGETS, NODES
+from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.node import NodeDrainState, node_drain_state
 from rules.decode import decode
 
@@ -35,6 +36,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
         self._remaining: list[PodOnCordonedNode] = []
         self._denials: list[str] = []
         self._quota_denials: list[str] = []
+        self._unreadable: list[str] = []
         self._quotas: Sequence[ResourceQuota] = ()
         self._rejections: Sequence[GateError] = ()
 
@@ -57,11 +59,16 @@ class NodeStatusCache(StatusCache[PartialPod]):
         return overview._replace(
             evictions=[_with_cause(each, reasons.get(each.uid)) for each in overview.evictions],
             remaining=[each for each in self._remaining if each.uid in unexplained],
-            unknown=list(dict.fromkeys(unknown)),
+            unknown=list(dict.fromkeys((*unknown, *self._unreadable))),
         )
 
     async def poll(self) -> None:
         await super().poll()
+        with collect_unreadable() as unreadable:
+            await self._poll_nodes_and_quotas()
+        self._unreadable = [str(each) for each in unreadable]
+
+    async def _poll_nodes_and_quotas(self) -> None:
         cluster, namespace, pods, denials = self.cluster, self._selection.namespace, [], []
         settings = self.leadership.settings if self.leadership else ControllerSettings()
         holds = {each.spec.pod.uid: each for each in self.holds()}
@@ -70,7 +77,8 @@ class NodeStatusCache(StatusCache[PartialPod]):
         try:
             nodes = [name for name in sorted(self._selection.nodes) if await self._is_drained(name)]
             if pods := await list_pods(cluster, nodes, "", namespace):
-                context = replace(context, budgets=await list_pdbs(cluster, namespace))
+                pdbs = await list_readable(cluster, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+                context = replace(context, budgets=pdbs)
                 context = await complete_context(cluster, context, pods, namespace, unread)
         except Forbidden as denied:
             denials = [f"pods that remain on cordoned nodes: {denied.explanation}"]
@@ -82,7 +90,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
 
     async def _list_quotas(self) -> tuple[Sequence[ResourceQuota], list[str]]:
         """Return the quotas, or describe the missing permission to list them."""
-        read = list_decoded(self.cluster, QUOTAS, ResourceQuota, self._selection.namespace)
+        read = list_readable(self.cluster, QUOTAS, ResourceQuota, self._selection.namespace)
         try:
             return await read, []
         except Forbidden as denied:

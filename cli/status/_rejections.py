@@ -7,9 +7,9 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 from typing import Final
 
+from cli._unreadable import list_readable
 from cli.status._summary import HELD_PODS
 from cluster._denials import is_from_other_rule
-from cluster._reads import list_decoded
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import EVENTS
@@ -38,7 +38,7 @@ class GateError(ApiType):
 async def list_rejections(cluster: Cluster, namespace: str) -> list[GateError]:
     """Return the Events about rejected records, or none if they cannot be listed."""
     try:
-        events = await list_decoded(cluster, EVENTS, GateError, namespace, fields=_GATE_ERRORS)
+        events = await list_readable(cluster, EVENTS, GateError, namespace, fields=_GATE_ERRORS)
     except ClusterFailure:
         return []
     return [each for each in events if is_from_other_rule(each.message)]

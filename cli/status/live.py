@@ -10,6 +10,7 @@ from prometheus_client import Counter
 
 from cli._missing_api import MISSING_API
 from cli._running_controller.search import refresh_leases, search_leases
+from cli._unreadable import UnreadableObject, try_read
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status._summary import HELD_PODS, with_unlisted
@@ -88,11 +89,11 @@ class StatusCache(Generic[PodT]):
 
     def _new_informer(
         self, resource: Resource, read: Callable[[Encoded], ValueT], **selectors: str
-    ) -> Informer[ValueT]:
+    ) -> Informer[ValueT | UnreadableObject]:
         return Informer(
             self.cluster,
             resource,
-            read,
+            partial(try_read, resource, read),
             Store(),
             lambda _: self._changed.set(),
             self._failures,
@@ -217,6 +218,7 @@ class StatusCache(Generic[PodT]):
         errors += [informer.not_ready_reason for informer in self._informers]
         if isinstance(self._evictions.failure, NotFound):
             errors.append(f"the cluster {MISSING_API}")
+        errors += map(str, self.unreadable())
         errors.append(why_no_holds := self._why_holds_are_unlisted())
         overview = Overview(
             now=now,
@@ -236,20 +238,30 @@ class StatusCache(Generic[PodT]):
         return self._holds.not_ready_reason if isinstance(self._holds.failure, Forbidden) else None
 
     def pods(self) -> dict[Key, PodT]:
-        return {entry.key: entry.value for informer in self._pods for entry in informer.store}
+        return {key: pod for informer in self._pods for key, pod in _readable(informer).items()}
 
     def evictions(self) -> list[Eviction]:
-        return [entry.value for entry in self._evictions.store]
+        return list(_readable(self._evictions).values())
 
     def requests(self) -> dict[Key, EvictionRequest]:
-        return {entry.key: entry.value for entry in self._requests.store}
+        return _readable(self._requests)
 
     def holds(self) -> list[EvictionHold]:
-        return [entry.value for entry in self._holds.store]
+        return list(_readable(self._holds).values())
+
+    def unreadable(self) -> list[UnreadableObject]:
+        """Return the objects that exist, but that the methods above leave out."""
+        values = (entry.value for each in (*self._informers, self._holds) for entry in each.store)
+        return [each for each in values if isinstance(each, UnreadableObject)]
 
     def cache_own_write(self, request: Encoded) -> None:
         """Cache an EvictionRequest that this process wrote, ahead of its watch event."""
         self._requests.cache_response(request)
+
+
+def _readable(informer: Informer[ValueT | UnreadableObject]) -> dict[Key, ValueT]:
+    values = ((entry.key, entry.value) for entry in informer.store)
+    return {key: value for key, value in values if not isinstance(value, UnreadableObject)}
 
 
 def _unread(informer: Informer[Any]) -> ClusterFailure | None:

@@ -8,6 +8,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cli._forecast.scheduling.replacements import Shortage
+from cli._unreadable import UnreadableObject
 from cluster._registration.probe import Probe
 
 _REPORT: Final = "This report"
@@ -55,6 +56,22 @@ def _missing_permissions(forecast: Forecast) -> Iterator[Occurrence]:
     return _without(forecast.state.missing_permissions)
 
 
+@FINDINGS.problem("unreadable-object")
+def _unreadable_objects(forecast: Forecast) -> Iterator[Occurrence]:
+    """The report is incomplete, because a stored object has a value that Usher cannot decode.
+
+    Remedy: Correct the field that the report names, or delete the object.
+    """
+    for each in forecast.state.unreadable:
+        if not each.namespace or forecast.state.is_reported(each.namespace):
+            yield _unreadable(each)
+
+
+def _unreadable(found: UnreadableObject) -> Occurrence:
+    message = f"cannot be read, so this report leaves it out: {found.error}"
+    return Occurrence(found.subject, message, "correct that field, or delete the object")
+
+
 def _unchecked_room(forecast: Forecast) -> Iterator[Occurrence]:
     if permission := forecast.state.room_doubt:
         yield Occurrence(ROOM, f"was not checked without the permission to {permission}", _ASK)
@@ -96,6 +113,9 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
     """
     state = forecast.state
     yield from _without(state.unchecked)
+    for found in state.unreadable:
+        if found.namespace and not state.is_reported(found.namespace):
+            yield _unreadable(found)
     yield from _unchecked_room(forecast)
     yield from _unchecked_replacements(forecast)
     if state.gate.probe is Probe.NOT_UNDERSTOOD:

@@ -12,7 +12,8 @@ from cli._forecast.objects.autoscalers import (
     NodePool,
     parse_node_groups,
 )
-from cluster._reads import if_permitted, list_decoded
+from cli._unreadable import list_readable
+from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CONFIG_MAPS, Resource
@@ -49,7 +50,7 @@ async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequen
     if not await cluster.serves(_NODE_POOLS):
         return None
     try:
-        return await if_permitted(list_decoded(cluster, _NODE_POOLS, NodePool), denials) or ()
+        return await if_permitted(list_readable(cluster, _NODE_POOLS, NodePool), denials) or ()
     except NotFound:
         return None
 
@@ -57,4 +58,4 @@ async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequen
 async def _list_statuses(cluster: Cluster) -> Sequence[_ConfigMap]:
     """cluster-autoscaler writes to its own namespace. The selector satisfies ``resourceNames``."""
     fields = f"metadata.name={_STATUS_NAME}"
-    return await list_decoded(cluster, CONFIG_MAPS, _ConfigMap, fields=fields)
+    return await list_readable(cluster, CONFIG_MAPS, _ConfigMap, fields=fields)

@@ -25,11 +25,12 @@ from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
 from cli._running_controller.search import search_leases
+from cli._unreadable import collect_unreadable, list_readable
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status.leadership import Leadership
 from cluster._hold.store import HOLDS
-from cluster._reads import if_permitted, list_decoded
+from cluster._reads import if_permitted
 from cluster._registration.client import RegistrationClient
 from cluster._registration.faults import find_faults
 from cluster._registration.probe import GateAnswer, Probe
@@ -56,6 +57,11 @@ class CheckClient(RegistrationClient):
 
     async def read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
         """Read ``namespace``, or all if it is empty. Raises ClusterFailure or InputError."""
+        with collect_unreadable() as unreadable:
+            state = await self._read_state(namespace, leases)
+        return replace(state, unreadable=tuple(dict.fromkeys(unreadable)))
+
+    async def _read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
         denials: list[Forbidden] = []
         minor: list[Forbidden] = []
 
@@ -71,7 +77,9 @@ class CheckClient(RegistrationClient):
             evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace, minor))
             is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
         leadership = await attempt(self._read_leadership(leases))
-        budgets = await attempt(list_decoded(self, DISRUPTION_BUDGETS, DisruptionBudget, namespace))
+        budgets = await attempt(
+            list_readable(self, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+        )
         policies = await list_policies(self, namespace, denials)
         context = PreflightContext(
             self.time.now(),
@@ -125,7 +133,7 @@ class CheckClient(RegistrationClient):
         state = await self._with_releases(state, denials)
         state = await self._with_replacements(state, denials)
         if any(map(deadline_failure_time, evictions)):
-            read = list_decoded(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
+            read = list_readable(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
         unreported = (each for each in denials if each.permission not in state.missing_permissions)
         state = replace(state, unchecked={each.permission: each.resource for each in unreported})
@@ -144,7 +152,7 @@ class CheckClient(RegistrationClient):
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
         if not has_release_in_progress(own):
             return state
-        read = list_decoded(self, ROLLOUTS, Rollout, state.namespace)
+        read = list_readable(self, ROLLOUTS, Rollout, state.namespace)
         try:
             rollouts = await if_permitted(read, denials)
         except NotFound:
@@ -168,14 +176,14 @@ class CheckClient(RegistrationClient):
         self, resource: Resource, model: type[_ModelT], namespace: str, denials: list[Forbidden]
     ) -> tuple[_ModelT, ...]:
         """List all namespaces if permitted: responders are shared among them."""
-        found = await if_permitted(list_decoded(self, resource, model), denials)
-        return await list_decoded(self, resource, model, namespace) if found is None else found
+        found = await if_permitted(list_readable(self, resource, model), denials)
+        return await list_readable(self, resource, model, namespace) if found is None else found
 
     async def _list_configurations(self) -> _Configurations:
         return {
             ConfigurationKey(resource, each.metadata.name): each.webhooks
             for resource in KINDS
-            for each in await list_decoded(self, resource, WebhookConfiguration)
+            for each in await list_readable(self, resource, WebhookConfiguration)
         }
 
     async def _read_leadership(self, leases: Sequence[Key]) -> Leadership:

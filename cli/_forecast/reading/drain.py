@@ -14,7 +14,8 @@ from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks
 from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
-from cluster._reads import get_or_none, if_permitted, list_decoded
+from cli._unreadable import list_readable
+from cluster._reads import get_or_none, if_permitted
 from cluster._registration.client import probe_gate
 from cluster._registration.probe import Probe
 from cluster._registration.webhooks import KINDS, WebhookConfiguration
@@ -66,7 +67,7 @@ async def _with_webhooks(
 ) -> ClusterState:
     """The validating webhooks are enough to tell which namespaces the gate covers."""
     found = {
-        kind: await if_permitted(list_decoded(cluster, kind, WebhookConfiguration), denials)
+        kind: await if_permitted(list_readable(cluster, kind, WebhookConfiguration), denials)
         for kind in KINDS
     }
     if found[VALIDATING_CONFIGURATIONS] is None:

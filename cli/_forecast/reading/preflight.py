@@ -14,10 +14,11 @@ from cli._forecast.preflight.closed_pdbs import with_all_pods
 from cli._forecast.preflight.predicted_protection import is_serving, keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from cli._forecast.preflight.workloads import WorkloadObjects, volumes_by_claim
+from cli._unreadable import list_readable, read_each
 from cli.drain.targets import list_pods
 from cluster._hold.store import HOLDS
-from cluster._reads import if_permitted, list_decoded
-from cluster.client import Cluster, Document
+from cluster._reads import if_permitted
+from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import (
@@ -37,7 +38,7 @@ from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
 from rules._drain.hold.record import EvictionHold
 from rules._drain.node import Node
 from rules._drain.warnings.empty_fields import StoredPolicy, read_stored_policy
-from rules.decode import DecodeError, decode_model
+from rules.decode import Encoded, decode_model
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy
 
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
@@ -75,27 +76,28 @@ async def list_policies(
 
     Invalid ones are included, because the gate applies their ``wait``.
     """
-    own = await if_permitted(_list(cluster, POLICIES, namespace, attempt), denials)
-    shared = await if_permitted(_list(cluster, CLUSTER_POLICIES, "", attempt), denials)
-    stored = _read_policies(ResponderPolicy, own or [])
-    stored += _read_policies(ClusterResponderPolicy, shared or [])
+
+    async def list_kind(
+        resource: Resource, model: type[AnyPolicy], scope: str
+    ) -> list[StoredPolicy]:
+        stored = await _list(cluster, resource, partial(read_stored_policy, model), scope, attempt)
+        return sorted(stored, key=lambda each: each.policy.metadata.name)
+
+    own = await if_permitted(list_kind(POLICIES, ResponderPolicy, namespace), denials)
+    shared = await if_permitted(list_kind(CLUSTER_POLICIES, ClusterResponderPolicy, ""), denials)
+    stored = (*(own or ()), *(shared or ()))
     return ListedPolicies(stored, is_complete=own is not None and shared is not None)
-
-
-def _read_policies(model: type[AnyPolicy], documents: list[Document]) -> tuple[StoredPolicy, ...]:
-    stored = []
-    for document in documents:
-        with suppress(DecodeError):
-            stored.append(read_stored_policy(model, document))
-    return tuple(sorted(stored, key=lambda each: each.policy.metadata.name))
 
 
 async def list_holds(
     cluster: Cluster, namespace: str, attempt: Attempt = once
 ) -> dict[str, EvictionHold]:
     """List the EvictionHolds of ``namespace``, or of all if it is empty, by pod UID."""
-    documents = await _list(cluster, HOLDS, namespace, attempt)
-    holds = (decode_hold(each, cluster.time.now()) for each in documents)
+
+    def read(document: Encoded) -> EvictionHold:
+        return decode_hold(document, cluster.time.now())
+
+    holds = await _list(cluster, HOLDS, read, namespace, attempt)
     return {each.spec.pod.uid: each for each in holds}
 
 
@@ -141,7 +143,7 @@ async def complete_context(
     wanted |= with_responders & {each.metadata.namespace for each in closed}
     if context.settings.is_paused:
         wanted = {pod.metadata.namespace for pod in pods}
-    siblings = [p for name in wanted for p in await list_decoded(cluster, PODS, DrainedPod, name)]
+    siblings = [p for name in wanted for p in await list_readable(cluster, PODS, DrainedPod, name)]
     unscheduled = await list_pods(cluster, [""], "", namespace) if closed else ()
     workloads = await _workloads_of(cluster, kept, denials)
     if not workloads.volumes and any(pod.claims for pod in last):
@@ -197,25 +199,29 @@ async def list_workloads(
     cluster: Cluster, namespace: str, denials: list[Forbidden]
 ) -> WorkloadObjects:
     """List the Deployments and the autoscalers of ``namespace``, or of all if it is empty."""
-    read_deployments = list_decoded(cluster, DEPLOYMENTS, DeploymentObject, namespace)
+    read_deployments = list_readable(cluster, DEPLOYMENTS, DeploymentObject, namespace)
     deployments = await if_permitted(read_deployments, denials)
-    read_autoscalers = list_decoded(cluster, AUTOSCALERS, AutoscalerObject, namespace)
+    read_autoscalers = list_readable(cluster, AUTOSCALERS, AutoscalerObject, namespace)
     return WorkloadObjects(deployments or (), await if_permitted(read_autoscalers, denials))
 
 
 async def list_volumes(
     cluster: Cluster, denials: list[Forbidden]
 ) -> dict[tuple[str, str], PersistentVolume]:
-    volumes = await if_permitted(list_decoded(cluster, _VOLUMES, PersistentVolume), denials)
+    volumes = await if_permitted(list_readable(cluster, _VOLUMES, PersistentVolume), denials)
     return volumes_by_claim(volumes or ())
 
 
 async def _list(
-    cluster: Cluster, resource: Resource, namespace: str, attempt: Attempt
-) -> list[Document]:
-    async def read() -> list[Document]:
-        return [item async for page in cluster.pages(resource, namespace) for item in page.items]
+    cluster: Cluster,
+    resource: Resource,
+    read: Callable[[Encoded], _T],
+    namespace: str,
+    attempt: Attempt,
+) -> list[_T]:
+    async def list_all() -> list[_T]:
+        return [each async for each in read_each(cluster, resource, read, namespace)]
 
     with suppress(NotFound):  # the CRD is not installed
-        return await attempt(read)
+        return await attempt(list_all)
     return []

@@ -4,8 +4,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, Final
 
+from cli._unreadable import list_readable
 from cluster._patch_limits import MissingPolicy, find_missing_policies
-from cluster._reads import if_permitted, list_decoded
+from cluster._reads import if_permitted
 from cluster._registration.client import RegistrationClient
 from cluster._registration.faults import Registration
 from cluster._registration.webhooks import ConfigurationKey, Webhook
@@ -37,7 +38,7 @@ async def read_registration(
     called = Registration(ours).called_services
     flags: list[tuple[str, str]] = []
     for namespace in sorted({own_namespace, *(each.namespace for each in called)} - {""}):
-        read = list_decoded(client, DEPLOYMENTS, _Deployment, namespace)
+        read = list_readable(client, DEPLOYMENTS, _Deployment, namespace)
         flags += _agent_flags(await if_permitted(read, denials) or ())
     managed = list(
         dict.fromkeys(

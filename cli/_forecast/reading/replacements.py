@@ -22,13 +22,14 @@ from cli._forecast.preflight.denials import (
 )
 from cli._forecast.preflight.templates import PodOwner, Templates, owner_resource
 from cli._forecast.state import GATE_WEBHOOKS
-from cluster._reads import if_permitted, list_decoded
+from cli._unreadable import list_readable, read_each
+from cluster._reads import if_permitted
 from cluster._registration.webhooks import Webhook, WebhookConfiguration
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import VALIDATING_CONFIGURATIONS, Resource
 from rules._admission.prediction import PodAdmission, read_pod_admission
-from rules.decode import decode
+from rules.decode import Encoded, decode
 from rules.policies import selector_matches
 
 _ANY_POD: Final = (Webhook(POD_WEBHOOK),)
@@ -45,7 +46,7 @@ async def with_denied_replacements(
     replaced = [pod for pod in pods if gets_replacement(pod)]
     if not replaced:
         return context
-    read = list_decoded(cluster, VALIDATING_CONFIGURATIONS, WebhookConfiguration)
+    read = list_readable(cluster, VALIDATING_CONFIGURATIONS, WebhookConfiguration)
     configurations = await if_permitted(read, denials)
     if configurations is None:
         unknown = find_candidates(replaced, Templates(), _ANY_POD, context)
@@ -93,11 +94,16 @@ async def read_templates(
     namespace = namespaces.pop() if len(namespaces) == 1 else ""
     uids = {pod.controller.uid for pod in pods if pod.controller}
 
-    async def list_owners(resource: Resource) -> list[PodOwner]:
+    def read_owner(document: Encoded) -> PodOwner | None:
         """Most ReplicaSets are a Deployment's history, and are not worth their memory."""
-        pages = cluster.encoded_pages(resource, namespace)
-        listed = (decode(PodOwner, item) async for page in pages for item in page.items)
-        return [each async for each in listed if each.spec.replicas or each.metadata.uid in uids]
+        owner = decode(PodOwner, document)
+        if not (owner.spec.replicas or owner.metadata.uid in uids):
+            return None
+        decode(DrainedPod, owner.spec.template)  # fail here, where the owner can be named
+        return owner
+
+    async def list_owners(resource: Resource) -> list[PodOwner]:
+        return [each async for each in read_each(cluster, resource, read_owner, namespace) if each]
 
     owners: list[PodOwner] = []
     for resource in dict.fromkeys(filter(None, map(owner_resource, pods))):

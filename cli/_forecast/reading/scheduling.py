@@ -9,7 +9,8 @@ from cli._forecast.objects.storage import CsiNode, Storage
 from cli._forecast.reading.replacements import read_templates
 from cli._forecast.scheduling.volumes import needed_drivers
 from cli._forecast.state import ClusterState
-from cluster._reads import if_permitted, list_decoded
+from cli._unreadable import list_readable, read_each
+from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import PODS, Resource
@@ -29,8 +30,7 @@ async def list_pods_with_gaps(
     """List all namespaces if permitted, because their pods share the nodes."""
 
     async def list_in(name: str) -> list[DrainedPod]:
-        pages = cluster.encoded_pages(PODS, name)
-        return [decode_pod(item) async for page in pages for item in page.items]
+        return [pod async for pod in read_each(cluster, PODS, decode_pod, name)]
 
     found = await if_permitted(list_in(""), denials)
     return await list_in(namespace) if found is None else found
@@ -44,10 +44,10 @@ async def with_templates_and_storage(
     pods = [pod for pod in own if pod.is_active and not pod.stays_on_node]
     storage = Storage(are_volumes_listed=all(e.resource != "persistentvolumes" for e in denials))
     if any(needed_drivers(pod, state) for pod in pods):
-        nodes = await if_permitted(list_decoded(cluster, _CSI_NODES, CsiNode), denials)
+        nodes = await if_permitted(list_readable(cluster, _CSI_NODES, CsiNode), denials)
         storage = storage._replace(drivers={n.metadata.name: n.drivers for n in nodes or ()})
     if any(pod.claims for pod in pods):
-        read = list_decoded(cluster, _CLAIMS, _Claim, state.namespace)
+        read = list_readable(cluster, _CLAIMS, _Claim, state.namespace)
         claims = (each.metadata for each in await if_permitted(read, denials) or ())
         deleted = frozenset((c.namespace, c.name) for c in claims if c.deletion_timestamp)
         storage = storage._replace(deleted_claims=deleted)

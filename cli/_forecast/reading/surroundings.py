@@ -15,8 +15,9 @@ from cli._forecast.reading.autoscalers import read_node_autoscalers
 from cli._forecast.reading.preflight import list_volumes, list_workloads
 from cli._forecast.reading.scheduling import with_templates_and_storage
 from cli._forecast.state import ClusterState
+from cli._unreadable import list_readable
 from cluster._hold.store import HOLDS
-from cluster._reads import if_permitted, list_decoded
+from cluster._reads import if_permitted
 from cluster._registration.client import SERVICES
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
@@ -53,7 +54,7 @@ async def _with_room(
     cluster: Cluster, state: ClusterState, denials: list[Forbidden]
 ) -> ClusterState:
     """Add what decides whether replacements can start, and whether a node ends its holds."""
-    nodes = await if_permitted(list_decoded(cluster, NODES, Node), denials)
+    nodes = await if_permitted(list_readable(cluster, NODES, Node), denials)
     if nodes is None:
         state, nodes = replace(state, room_doubt=denials[-1].permission), ()
     else:
@@ -82,7 +83,7 @@ async def _with_stateful_sets(
     has_unready = any(pod.is_unready for pod in stateful)
     if not (has_unready or (stateful and state.context.budgets)):
         return state
-    read = list_decoded(cluster, _STATEFUL_SETS, _StatefulSet, state.namespace)
+    read = list_readable(cluster, _STATEFUL_SETS, _StatefulSet, state.namespace)
     sets = {
         Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
         for each in await if_permitted(read, denials) or ()
@@ -109,7 +110,7 @@ async def _with_services(
     )
     if not (has_protection or may_block_itself):
         return state
-    read = list_decoded(cluster, SERVICES, Service, state.namespace)
+    read = list_readable(cluster, SERVICES, Service, state.namespace)
     return replace(state, services=await if_permitted(read, denials) or ())
 
 
@@ -117,7 +118,7 @@ async def with_quotas(
     cluster: Cluster, state: ClusterState, denials: list[Forbidden]
 ) -> ClusterState:
     """Add the ResourceQuotas, and whether they and the CRD admit EvictionHolds."""
-    read = list_decoded(cluster, QUOTAS, ResourceQuota, state.namespace)
+    read = list_readable(cluster, QUOTAS, ResourceQuota, state.namespace)
     state = replace(state, quotas=await if_permitted(read, denials) or ())
     return await _with_hold_storage(cluster, state)
 
@@ -134,7 +135,7 @@ async def _with_hold_storage(cluster: Cluster, state: ClusterState) -> ClusterSt
 
 async def _serves_holds(cluster: Cluster, namespace: str) -> bool:
     try:
-        await if_permitted(list_decoded(cluster, HOLDS, ApiType, namespace), [])
+        await if_permitted(list_readable(cluster, HOLDS, ApiType, namespace), [])
     except NotFound:
         return False
     return True

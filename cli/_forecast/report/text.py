@@ -26,7 +26,7 @@ from rules._text.times import format_duration
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
 _NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "gate-not-answering", "no-leader")
-_SKIPPED_CHECKS: Final = ("not-checked", "missing-permission")
+_SKIPPED_CHECKS: Final = ("not-checked", "missing-permission", "unreadable-object")
 _OUTAGE_REMEDIES: Final = {
     OutageRemedy.POLICY: "a keepAvailable policy with surge would save",
     OutageRemedy.REPLICA: "a second ready replica would save",

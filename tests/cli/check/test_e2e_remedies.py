@@ -675,6 +675,7 @@ def test_every_problem_that_check_can_report_has_a_test_of_its_remedy():
     elsewhere |= {"no-remaining-node", "no-room", "stuck-pod", "node-not-ready"}  # in own tests
     covered = {case.problem for case in CASES}.union(*INSTALLATION, {"excluded-namespace"})
     elsewhere |= {"upstream-skips-wait", "upstream-ignores-deadline"}  # tests/upstream
+    elsewhere |= {"unreadable-object"}  # tests/tenant_sweep
     elsewhere |= {"misplaced-responders"}  # it needs the native API
     without_remedy = {"ended-pod", "mirror-pod", "grouped-pod"}
     problems = {name for name, finding in FINDINGS.items() if not finding.is_note}
