@@ -3,7 +3,7 @@
 import asyncio
 import json
 import signal
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -14,6 +14,7 @@ from typing import Any, Final, TypeAlias
 import structlog
 
 from cluster import _upstream
+from cluster._containment import FailureLog, restart_on_error
 from cluster._own_objects import COMMON_LABELS_ANNOTATION, OwnObjectsClient
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
@@ -28,6 +29,7 @@ from cluster.store import Change
 from cluster.work_queue import WorkQueue
 from controller._failure_reports import FailureReporter
 from controller._patch_limits import PatchLimitMonitor
+from controller._selected_labels import SelectedLabels
 from controller._upstream_probe import UpstreamProbe
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import (
@@ -102,6 +104,7 @@ class Controller:
         self._cluster = cluster
         self._settings = settings
         self._metrics = metrics
+        self._errors = FailureLog()
         self._is_active = False
         """Whether this replica leads, is not paused and has current caches."""
         self._paused_work: set[str] = set()
@@ -159,6 +162,8 @@ class Controller:
             uncached=UncachedCheck(cluster, caches, updaters[EVICTION_REQUESTS.name]),
         )
         self._policies, self._holds = core.policies, core.waits.holds
+        pods = next(each for each in self._own_informers if each.resource == PODS)
+        self._labels = SelectedLabels(cluster, pods, self._policies, caches.budgets)
         self._reconciler = Reconciler(
             caches,
             writer,
@@ -176,7 +181,10 @@ class Controller:
         for add_on in self._add_ons:
             self._informers += add_on.informers
             handlers |= add_on.handlers
-        self._loop = WorkerLoop(self._queue, handlers, metrics, failures.note_result)
+        handlers = {work: partial(self._handle, each) for work, each in handlers.items()}
+        self._loop = WorkerLoop(
+            self._queue, handlers, metrics, partial(self._note_result, failures)
+        )
         self._register_metrics(caches)
 
     def _create_informers(self, caches: InformerCaches) -> list[AnyInformer]:
@@ -238,7 +246,10 @@ class Controller:
             _upstream.LEASE_KEY: self._stand_down.state.value,
         }
         for add_on in self._add_ons:
-            annotations |= add_on.lease_annotations()
+            try:
+                annotations |= add_on.lease_annotations()
+            except Exception as error:  # noqa: BLE001 - the Lease must be renewed regardless
+                self._errors.report(f"save the state of {type(add_on).__name__}", error)
         return annotations
 
     def _register_metrics(self, caches: InformerCaches) -> None:
@@ -292,15 +303,17 @@ class Controller:
                 for informer in (*self._informers, self._pdbs, self._holds.informer):
                     group.create_task(informer.run())
                 group.create_task(self._policies.run())
-                group.create_task(self._recorder.run())
+                group.create_task(restart_on_error(self._labels.run))
+                group.create_task(restart_on_error(self._recorder.run))
                 if name := self._settings.chart_fullname:
                     monitor = PatchLimitMonitor(self._cluster, name, self._metrics.registry)
-                    group.create_task(monitor.run())
+                    group.create_task(restart_on_error(monitor.run))
                 # A candidate has full caches, so that it can start as soon as it is elected.
                 for informer in self._own_informers:
                     await informer.synced.wait()
                 await self._stand_down.check()
-                group.create_task(self._stand_down.run(ended=self._enqueue_all))
+                stand_down = partial(self._stand_down.run, ended=self._enqueue_all)
+                group.create_task(restart_on_error(stand_down))
                 group.create_task(self._lifecycle.run())
         finally:
             await self._lifecycle.release()
@@ -325,7 +338,7 @@ class Controller:
             self._enqueue_all()
             async with asyncio.TaskGroup() as group:
                 for add_on in self._add_ons:
-                    group.create_task(add_on.run())
+                    group.create_task(restart_on_error(add_on.run))
                 group.create_task(self._loop.run(self._settings.workers))
         finally:
             self._is_active = False
@@ -339,11 +352,24 @@ class Controller:
         try:
             async with asyncio.TaskGroup() as group:
                 for add_on in self._add_ons:
-                    group.create_task(add_on.run_while_paused())
+                    group.create_task(restart_on_error(add_on.run_while_paused))
                 group.create_task(self._loop.run(self._settings.workers))
         finally:
             self._paused_work = set()
             self._queue.clear()
+
+    async def _handle(self, handler: Handler, item: WorkItem) -> timedelta | None:
+        if isinstance(self._leader, ControllerElector):
+            await self._leader.renewals.give_way()
+        return await handler(item)
+
+    def _note_result(
+        self, reporter: FailureReporter, item: WorkItem, failure: ClusterFailure | None
+    ) -> None:
+        try:
+            reporter.note_result(item, failure)
+        except Exception as error:  # noqa: BLE001 - the worker must go on
+            self._errors.report("report a failure", error, item.key)
 
     async def _reconcile(self, item: WorkItem) -> timedelta | None:
         if self._stand_down.is_in_effect or item.key == self._probe.key:
@@ -366,19 +392,18 @@ class Controller:
     # --- informer events ------------------------------------------------------------------------
 
     def _decode_pod(self, document: Encoded) -> PodCacheEntry:
-        pod = read_pod(document, self._settings.mode)
+        pod = read_pod(document, self._settings.mode, self._labels.keys_in)
         for add_on in self._add_ons:
             pod = add_on.extend_cached_pod(pod, document)
         return pod
 
     def _on_pod_event(self, document: Encoded) -> None:
-        for add_on in self._add_ons:
-            add_on.on_pod_event(document)
+        _call_all([add_on.on_pod_event for add_on in self._add_ons], document)
 
     def _pod_changed(self, change: Change[PodCacheEntry]) -> None:
+        self._labels.pod_changed(change)
         self._enqueue_items(self._router.route_pod(change))
-        for add_on in self._add_ons:
-            add_on.pod_changed(change)
+        _call_all([add_on.pod_changed for add_on in self._add_ons], change)
 
     def _eviction_changed(self, change: Change[Eviction]) -> None:
         old, new = (entry.value if entry else None for entry in change)
@@ -386,29 +411,31 @@ class Controller:
             self._reconciler.forget(old)
             self._evictor.forget(old.metadata.uid)
         self._enqueue_items(self._router.route_eviction(change))
-        for add_on in self._add_ons:
-            add_on.eviction_changed(change)
+        _call_all([add_on.eviction_changed for add_on in self._add_ons], change)
 
     def _request_changed(self, change: Change[EvictionRequest]) -> None:
         if any(entry and entry.key == self._probe.key for entry in change):
             self._stand_down.on_probe_event()
         self._enqueue_items(self._router.route_request(change))
-        for add_on in self._add_ons:
-            add_on.request_changed(change)
+        _call_all([add_on.request_changed for add_on in self._add_ons], change)
 
     def _pdb_changed(self, change: Change[DisruptionBudget]) -> None:
+        self._labels.selectors_changed()
         self._enqueue_items(self._router.route_pdb(change))
-        for add_on in self._add_ons:
-            add_on.pdb_changed(change)
+        _call_all([add_on.pdb_changed for add_on in self._add_ons], change)
 
     def _enqueue_all(self) -> None:
         self._enqueue_items(self._router.all_items())
 
     def _enqueue_items(self, items: Iterable[WorkItem]) -> None:
         """Add ``items`` to the work queue. A standby does not even iterate over them."""
-        if self._is_active:
+        if not self._is_active:
+            return
+        try:
             for item in items:
                 self._queue.add(item)
+        except Exception as error:  # noqa: BLE001 - the add-ons and the workers must go on
+            self._errors.report("find the work for a change", error)
 
     def _enqueue(self, item: WorkItem, delay: float) -> None:
         if self._is_active or item.work in self._paused_work:
@@ -435,6 +462,18 @@ class Controller:
     def _stale_cache_reason(self) -> str | None:
         """Return why the pod, Eviction or EvictionRequest cache may be stale, or None."""
         return next(filter(None, (informer.stale_reason for informer in self._own_informers)), None)
+
+
+def _call_all(hooks: Iterable[Callable[[Any], None]], argument: object) -> None:
+    """Call every add-on's hook, and only then raise an error, for the informer to log."""
+    failure = None
+    for hook in hooks:
+        try:
+            hook(argument)
+        except Exception as error:  # noqa: BLE001 - raised below
+            failure = error
+    if failure is not None:
+        raise failure
 
 
 async def _prepare_add_on(add_on: AddOn) -> None:

@@ -8,6 +8,7 @@ from cachetools import TTLCache
 
 from cluster.key import Key
 from cluster.store import Entry, Store
+from controller.eviction._pod_labels import TEMPLATE_LABELS
 from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.workload_protection import counts_as_replica
 from rules.api import TERMINAL_PHASES
@@ -19,9 +20,6 @@ _RECREATION_SECONDS: Final = 5.0
 _ROLLOUT_STEP_SECONDS: Final = 30.0
 """How long a rollout's controller may take to delete an old pod after a new one became ready."""
 _MAX_CHANGED_WORKLOADS: Final = 10_000
-_TEMPLATE_LABELS: Final = frozenset(
-    {"pod-template-hash", "rollouts-pod-template-hash", "controller-revision-hash"}
-)
 
 
 def workload_key(pod: CachedPod) -> Key:
@@ -30,7 +28,7 @@ def workload_key(pod: CachedPod) -> Key:
 
 def template_of(pod: CachedPod) -> str:
     """Return the revision of its workload's pod template that the pod was created from."""
-    return next((value for label, value in pod.value.labels if label in _TEMPLATE_LABELS), "")
+    return next((value for label, value in pod.value.labels if label in TEMPLATE_LABELS), "")
 
 
 def is_replica(pod: CachedPod) -> bool:
