@@ -3,14 +3,19 @@
 import re
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
+from datetime import datetime
+from functools import cache
 from typing import Final, Generic, TypeVar
 
 from cli._forecast.objects.pdb_index import pdb_index
 from cli._forecast.objects.pods import DrainedPod
 from cli.plan.as_json import PlanInput, PodsAndPdbs
 from cluster.key import Key
+from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
+from rules._lifecycle.request_metadata import wants_eviction
+from rules._text.times import ZERO
 from rules.api import Eviction, EvictionRequest, PodReference
 
 _NAME_PREFIX: Final = 200
@@ -27,19 +32,27 @@ class DumpIndex:
         self._pods = _ObjectIndex(snapshot.pods)
         self._evictions = _ObjectIndex(snapshot.evictions)
         self._requests = _ObjectIndex(snapshot.eviction_requests)
+        self._first_requests = cache(self._find_first_requests)
         self._pdbs = pdb_index(budgets.pod_disruption_budgets) if budgets else None
         self._budget_pods = _ObjectIndex(budgets.pods if budgets else ())
 
     def plan_input_for(self, sync: str, key: Key) -> PlanInput:
         namespace, own = key.namespace, ("name", key.name)
         index = self._requests if sync == ReconcileKind.REQUEST else self._evictions
-        pod = index.find_objects(namespace, own)[0].spec.target.pod or PodReference()
+        about = index.find_objects(namespace, own)[0]
+        pod = about.spec.target.pod or PodReference()
         by_name, by_target = ("name", pod.name), ("target", pod.name, pod.uid)
         by_prefix = ("prefix", pod.name[:_NAME_PREFIX])
+        if sync == ReconcileKind.REQUEST:  # otherwise each request would scan all the others
+            requests = self._first_requests(namespace, by_target)
+            if not any(each is about for each in requests):
+                requests = (*self._requests.find_objects(namespace, own), *requests)
+        else:
+            requests = self._requests.find_objects(namespace, own, by_target)
         snapshot = Snapshot(
             pods=self._pods.find_objects(namespace, by_name, ("uid", pod.uid)),
             evictions=self._evictions.find_objects(namespace, own, by_target, by_prefix),
-            eviction_requests=self._requests.find_objects(namespace, own, by_target),
+            eviction_requests=requests,
         )
         if self._pdbs is None:
             return PlanInput(sync, key, snapshot)
@@ -50,6 +63,17 @@ class DumpIndex:
             for pdb in self._pdbs.candidates(namespace, each.metadata.labels)
         }
         return PlanInput(sync, key, snapshot, PodsAndPdbs(pods, tuple(pdbs.values())))
+
+    def _find_first_requests(self, namespace: str, target: Hashable) -> tuple[EvictionRequest, ...]:
+        """Return as many of a pod's requests as the controller reads, the active ones first."""
+        requests = self._requests.find_objects(namespace, target)
+        if len(requests) <= MAX_REQUESTS:
+            return requests
+        return tuple(sorted(requests, key=_active_and_oldest_first)[:MAX_REQUESTS])
+
+
+def _active_and_oldest_first(request: EvictionRequest) -> tuple[bool, datetime]:
+    return not wants_eviction(request), request.metadata.creation_timestamp or ZERO
 
 
 class _ObjectIndex(Generic[_ObjectT]):

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
+from cli.plan.index import DumpIndex
 from cluster.key import Key
 from cluster.store import Change, build_cache_entry
 from cluster.work_queue import WorkQueue
@@ -25,6 +26,7 @@ from controller.eviction.planning.owners import (
     cap_owner_references,
     cap_owner_references_in_plan,
 )
+from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
 from rules import api
@@ -86,6 +88,19 @@ def test_snapshot_holds_a_bounded_number_of_requests() -> None:
         assert len(seen) <= MAX_REQUESTS + 1
         assert seen[0].metadata.name == wanting["metadata"]["name"]
         assert name in [each.metadata.name for each in seen]
+
+
+def test_usher_plan_reads_as_few_requests_as_the_controller() -> None:
+    documents = [*(request(number, "Withdrawn") for number in range(300)), request(300)]
+    index = DumpIndex(Snapshot(eviction_requests=tuple(map(read_request, documents))), None)
+    for document in (documents[0], documents[299]):
+        key = Key(NAMESPACE, document["metadata"]["name"])
+        seen = index.plan_input_for(ReconcileKind.REQUEST, key).snapshot
+        assert set(names_in(seen)) == set(names_in(snapshot_of(view_of(documents), key.name)))
+
+
+def names_in(snapshot: Snapshot) -> list[str]:
+    return [each.metadata.name for each in snapshot.eviction_requests]
 
 
 def test_new_eviction_has_a_bounded_number_of_owners() -> None:
