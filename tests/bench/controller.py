@@ -75,6 +75,7 @@ def main() -> None:
         console.print(f"{what}: {_module_output('tests.controller.memory', *flags)}")
     console.print("peak memory with a keepAvailable policy, while no drain runs:")
     console.print(_module_output("tests.bench.idle_policy"))
+    console.print(_module_output("tests.bench.finished_surges"))
     console.print("what one tenant waits for another one:")
     console.print(_module_output("tests.bench.neighbours"))
     console.print(f"written to {OUTPUT}")

@@ -305,7 +305,7 @@ or increase({{ $counter }}[{{ $range }}])
   summary: An Eviction in namespace {{ "{{" }} $labels.target_namespace }} is overdue ({{ "{{" }} $labels.reason }}).
   description: Run usher status -n {{ "{{" }} $labels.target_namespace }} to see the cause.
 - alert: UsherObjectsPileUp
-  # The default memory limit of 256Mi is tested with 20,000 of these objects and 20,000 pods.
+  # With 30,000 pods, the leader needs 185 MiB of its default 256Mi for twice as many objects.
   expr: sum(max by (resource) (usher_controller_stored_objects{ {{- $own }},resource=~"evictions|evictionrequests"}))
   above: {{ max 20000 (div (mul 20000 (int64 $memoryLimit)) 268435456) }}
   for: 15m
