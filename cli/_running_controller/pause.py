@@ -51,10 +51,10 @@ async def pause_controllers(
 
     Raises ClusterFailure, and InputError for a named Lease that is left over.
     """
-    writes = []
+    writes, leaders = [], found.leaders
     for before in leases_to_change(found):
-        if found.leaders and not before.leader:
-            running = lease_name(found.leaders[0].lease)
+        if leaders and not before.leader:
+            running = lease_name(leaders[0].lease)
             raise InputError(
                 f"nothing was paused: no controller holds the Lease {lease_name(before.lease)}, "
                 f"but one holds {running}; pause it with --lease {running}"
