@@ -22,10 +22,10 @@ endif
 .PHONY: playground test-all test-core test-extended test-nodes test-autoscalers binaries
 .PHONY: test-kubernetes-1-38 test-database test-extended-chart test-extended-drains test-extended-api
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
-.PHONY: slow-tests test-models test-sweep hold-models test-lowest
+.PHONY: slow-tests test-models test-sweep test-tenant-sweep hold-models test-lowest
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
-	bench-check bench-footprint bench-outage \
+	bench-check bench-crowded-pod bench-footprint bench-outage \
 	controlplane rule docs chart kustomize \
 	site image krew sbom release lock clean
 
@@ -138,19 +138,23 @@ test-offline: site fuzz slow-tests ## Slow unit tests, fuzzing and the site
 
 HOLD_MODELS := tests/gate/test_hold_model.py
 SWEEP := tests/sweep
+TENANT_SWEEP := tests/tenant_sweep
 
-# The sweep and the hold models repeat a trial exactly only with the same hash seed.
-test-models: test-sweep hold-models ## The failure sweep and the hold models
+# The sweeps and the hold models repeat a trial exactly only with the same hash seed.
+test-models: test-tenant-sweep test-sweep hold-models ## The two sweeps and the hold models
 
 test-sweep: setup ## Replay short scenes while each kind of API request fails
 	PYTHONHASHSEED=0 $(BIN)/pytest $(SWEEP)
+
+test-tenant-sweep: setup ## Store odd, large and many objects, and check on another namespace
+	PYTHONHASHSEED=0 $(BIN)/pytest -m "not e2e" $(TENANT_SWEEP)
 
 hold-models: setup ## Random drains, compared with models of a hold
 	PYTHONHASHSEED=0 $(BIN)/pytest $(HOLD_MODELS)
 
 slow-tests: setup ## The slow tests that need no cluster
 	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
-		--ignore $(SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
+		--ignore $(SWEEP) --ignore $(TENANT_SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
 
 test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
 
@@ -228,7 +232,7 @@ soak: setup ## Random schedules of failures and holds, and GitOps repositories (
 	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SOAK_TIMEOUT) $(SWEEP)
 	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) tests/cli/gitops/test_generated_repositories.py
 
-bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check ## Run all benchmarks
+bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check bench-crowded-pod ## Run all benchmarks
 
 bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
@@ -265,6 +269,9 @@ bench-cli: setup ## The run time of CLI commands
 
 bench-check: setup ## The time and API calls of usher check for ten times the pods
 	$(BIN)/python -m tests.bench.check
+
+bench-crowded-pod: setup ## The CPU time for ten times the requests, Evictions or policies of one pod
+	$(BIN)/python -m tests.bench.crowded_pod
 
 bench-footprint: setup ## Idle memory and CPU per pod on real kubelets; not part of bench
 	$(ON_NODES) $(BIN)/python -m tests.bench.footprint

@@ -7,7 +7,8 @@ deterministic.
 import asyncio
 import selectors
 import sys
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Iterator
+from contextlib import contextmanager
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
@@ -50,12 +51,19 @@ def patch_sleep(monkeypatch, module, sleep):
     monkeypatch.setattr(module, "asyncio", SimpleNamespace(**{**vars(asyncio), "sleep": sleep}))
 
 
-def run(work: Coroutine[Any, Any, ResultT], *packages: str) -> ResultT:
-    """Return the result of ``work``. Modules in ``packages`` use the loop's monotonic clock."""
+@contextmanager
+def running(*packages: str) -> Iterator[asyncio.Runner]:
+    """Yield the runner of a new loop. Modules in ``packages`` use the loop's monotonic clock."""
     loop = VirtualLoop()
     with pytest.MonkeyPatch.context() as patch, asyncio.Runner(loop_factory=lambda: loop) as runner:
         for name, module in list(sys.modules.items()):
             if name.partition(".")[0] in packages:
                 for clock in vars(module).keys() & {"monotonic", "perf_counter"}:
                     patch.setattr(module, clock, loop.time)
+        yield runner
+
+
+def run(work: Coroutine[Any, Any, ResultT], *packages: str) -> ResultT:
+    """Return the result of ``work``, with ``packages`` as for :func:`running`."""
+    with running(*packages) as runner:
         return runner.run(work)

@@ -1,0 +1,1 @@
+"""The tenant sweep: whatever one tenant stores, Usher keeps working for the others."""
