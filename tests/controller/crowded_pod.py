@@ -8,7 +8,6 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from cluster._hold.store import HOLDS
 from cluster.client import Page, WatchEvent
 from cluster.event import EventLevel
 from cluster.failures import NotFound
@@ -79,7 +78,7 @@ def _encoded(document, version):
 
 
 class CrowdedCluster:
-    """A held pod with the given requests and Evictions. It stores only the pod's EvictionHold."""
+    """A held pod with the given requests and Evictions. Patches change nothing."""
 
     clock_ahead = timedelta()
     time = SimpleNamespace(now=lambda: START, is_known=True, is_settled=True, jumps=0)
@@ -119,17 +118,18 @@ class CrowdedCluster:
         return found
 
     async def apply(self, resource, key, document, **_):
-        return self._by_name.get((resource, key.name), document)
+        stored = self._by_name.get((resource, key.name))
+        return stored or await self.create(resource, key.namespace, document)
 
     async def merge(self, resource, key, patch):
         self.patches.append((key.name, patch))
         return await self.get(resource, key)
 
     async def create(self, resource, _namespace, document):
-        assert resource == HOLDS
         self._version += 1
-        metadata = document["metadata"] | {"uid": "hold", "resourceVersion": str(self._version)}
-        stored = self._by_name[HOLDS, metadata["name"]] = document | {"metadata": metadata}
+        metadata = document["metadata"] | {"uid": resource.name, "creationTimestamp": _NOW}
+        metadata |= {"generation": 1, "resourceVersion": str(self._version)}
+        stored = self._by_name[resource, metadata["name"]] = document | {"metadata": metadata}
         return stored
 
     async def replace(self, resource, key, document):

@@ -36,7 +36,9 @@ def test_no_limit_is_shown_if_the_search_for_it_is_cut_short():
 
 
 def test_surge_shows_no_limit_if_the_search_for_it_is_cut_short():
-    decision = WaitDecision("", surge_until=at(5), is_end_unknown=True)
+    decision = WaitDecision("", surge_until=at(5))
+    assert decision.surge_limit_text == "; waiting until 2026-07-01T12:05:00Z at most"
+    decision = decision._replace(is_end_unknown=True)
     assert (decision.surge_limit_text, decision.recorded_limit) == ("", None)
 
 
