@@ -31,6 +31,7 @@ from usher_responder.protocol import (
     format_time,
     parse_time,
     progress_entry,
+    superseded_uids,
 )
 from usher_responder.testing import FakeEvictions
 
@@ -263,6 +264,15 @@ async def test_ended_evictions_leave_no_turn_and_evicted_pods_leave_nothing():
         assert [each for each in turns if each._evictions is evictions] == []
         assert list(runner._jobs) == [withdrawn.document["metadata"]["uid"]]
     assert journal == ["start stays", "start goes", "undo stays"]
+
+
+def test_only_a_finished_turn_supersedes_the_pods_earlier_evictions():
+    evictions = FakeEvictions(lambda: datetime(2026, 7, 1, tzinfo=UTC))
+    first, second, active = (evictions.add(idle, uid="same") for _ in range(3))
+    evictions.withdraw(first)
+    evictions.withdraw(second)
+    documents = [each.document for each in (first, second, active)]
+    assert superseded_uids(documents, NAME) == {first.document["metadata"]["uid"]}
 
 
 async def test_pages_shrink_for_large_evictions_and_grow_again(server, monkeypatch):

@@ -9,6 +9,7 @@ from datetime import datetime
 from operator import attrgetter
 from typing import NamedTuple
 
+from usher_responder._succession import Attempt, superseded_attempts
 from usher_responder.protocol import (
     Document,
     Pod,
@@ -100,11 +101,12 @@ def oldest_first(summaries: Iterable[Summary | Unreadable]) -> list[Summary]:
 
 def find_superseded(ordered: list[Summary]) -> set[str]:
     """Return the UIDs of Evictions whose undo hooks must not run because of a later Eviction."""
-    superseded: set[str] = set()
-    pods: set[Pod] = set()
-    for each in reversed(ordered):
-        if each.pod in pods:
-            superseded.add(each.uid)
-        if each.state in (State.OVER, State.CANCELED) or each.is_evicted:
-            pods.add(each.pod)
-    return superseded
+    return superseded_attempts(
+        Attempt(
+            each.uid,
+            each.pod,
+            is_turn_finished=each.state in (State.OVER, State.CANCELED),
+            is_evicted=each.is_evicted,
+        )
+        for each in reversed(ordered)
+    )

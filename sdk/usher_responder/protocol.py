@@ -9,6 +9,8 @@ from datetime import MAXYEAR, MINYEAR, UTC, datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple, TypeAlias
 
+from usher_responder._succession import Attempt, superseded_attempts
+
 Document: TypeAlias = dict[str, Any]
 """A Kubernetes object decoded from JSON."""
 
@@ -113,10 +115,15 @@ def superseded_uids(evictions: list[Document], responder: str) -> set[str]:
 
     A later Eviction has evicted the same pod, or the responder has finished a later turn for it.
     """
-    from usher_responder import _summary  # noqa: PLC0415 - it imports this module
-
-    summaries = (_summary.summarize(each, responder) for each in evictions)
-    return _summary.find_superseded(_summary.oldest_first(summaries))
+    return superseded_attempts(
+        Attempt(
+            each["metadata"]["uid"],
+            pod_of(each),
+            is_turn_finished=state_of(each, responder) in (State.OVER, State.CANCELED),
+            is_evicted=has_condition(each, "TargetEvicted"),
+        )
+        for each in sorted(evictions, key=creation_order)[::-1]
+    )
 
 
 def responder_status(eviction: Document, responder: str) -> Document:
