@@ -140,6 +140,7 @@ async def test_abandoned_drain_that_resumes_after_an_upgrade_keeps_its_time_limi
         assert f"waiting until {drain.recorded['limitTime']} at most" in await drain.call()
 
 
+@pytest.mark.slow
 @in_virtual_time
 async def test_pod_with_a_failing_http_probe_is_admitted_at_its_stored_time_limit_after_an_upgrade(
     snapshot,

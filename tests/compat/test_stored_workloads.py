@@ -136,6 +136,7 @@ async def test_pod_keeps_its_turn_after_an_upgrade_and_the_other_replica_stays_h
         await drain.expect_held([second], drain.now + timedelta(minutes=2))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", ["surged", "autoscaled", "web"])
 @every_format
 @in_virtual_time

@@ -130,6 +130,7 @@ def _download_in_child(package: Package) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.slow
 def test_failure_is_shared_within_a_run_but_not_with_the_next(package, monkeypatch):
     with monkeypatch.context() as offline:
         offline.setattr(network, "_proxies", {"http_proxy": f"http://{HOST}:{free_port()}"})

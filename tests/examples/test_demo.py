@@ -59,6 +59,7 @@ def _serving(default_port: int, **variables: str) -> Iterator[str]:
             process.terminate()
 
 
+@pytest.mark.slow
 def test_free_default_ports_are_kept() -> None:
     port, health_port = free_port(), free_port()
     with _serving(port, USHER_HEALTH_PORT=str(health_port)) as output:
@@ -105,6 +106,7 @@ def test_port_that_is_busy_on_another_address_of_localhost_is_not_chosen(monkeyp
         assert demo._choose_port(port) != port
 
 
+@pytest.mark.slow
 def test_port_that_is_taken_during_the_start_is_replaced(monkeypatch, tmp_path) -> None:
     port, spawn = free_port(), demo._spawn
 

@@ -17,7 +17,7 @@ from tools.binaries import binary_path
 from tools.controlplane.process import ending_with_parent
 from tools.playground.platforms import CLUSTER_BINARIES
 
-pytestmark = [pytest.mark.e2e, pytest.mark.core]
+pytestmark = pytest.mark.e2e
 
 _COMPLETE = "--for=condition=Complete --timeout=2m"
 

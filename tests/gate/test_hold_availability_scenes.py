@@ -16,6 +16,8 @@ from tests.gate.model.availability_schedules import (
     WorkloadSpec,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def test_last_ready_of_two_replicas_is_evicted_after_a_held_job_despite_its_own_time_limit():
     after = drain(WorkloadSpec("db", "StatefulSet", (NODE,) * 2, at_most=40, is_tied=True), JOB)

@@ -19,6 +19,8 @@ from tests.gate.model.availability_schedules import (
     WorkloadSpec,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def stall(resource, process=CONTROLLER, start=-5):
     return Lag(process, resource, BEGIN + start, BEGIN + 140)

@@ -13,6 +13,8 @@ import pytest
 from rules._lifecycle.request_metadata import QUEUED_ANNOTATION
 from tests.gate.model.responder_model import DRAIN_SECONDS, WATCH_DELAY, play
 
+pytestmark = pytest.mark.slow
+
 SEEDS = int(os.environ.get("USHER_TEST_GATE_SEEDS", "9"))
 
 

@@ -9,6 +9,8 @@ import pytest
 from tests.plugins.skip_summary import summary
 from tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = """
 [pytest]
 testpaths = suite
@@ -174,7 +176,6 @@ def test_tests_do_not_see_the_settings_of_the_shell(run_pytest):
     assert " 1 passed in " in run_pytest(ENVIRONMENT, KUBECONFIG="production", **shell, **kept)
 
 
-@pytest.mark.slow
 def test_summary_counts_the_skips_of_several_runs(run_pytest, tmp_path):
     skips = tmp_path / "build/skips"
     run_pytest(SKIPPING, f"--skips={skips}", "-k", "passes")

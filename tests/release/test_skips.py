@@ -110,6 +110,7 @@ def test_every_unlisted_skip_fails_and_names_the_remedy(run_pytest, processes):
     assert "test_unlisted_module.py was skipped in CI: could not import" in done.stdout
 
 
+@pytest.mark.slow
 def test_skips_pass_outside_ci(run_pytest):
     done = run_pytest(ci="")
     assert done.returncode == pytest.ExitCode.OK, done.stdout + done.stderr

@@ -12,6 +12,7 @@ from tests.fakes.surge_deployment import World
 from tests.surge.planner_scenes import break_pod, converge, surging
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(200))
 def test_overlapping_drains_finish_without_losing_availability(seed):
     chance = random.Random(seed)

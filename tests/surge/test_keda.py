@@ -47,6 +47,7 @@ def pod_names(world):
     return [pod["metadata"]["name"] for pod in world.pods("web")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_withdrawn", [False, True], ids=["finished", "withdrawn"])
 @pytest.mark.parametrize("is_made", [False, True], ids=["before", "after"])
 @pytest.mark.parametrize("number", range(1, WRITES + 2))

@@ -173,6 +173,7 @@ def test_surge_is_repeated_if_the_scale_down_removes_another_pod() -> None:
     assert (world.replicas, world.surge, len(world.pods)) == (2, None, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(300))
 def test_users_replica_count_is_restored_after_random_events(seed: int) -> None:
     chance = random.Random(seed)
@@ -231,6 +232,7 @@ def test_available_pods_never_fall_below_the_users_replica_count(seed: int) -> N
     assert world.least_available == number
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(300))
 def test_pod_whose_eviction_is_withdrawn_is_never_deleted(seed: int) -> None:
     """This holds even if the ReplicaSet deletes the oldest pods first, as it does here."""

@@ -99,6 +99,7 @@ def test_canceled_surge_keeps_the_old_pod_if_the_replacement_is_held_after_the_s
     assert (set(world.pods), world.surge) == ({"web-1"}, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(200))
 def test_no_scale_down_deletes_a_held_pod_or_violates_the_pdb(seed):
     chance = random.Random(seed)

@@ -109,6 +109,7 @@ def test_surge_keeps_its_starting_replacement_while_a_policy_or_pdb_blocks_the_p
     assert (set(world.pods), world.surge) == ({"web-2", "web-3"}, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(200))
 def test_surges_with_random_failures_all_end_and_leave_nothing_behind(seed):
     chance = random.Random(seed)

@@ -58,6 +58,7 @@ def unchecked(usher, *arguments):
     return places
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(COUNT))
 def test_invalid_value_in_any_wrapper_fails_with_the_flag_and_its_file_is_named(usher, seed):
     name = plant(seed, is_valid=False)
@@ -67,6 +68,7 @@ def test_invalid_value_in_any_wrapper_fails_with_the_flag_and_its_file_is_named(
     assert name in usher("validate", ".").stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(COUNT))
 def test_valid_value_in_any_wrapper_passes_without_the_flag(usher, seed):
     name = plant(seed, is_valid=True)
