@@ -27,6 +27,9 @@ ALLOWED_SKIPS: Final = {
     "compat/test_e2e_exit_codes.py::test_only_the_listed_exit_codes_differ_on_a_cluster": (
         "It runs earlier releases too."
     ),
+    "compat/test_recorder.py::test_recorded_release_is_not_overwritten": (
+        "It needs the commit of an earlier release too."
+    ),
 }
 """The tests that may skip in CI, and why. Any other skip is a failure."""
 

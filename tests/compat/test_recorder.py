@@ -20,6 +20,7 @@ def record(commit, *flags):
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.slow
 def test_recorded_release_is_not_overwritten():
     done = record(LAST)
     assert done.returncode == 2

@@ -36,10 +36,18 @@ def pytest_timeout_set_timer(item: pytest.Item, settings: Any):
     return is_set
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_exception_interact(node: pytest.Item | pytest.Collector):
-    """Start the timer again for the teardown. pytest-timeout stops it when a test fails."""
-    results = yield
-    if _SETTINGS in node.stash:
-        node.config.hook.pytest_timeout_set_timer(item=node, settings=node.stash[_SETTINGS])
-    return results
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo):
+    """Stop the timer after a failure, because an alarm during its report would end the run."""
+    if call.excinfo is not None:
+        item.config.hook.pytest_timeout_cancel_timer(item=item)
+    return (yield)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_teardown(item: pytest.Item):
+    """Give the teardown a timer of its own, so that it cannot hang after a failure."""
+    if _SETTINGS in item.stash:
+        item.config.hook.pytest_timeout_cancel_timer(item=item)
+        item.config.hook.pytest_timeout_set_timer(item=item, settings=item.stash[_SETTINGS])
+    return (yield)

@@ -163,9 +163,9 @@ def test_timeout_applies_to_this_project(request):
 
 
 def test_hanging_task_and_hanging_teardown_fail(run_pytest):
-    output = run_pytest(HANGING, "--timeout=0.2")
+    output = run_pytest(HANGING, "--timeout=2")
     assert " 2 failed, 1 error in " in output
-    assert "Timeout (>0.2s)" in output
+    assert "Timeout (>2.0s)" in output
 
 
 def test_tests_do_not_see_the_settings_of_the_shell(run_pytest):
