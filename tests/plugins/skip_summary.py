@@ -19,7 +19,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_terminal_summary(
     terminalreporter: pytest.TerminalReporter, config: pytest.Config
 ) -> None:
-    if (path := config.option.skips) is None:
+    is_worker = hasattr(config, "workerinput")  # xdist's main process gets all of their reports
+    if (path := config.option.skips) is None or is_worker:
         return
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("a", encoding="utf-8") as file:

@@ -181,7 +181,7 @@ def test_summary_counts_the_skips_of_several_runs(run_pytest, tmp_path):
     run_pytest(SKIPPING, f"--skips={skips}", "-k", "passes")
     assert summary(skips) == "No test was skipped."
 
-    run_pytest(SKIPPING, f"--skips={skips}", "-k", "linux")
+    run_pytest(SKIPPING, f"--skips={skips}", "-k", "linux", "-p", "xdist.plugin", "-n", "1")
     run_pytest(SKIPPING, f"--skips={skips}", "-k", "git")
     assert summary(skips).splitlines() == [
         "These tests were skipped:",
