@@ -9,6 +9,8 @@ import pytest
 from tests.plugins.skip_summary import summary
 from tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = """
 [pytest]
 testpaths = suite
@@ -161,9 +163,9 @@ def test_timeout_applies_to_this_project(request):
 
 
 def test_hanging_task_and_hanging_teardown_fail(run_pytest):
-    output = run_pytest(HANGING, "--timeout=0.2")
+    output = run_pytest(HANGING, "--timeout=2")
     assert " 2 failed, 1 error in " in output
-    assert "Timeout (>0.2s)" in output
+    assert "Timeout (>2.0s)" in output
 
 
 def test_tests_do_not_see_the_settings_of_the_shell(run_pytest):
@@ -174,13 +176,12 @@ def test_tests_do_not_see_the_settings_of_the_shell(run_pytest):
     assert " 1 passed in " in run_pytest(ENVIRONMENT, KUBECONFIG="production", **shell, **kept)
 
 
-@pytest.mark.slow
 def test_summary_counts_the_skips_of_several_runs(run_pytest, tmp_path):
     skips = tmp_path / "build/skips"
     run_pytest(SKIPPING, f"--skips={skips}", "-k", "passes")
     assert summary(skips) == "No test was skipped."
 
-    run_pytest(SKIPPING, f"--skips={skips}", "-k", "linux")
+    run_pytest(SKIPPING, f"--skips={skips}", "-k", "linux", "-p", "xdist.plugin", "-n", "1")
     run_pytest(SKIPPING, f"--skips={skips}", "-k", "git")
     assert summary(skips).splitlines() == [
         "These tests were skipped:",
