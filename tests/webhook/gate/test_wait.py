@@ -419,11 +419,14 @@ def test_pod_that_is_busy_again_keeps_a_surge_that_has_started(world, site, stat
     eviction = under_way()
     eviction["status"] = {"targetResponders": [{"name": SURGE_RESPONDER, "state": state}]}
     world.put(EVICTIONS, eviction)
+    if state == "Active":  # the pod's watch could overtake that of the Evictions
+        eventually(lambda: f"responder {SURGE_RESPONDER}" in hold_message(call(site)))
     put_runner(world, SURGE_RESPONDER)
     advance(world, minutes=1)
     eventually(lambda: "busy=true" in call(site).response["status"]["message"])
     noted = format_time(world.time.moment)
-    eventually(lambda: noted in annotations(world).values() or intent == "Withdrawn")
+    if state == "Active":
+        eventually(lambda: denial(call(site)) and noted in annotations(world).values())
     eventually(lambda: world.requests()[0]["spec"]["intent"] == intent)
 
 
