@@ -101,7 +101,8 @@ rule-tests: setup ## Those in tests/rules, which must cover all of rules/
 		--ignore tests/rules/test_reads.py --cov=rules --cov-report=
 	$(BIN)/coverage report --include='rules/*' --fail-under=100 --skip-covered
 
-# The SDK allows lower versions than the rest, so its tests run a second time.
+# The SDK allows lower versions than the rest, so its tests run a second time. Its aiohttp is too old
+# for a newer pytest-aiohttp.
 LOWEST := build/lowest
 INSTALL_LOWEST := $(BIN)/uv pip install --quiet --python $(LOWEST) --resolution lowest-direct
 test-lowest: setup ## The quick tests on the oldest Python, with the lowest versions in pyproject.toml
@@ -110,6 +111,7 @@ test-lowest: setup ## The quick tests on the oldest Python, with the lowest vers
 	$(INSTALL_LOWEST) --editable '.[dev]'
 	$(LOWEST)/bin/pytest -n auto --dist worksteal
 	$(INSTALL_LOWEST) --upgrade --requirements sdk/pyproject.toml
+	$(INSTALL_LOWEST) --no-deps pytest-aiohttp==1.0.5
 	$(LOWEST)/bin/pytest sdk/tests
 
 # These tests mostly wait, so there are more processes than cores. On two cores, eight were slower
