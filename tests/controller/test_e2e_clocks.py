@@ -148,7 +148,8 @@ def assert_nothing_times_out(users: Users, program: Program, pod: Object, ended:
     assert states(found) == {RESPONDER: "Active", EVICTOR: "Inactive"}
     for resource, name in ended:
         before = program.metric("usher_controller_work_seconds_count")
-        label = {"acme.io/looked-at": str(round(before))}
+        # The controller ignores an Eviction's labels unless they name a participant.
+        label = {f"acme.io/looked-at-{round(before)}": "responder"}
         change = {"metadata": {"labels": label}}
         users.call("PATCH", users.path(resource, name), change, content_type=MERGE_PATCH)
         eventually(
