@@ -57,7 +57,9 @@ def sent(connection: socket.socket, data: bytes) -> None:
         connection.sendall(data)
 
 
-def assert_survives(site: Served, data: bytes, connections: int) -> None:
+def assert_survives(
+    site: Served, data: bytes, connections: int, growth: int = _MAX_GROWTH_MIB
+) -> None:
     """Send ``data`` on many connections that stay open; the server must not grow, nor fail."""
     before = memory(site)
     with ExitStack() as stack:
@@ -65,14 +67,15 @@ def assert_survives(site: Served, data: bytes, connections: int) -> None:
             sent(stack.enter_context(site.connect()), data)
             if number % 50 == 0:
                 valid_call(site)
-                assert memory(site) < before + _MAX_GROWTH_MIB
+                assert memory(site) < before + growth
         valid_call(site)
-        assert memory(site) < before + _MAX_GROWTH_MIB
+        assert memory(site) < before + growth
 
 
 def test_half_sent_bodies_do_not_block_other_clients(site: Served) -> None:
     start = head("POST", "/validate?timeout=30s", {**JSON, "Content-Length": "1000"})
-    assert_survives(site, start + b"{", 520)
+    # An open TLS connection takes 53 to 65 KiB, depending on the build of Python.
+    assert_survives(site, start + b"{", 520, growth=40)
     assert site.metric("usher_webhook_in_flight") <= 512
 
 
