@@ -33,6 +33,10 @@ class Image:
         self.tree = root / "opt" / "usher"
         # A stand-in for the base image: a private Python with pip.
         subprocess.run([_BASE, "-m", "venv", "--symlinks", root / "usr"], check=True)
+        # The Dockerfile creates python3.13, so the stand-in may not have or need that name.
+        for name in ("python3", "python3.13"):
+            (root / "usr/bin" / name).unlink(missing_ok=True)
+        (root / "usr/bin/python3").symlink_to(_BASE)
         (root / "tmp").mkdir()
         (root / "opt").mkdir()
 
