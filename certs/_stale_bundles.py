@@ -1,7 +1,7 @@
 """Plans renewals while a caBundle cannot be repaired, without I/O.
 
 All webhooks share one certificate, so one configuration must not make it expire. A certificate from
-the same CA changes nobody's trust. One from a new CA waits for a caBundle that only has older CAs,
+the same CA needs no new caBundle. One from a new CA waits for a caBundle that only has older CAs,
 until the certificate in use is about to expire and that caBundle would stop working anyway.
 """
 

@@ -81,7 +81,7 @@ async def wait_for_renewals(
     """Return the state of each Lease that is renewed in time, or has no leader.
 
     A renewal after the write of ``stored`` proves that the leader is alive and has read the write.
-    All Leases share one time limit, because a tenant can create any number that nobody renews.
+    All Leases share one time limit, because a tenant can create any number of unrenewed ones.
     """
     confirmed = {each.lease: each for each in stored if not each.leader}
     waiting = {each.lease: each.heard for each in stored if each.leader}
