@@ -115,6 +115,14 @@ def server(tmp_path, monkeypatch):
         await runner.setup()
         await web.TCPSite(runner, "127.0.0.1", 0).start()
 
+    async def stop():
+        """Wait for the last connections: asyncio leaks one that it accepts while it closes."""
+        await settle()
+        async with asyncio.timeout(PATIENCE):
+            while runner.server.connections or len(asyncio.all_tasks()) > 1:  # noqa: ASYNC110
+                await asyncio.sleep(0.001)
+        await runner.cleanup()
+
     try:
         asyncio.run_coroutine_threadsafe(start(), loop).result()
         cluster = {"server": f"http://127.0.0.1:{runner.addresses[0][1]}"}
@@ -126,7 +134,7 @@ def server(tmp_path, monkeypatch):
         }
         (tmp_path / "config").write_text(json.dumps(kubeconfig))
         yield fake
-        asyncio.run_coroutine_threadsafe(runner.cleanup(), loop).result()
+        asyncio.run_coroutine_threadsafe(stop(), loop).result()
     finally:
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
