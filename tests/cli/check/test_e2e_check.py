@@ -20,12 +20,14 @@ from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND
 from tests.gate.tools import KubectlDrain
 from tools.generate.rendering import render
+from webhook.gate import messages
 
 pytestmark = pytest.mark.e2e
 
 BUSY = {"matchLabels": {"busy": "true"}}
 ANNOTATED = {"karpenter.sh/do-not-disrupt": "true"}
 DENIED = "denied the request"
+UNDECIDED = (messages.UNKNOWN, messages.OVERLOADED, messages.lookup_failed_message(""))
 RETRY = "will retry"
 FINAL_REFUSALS = ("would violate", "allows no disruption", "AlwaysAllow")
 
@@ -211,14 +213,20 @@ def test_kubectl_drain_does_what_check_predicted(scene, tmp_path):
     drains = {name: KubectlDrain(each, tmp_path) for name, each in scene.workloads.items()}
     with ThreadPoolExecutor(len(drains)) as pool:
         observed = pool.map(lambda name: _observe(scene.workloads[name], drains[name]), drains)
-        assert dict(zip(drains, observed, strict=True)) == predicted
+        observed = dict(zip(drains, observed, strict=True))
+    unexpected = [drains[name].text for name in drains if observed[name] != predicted[name]]
+    assert observed == predicted, "\n".join(unexpected)
 
 
 def _observe(workload, drain):
     """Name the outcome of a drain. Responders act only after kubectl has been told to wait."""
 
+    def was_held():
+        """So many drains at once can overload the gate, which then denies a call for any pod."""
+        return drain.count(DENIED) > sum(map(drain.count, UNDECIDED))
+
     def has_ended():
-        if drain.count(DENIED):
+        if was_held():
             workload.respond()
         return drain.has_ended()
 
@@ -234,7 +242,7 @@ def _observe(workload, drain):
     eventually(lambda: has_ended() or is_stuck(), f"the drain of {workload.name} settles")
     drain.kill()
     if not workload.remaining():
-        return "held" if drain.count(DENIED) else "evicted"
+        return "held" if was_held() else "evicted"
     return "may-block" if workload.list("evictions") else "blocked"
 
 
