@@ -10,8 +10,8 @@ from rules._drain.warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
     FieldWarning,
+    admission_warnings,
     pod_warnings,
-    policy_warnings,
     surge_label_warnings,
 )
 from rules.api import Pod
@@ -45,7 +45,7 @@ def _policy_warnings(review: Review, subject: AnyPolicy, policy: Policy) -> Iter
         empty_fields = find_empty_fields(review.raw)
     except DecodeError:  # such as a huge number, which no API server sends
         empty_fields = frozenset()
-    yield from policy_warnings(subject, policy.installation, empty_fields)
+    yield from admission_warnings(subject, policy.installation, empty_fields)
 
 
 def _workload_warnings(review: Review, template: Pod) -> Iterator[FieldWarning]:

@@ -136,6 +136,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         durations should have units, and no false, empty or null field should change what it holds.
         A null label is an error. The webhook cannot see nulls, but also warns if a feature that the
         policy needs is off, its namespace is excluded, or its atMost exceeds the cluster's limit.
+        It warns too of a wait that selects every pod and has no condition.
 
         Why: such a policy is valid, so its pods would look protected.
         Source: docs/policies.md (Usher's own).

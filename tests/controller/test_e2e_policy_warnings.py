@@ -27,6 +27,8 @@ pytestmark = pytest.mark.e2e
 FAILOVER = {"name": "db.acme.io/failover", "priority": 5000}
 SURGE = {"name": "surge.usher.dev/replace", "priority": 9000}
 WAIT = {"atMost": "4h"}
+YOUNG = {**WAIT, "minAge": "1h"}
+HOLDS_EVERY_POD = "selects every pod and has no condition"
 PROBE = {**WAIT, "until": {"httpGet": {"port": "admin", "path": "/safe-to-evict"}}}
 SATURDAY = {"days": ["Sat"], "from": "02:00", "for": "3h"}
 CLUSTER_WIDE = ("keep-available", "meshed")
@@ -109,11 +111,11 @@ def row(cluster, namespace, name):
 def test_policies_that_default_values_disable_get_a_warning_and_a_status(cluster, tmp_path):
     cases = {
         "PodWebhookOff": ({"responders": [FAILOVER]}, "registration.pods.policies=true"),
-        "WaitAboveLimit": ({"wait": {"atMost": "7d"}}, "controller.waitLimit"),
+        "WaitAboveLimit": ({"wait": {**YOUNG, "atMost": "7d"}}, "controller.waitLimit"),
         "WaitShorterThanGap": ({"wait": {**WAIT, "windows": [SATURDAY]}}, "gap of 6d21h"),
         "ProbesOff": ({"wait": PROBE}, "controller.waitProbes=true"),
         "NothingToDo": ({}, "set wait or responders"),
-        "NamespaceExcluded": ({"wait": WAIT}, "excludes namespace 'kube-system'"),
+        "NamespaceExcluded": ({"wait": YOUNG}, "excludes namespace 'kube-system'"),
     }
     users = Users(cluster)
     users.create_pod("job-0", node=None)
@@ -125,12 +127,13 @@ def test_policies_that_default_values_disable_get_a_warning_and_a_status(cluster
             assert text in warning
             assert row(cluster, namespace, reason.lower())["STATUS"] == reason
 
-        assert warnings_of(cluster, users.namespace, "control", {"wait": WAIT}) == []
+        assert warnings_of(cluster, users.namespace, "control", {"wait": YOUNG}) == []
         control = row(cluster, users.namespace, "control")
         assert (control["MATCHED PODS"], control["STATUS"]) == ("1", "Effective")
 
         check_surge_label(cluster, users.namespace)
         check_mistakes(cluster, users.namespace)
+        check_dropped_keys(cluster, users.namespace)
 
 
 def check_surge_label(cluster, namespace):
@@ -167,11 +170,18 @@ def check_mistakes(cluster, namespace):
     low = error({"responders": [{**FAILOVER, "priority": 10}]})
     assert re.search("Invalid value: 10: .* greater than or equal to 1000", low)
 
-    # The API server drops this field before it calls any webhook. Helm prints this warning.
-    spec = {"podSelector": {"app": "x"}, "wait": WAIT}
-    document = {"apiVersion": "usher.dev/v1alpha1", "kind": "ResponderPolicy", "spec": spec}
-    answer = cluster.create(namespace, {**document, "metadata": {"name": "selector"}})
-    assert answer.warnings == ('unknown field "spec.podSelector.app"',)
+
+def check_dropped_keys(cluster, namespace):
+    """The API server drops these keys before it calls any webhook."""
+    for name, spec in {
+        "selector": {"podSelector": {"app": "db"}, "wait": WAIT},
+        "while": {"wait": {**WAIT, "while": {"busy": "true"}}},
+        "misspelled": {"wait": {**WAIT, "keepAvailible": True}},
+        "misplaced": {"wait": WAIT, "keepAvailable": True},
+    }.items():
+        (warning,) = warnings_of(cluster, namespace, name, spec)
+        assert HOLDS_EVERY_POD in warning
+        assert row(cluster, namespace, name)["STATUS"] == "Effective"
 
 
 def test_policy_warnings_and_status_name_each_problem_when_the_gate_is_in_warn_mode(
@@ -233,7 +243,9 @@ def test_cluster_agrees_with_usher_validate_on_policies_and_examples(cluster, tm
         for case in CASES:
             document = read_document("typed.yaml", case.manifest.encode()).value
             answer = cluster.api("POST", path, document)
-            outcomes[case.spec] = "warning" if answer.warnings else "accepted"
+            # Only admission has this warning, which check_dropped_keys covers.
+            shared = [each for each in answer.warnings if HOLDS_EVERY_POD not in each]
+            outcomes[case.spec] = "warning" if shared else "accepted"
             if answer.body["kind"] == "Status":
                 assert answer.body["code"] in (400, 422), answer.body
                 outcomes[case.spec] = "error"

@@ -13,7 +13,12 @@ from rules._drain.hold.record import ConditionKind
 from rules._drain.hold.windows import longest_gap
 from rules._drain.wait.condition import WaitingPod
 from rules._drain.warnings.empty_fields import find_empty_fields, read_stored_policy
-from rules._drain.warnings.policies import pod_warnings, policy_warnings, surge_label_warnings
+from rules._drain.warnings.policies import (
+    admission_warnings,
+    pod_warnings,
+    policy_warnings,
+    surge_label_warnings,
+)
 from rules._drain.warnings.policy_status import SelectedPods, plan_status
 from rules._drain.warnings.slips import find_slips
 from rules._rule_parts.installation import Installation
@@ -320,3 +325,31 @@ def test_common_spellings_of_days_and_times_are_normalized():
     window = decode_model(MaintenanceWindow, typed)
     assert (window.days, window.start) == (("Sat", "Sun", "Tue"), "02:00")
     assert window == clean
+
+
+@pytest.mark.parametrize("namespace", ["shop", ""])
+@pytest.mark.parametrize(
+    ("spec", "is_warned"),
+    [
+        ({"wait": {"atMost": "1h"}}, True),
+        ({"wait": {"atMost": "1h", "while": {}}}, True),
+        ({"wait": {"atMost": "1h"}, "responders": [surge(1000)]}, True),
+        ({"wait": {"atMost": "1h", "while": {"matchLabels": {"busy": "true"}}}}, False),
+        ({"wait": KEEP}, False),
+        ({"wait": {"atMost": "1h"}, "podSelector": {"matchLabels": {"app": "db"}}}, False),
+        ({"responders": [surge(1000)]}, False),
+    ],
+)
+def test_only_admission_warns_of_a_wait_for_every_pod_without_a_condition(
+    namespace, spec, is_warned
+):
+    subject = policy(namespace, **spec)
+    found = [each.reason for each in admission_warnings(subject, Installation(), ())]
+    assert found == (["HoldsEveryPod"] if is_warned else [])
+    assert reasons(subject) == []
+
+
+def test_warning_about_an_empty_field_replaces_the_one_about_a_dropped_key():
+    subject = policy(wait={"atMost": "1h", "whileAnnotated": False})
+    (warning,) = admission_warnings(subject, Installation(), [Path("spec.wait.whileAnnotated")])
+    assert warning.reason == "EmptyField"

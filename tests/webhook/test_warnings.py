@@ -24,7 +24,8 @@ def respond(call, **flags):
 
 
 def policy_review(operation="CREATE", subresource="", **spec):
-    document = {"metadata": metadata("p"), "spec": {"podSelector": {}, **spec}}
+    selector = {"matchLabels": {"app": "db"}}
+    document = {"metadata": metadata("p"), "spec": {"podSelector": selector, **spec}}
     return review(
         operation,
         document,
@@ -45,6 +46,7 @@ def policy_review(operation="CREATE", subresource="", **spec):
         ({"wait": {"atMost": "1h"}}, {"gate": "warn"}, "the gate only warns"),
         ({"wait": {"atMost": "1h"}}, {"gate_exclude_namespace": ("default",)}, "'default'"),
         ({"wait": {"atMost": "1h", "until": {"httpGet": {"port": 80}}}}, {}, "probes are off"),
+        ({"podSelector": {}, "wait": {"atMost": "1h"}}, {}, "every pod and has no condition"),
     ],
 )
 @pytest.mark.parametrize("operation", ["CREATE", "UPDATE"])

@@ -10,7 +10,8 @@ from typing import Any, Final
 
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.windows import longest_gap
-from rules._drain.warnings.slips import find_slips
+from rules._drain.wait.table import conditions_of
+from rules._drain.warnings.slips import EMPTY_FIELD, find_slips
 from rules._lifecycle.states import sort_responders
 from rules._rule_parts.installation import Installation
 from rules._text.durations import policy_duration
@@ -23,6 +24,7 @@ from rules.policies import (
     WAIT_RESPONDER,
     AnyPolicy,
     ClusterResponderPolicy,
+    LabelSelector,
     Operator,
     WaitSpec,
 )
@@ -93,6 +95,26 @@ def policy_warnings(
     if spec.wait is not None:
         yield from _disabled_feature_warnings(spec.wait, installation)
         yield from _limit_warnings(spec.wait, installation.wait_limit)
+
+
+def admission_warnings(
+    policy: AnyPolicy, installation: Installation, empty_fields: Collection[Path]
+) -> list[FieldWarning]:
+    """Return :func:`policy_warnings`, and one about what a key dropped before admission leaves."""
+    warnings = list(policy_warnings(policy, installation, empty_fields))
+    if any(each.reason == EMPTY_FIELD for each in warnings):  # that one names the field
+        return warnings
+    return [*warnings, *_unconditional_wait_warnings(policy)]
+
+
+def _unconditional_wait_warnings(policy: AnyPolicy) -> Iterator[FieldWarning]:
+    spec, everything = policy.spec, LabelSelector()
+    if spec.wait is None or spec.pod_selector != everything:
+        return
+    if spec.wait.while_ == everything or not conditions_of(spec.wait):
+        consequence = "selects every pod and has no condition, so each pod is held until it ends"
+        remedy = "if that is not intended, look for a dropped key with 'usher validate'"
+        yield _warning("HoldsEveryPod", Path("spec"), consequence, remedy)
 
 
 def excluded_namespace_warning(policy: AnyPolicy, namespace: str) -> FieldWarning:

@@ -16,7 +16,7 @@ from rules.policy._validation import selectors_of
 from rules.policy.wait import WAIT_FIELD
 
 _Slip: TypeAlias = tuple[str, Path, str, str]
-_EMPTY: Final = "EmptyField"
+EMPTY_FIELD: Final = "EmptyField"
 HOLDS_ALL: Final = "every selected pod is held until it ends"
 SELECTOR_PARTS: Final = ("matchLabels", "matchExpressions")
 EMPTY_SELECTOR_EFFECTS: Final = {
@@ -43,7 +43,7 @@ def _empty_selector(
     has_empty_part = any(path.child(part) in empty_fields for part in SELECTOR_PARTS)
     if selector == LabelSelector() and has_empty_part:
         remedy = "give each label a value, or write the selector as {} if that is intended"
-        yield _EMPTY, path, f"is empty, so {EMPTY_SELECTOR_EFFECTS[path]}", remedy
+        yield EMPTY_FIELD, path, f"is empty, so {EMPTY_SELECTOR_EFFECTS[path]}", remedy
 
 
 def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
@@ -54,18 +54,28 @@ def _empty_conditions(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterato
     if not has_others:
         yield from _empty_selector(path, wait.while_, empty_fields)
     elif wait.while_ == LabelSelector():
-        yield _EMPTY, path, f"is empty, so {HOLDS_ALL}, whatever the other conditions", "remove it"
+        yield (
+            EMPTY_FIELD,
+            path,
+            f"is empty, so {HOLDS_ALL}, whatever the other conditions",
+            "remove it",
+        )
     for name, value in others.items():
         if WAIT_FIELD.child(name) in empty_fields and wait.while_ is None and not has_others:
             cause = f"is {'false' if value is False else 'empty'} and there is no other condition"
             remedy = "remove it if that is intended, or remove spec.wait to hold no pod"
-            yield _EMPTY, WAIT_FIELD.child(name), f"{cause}, so {HOLDS_ALL}", remedy
+            yield EMPTY_FIELD, WAIT_FIELD.child(name), f"{cause}, so {HOLDS_ALL}", remedy
 
 
 def _empty_options(wait: WaitSpec, empty_fields: Collection[Path]) -> Iterator[_Slip]:
     for path, _ in _walk(WAIT_FIELD, wait):
         if path in empty_fields and (effect := _WHEN_EMPTY.get(field_name(path))):
-            yield _EMPTY, path, f"is empty, so {effect}", "set it, or remove it if that is intended"
+            yield (
+                EMPTY_FIELD,
+                path,
+                f"is empty, so {effect}",
+                "set it, or remove it if that is intended",
+            )
 
 
 def _missing_units(wait: WaitSpec) -> Iterator[_Slip]:
