@@ -113,12 +113,14 @@ def _build_event(
     reference: ObjectReference, event: Event, series: _EventSeries, now: datetime
 ) -> Document:
     text = f"{event.reason} {event.message} {now.timestamp()}"
-    digest = hashlib.sha256(text.encode()).hexdigest()[:16]
+    # The API server lists Events by name, so the time comes first, as with client-go.
+    microseconds = int(now.timestamp() * 1_000_000)
+    suffix = f"{microseconds:013x}{hashlib.sha256(text.encode()).hexdigest()[:8]}"
     return {
         "apiVersion": "v1",
         "kind": "Event",
         "metadata": {
-            "name": f"{reference['name'][:200].rstrip('.-')}.{digest}",
+            "name": f"{reference['name'][:200].rstrip('.-')}.{suffix}",
             "namespace": reference["namespace"] or _NAMESPACE,
         },
         "involvedObject": dict(reference),

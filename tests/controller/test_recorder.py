@@ -1,6 +1,7 @@
 """Events are sent once, in the background. One that cannot be sent is dropped quietly."""
 
 import asyncio
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -16,6 +17,7 @@ from rules.api import Eviction
 from rules.decode import decode_model
 from tests.builders import served_objects
 from tests.builders.served_objects import Document
+from tests.fakes.api_store import START
 
 REFUSED = Event("EvictionRefused", "The disruption budget b needs 1", is_warning=True)
 QUIET = Event("EvictionSucceeded", "PodDeleted", EventLevel.ALL)
@@ -83,6 +85,18 @@ async def test_an_event_is_recorded_for_the_eviction_and_its_pod(bench: Bench) -
     assert first["message"] == REFUSED.message
     assert first["metadata"]["name"] != second["metadata"]["name"]
     assert bench.count("ok") == 2
+
+
+async def test_names_of_an_objects_events_sort_by_time(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    times = (START + timedelta(milliseconds=100 * number) for number in range(20))
+    monkeypatch.setattr(recorder_module.clock, "now", lambda: next(times))
+    for number in range(20):
+        event = Event("EvictionHeld", str(number), EventLevel.NOTABLE)
+        bench.recorder.record(event, list(involved_objects(eviction()))[:1])
+    names = [each["metadata"]["name"] for each in await bench.send()]
+    assert (len(names), names) == (20, sorted(names))
 
 
 async def test_control_characters_in_a_message_are_escaped(bench: Bench) -> None:
