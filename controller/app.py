@@ -173,6 +173,7 @@ class Controller:
             metrics=metrics,
             now=now,
             policy_responders=partial(core.waits.responders, has_surge=settings.has_surge),
+            check_wait=core.waits.attempt,
         )
         failures = FailureReporter(core, self._pods_waiting_for)
         self._add_ons: tuple[AddOn, ...] = (*create_enabled_add_ons(settings, core), failures)

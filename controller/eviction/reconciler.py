@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, Final
 
 import structlog
 
@@ -13,7 +13,11 @@ from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import MANAGER
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning._expired_requests import time_until_withdrawal
-from controller.eviction.planning._policy_responders import WAIT, with_responders
+from controller.eviction.planning._policy_responders import (
+    WAIT,
+    missing_responders,
+    with_responders,
+)
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.assumptions import assumptions_to_verify
 from controller.eviction.planning.deferral import defer_interim_status
@@ -31,10 +35,14 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.verification import AssumptionVerifier
 from controller.eviction.writer import Writer
 from controller.metrics import Metrics
+from rules._drain.hold.limits import WaitDecision
 from rules._lifecycle.request_metadata import withdrawal_patch
 from rules.api import Eviction, EvictionRequest, EvictionResponder
 
 _log = structlog.get_logger()
+
+_WAIT_RECHECK: Final = timedelta(seconds=5)
+"""How soon an Eviction without room for the wait responder sees that its hold has ended."""
 
 
 class Reconciler:
@@ -52,11 +60,13 @@ class Reconciler:
         now: Callable[[], datetime],
         has_wait_policy: Callable[[Key], Awaitable[bool]] | None = None,
         policy_responders: Callable[[Key], Awaitable[Sequence[EvictionResponder]]] | None = None,
+        check_wait: Callable[[Key, str], Awaitable[WaitDecision]] | None = None,
     ) -> None:
         """Create a reconciler. ``now`` must return the API server's time, which validation uses.
 
         ``policy_responders`` returns the built-in responders to give a pod. Without it, a pod gets
-        the wait responder if ``has_wait_policy`` says so.
+        the wait responder if ``has_wait_policy`` says so. ``check_wait(key, uid)`` says whether
+        policies hold a pod that has no room for that responder.
         """
         self._cache = view
         self._writer = writer
@@ -67,6 +77,7 @@ class Reconciler:
         self._now = now
         self._has_wait_policy = has_wait_policy
         self._policy_responders = policy_responders
+        self._check_wait = check_wait
         self._terminal_times: dict[str, datetime] = {}
         """The ``terminal_time`` of the last plan, by the Eviction's UID."""
 
@@ -94,11 +105,9 @@ class Reconciler:
         if built_in and (pod := value.spec.target.pod):
             snapshot = with_responders(snapshot, item.key.namespace, pod, built_in, now)
         planned = self._plan(sync, item.key, snapshot, now)
-        for write in planned.writes:
-            if write.sets_terminal_condition:
-                assumptions = assumptions_to_verify(write, value, snapshot)
-                await self._verifier.verify(write.key.namespace, assumptions)
-            await self._write(write, snapshot, now, ignore_echo=planned.requeue_after is not None)
+        if sync == ReconcileKind.EVICTION and WAIT in built_in:
+            planned = await self._delay_start_if_held(planned, value, snapshot, now)
+        await self._carry_out(planned, value, snapshot, now)
         if sync == ReconcileKind.EVICTION:
             self._store_pod_stop_time(value.metadata.uid, planned)
         if planned.writes or planned.requeue_after is not None:
@@ -119,6 +128,19 @@ class Reconciler:
             return await self._policy_responders(key)
         return (WAIT,) if self._has_wait_policy and await self._has_wait_policy(key) else ()
 
+    async def _delay_start_if_held(
+        self, planned: Plan, value: Eviction | EvictionRequest, snapshot: Snapshot, now: datetime
+    ) -> Plan:
+        """Start no responder of a held pod whose list has no room for the wait responder."""
+        namespace, pod = value.metadata.namespace, value.spec.target.pod
+        starts = any(not write.sets_terminal_condition for write in planned.writes)
+        if not starts or pod is None or self._check_wait is None:
+            return planned
+        if not missing_responders(snapshot, namespace, pod, [WAIT], now):
+            return planned
+        decision = await self._check_wait(Key(namespace, pod.name), pod.uid)
+        return Plan(requeue_after=_WAIT_RECHECK) if decision.holds else planned
+
     def _plan(self, sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
         """Plan as the upstream controller does, then apply Usher's extensions."""
         options = self._options()
@@ -127,6 +149,15 @@ class Reconciler:
         if sync == ReconcileKind.METADATA:
             planned = cap_owner_references_in_plan(planned, key, snapshot)
         return defer_interim_status(sync, planned, key, snapshot, now)
+
+    async def _carry_out(
+        self, planned: Plan, value: Eviction | EvictionRequest, snapshot: Snapshot, now: datetime
+    ) -> None:
+        for write in planned.writes:
+            if write.sets_terminal_condition:
+                assumptions = assumptions_to_verify(write, value, snapshot)
+                await self._verifier.verify(write.key.namespace, assumptions)
+            await self._write(write, snapshot, now, ignore_echo=planned.requeue_after is not None)
 
     async def _withdraw(self, key: Key, request: EvictionRequest) -> None:
         """Withdraw a request. Raises Conflict if its command has renewed it meanwhile."""

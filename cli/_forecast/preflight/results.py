@@ -71,8 +71,8 @@ def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResul
     names = responders_in_order(pod, surroundings)
     is_wait_skipped = surroundings.is_requested and why_request_skips_wait(pod, surroundings)
     wait = PodWait() if is_wait_skipped else predict_wait(pod, surroundings)
-    if wait.limit and WAIT_RESPONDER not in names:
-        names = (WAIT_RESPONDER, *names)  # as the controller does for pods that do not list it
+    if wait.limit:  # the wait comes first, whatever the pod lists
+        names = (WAIT_RESPONDER, *(name for name in names if name != WAIT_RESPONDER))
     settings = surroundings.settings
     deadline = timedelta.max if settings.is_standing_down else settings.eviction_deadline
     return PreflightResult(pod, findings, names, surroundings.pdbs_of(pod), wait, deadline)
