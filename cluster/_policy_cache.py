@@ -3,12 +3,14 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from copy import copy
-from functools import partial
+from functools import cached_property, partial
 from itertools import chain
+from math import inf
 from operator import attrgetter
 from time import monotonic
-from typing import Any, Final, NamedTuple, Self
+from typing import Any, Final, Generic, NamedTuple, Self, TypeVar
 
 import structlog
 from cachetools import LRUCache, TTLCache
@@ -17,7 +19,7 @@ from prometheus_client import Counter
 from cluster._keyed_locks import KeyedLocks
 from cluster._permissions import is_refusal_final
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, NotFound
+from cluster.failures import ClusterFailure, NotFound, ServerFailure
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
@@ -28,11 +30,13 @@ from rules.api import ApiType
 from rules.decode import Encoded, decode
 from rules.policies import AnyPolicy, ClusterResponderPolicy, ResponderPolicy, selector_matches
 from rules.policy._stored import decode_errors, decode_policy
+from rules.policy._validation import is_invalid_policy
 
 _MAX_NAMESPACES: Final = 256
 _FALLBACK_SECONDS: Final = 2.0
 """How long a direct list is reused while a watch fails."""
 
+_T = TypeVar("_T")
 _log = structlog.get_logger()
 
 
@@ -79,9 +83,26 @@ class WaitPolicies:
             raise self.failure
 
 
-class _LastList(NamedTuple):
+class PolicyList:
+    """The ResponderPolicies of one namespace, or the ClusterResponderPolicies."""
+
+    def __init__(self, policies: Iterable[AnyPolicy] = ()) -> None:
+        self.all = tuple(policies)
+
+    @cached_property
+    def valid(self) -> tuple[AnyPolicy, ...]:
+        """The policies that add responders, in the order in which they do."""
+        valid = (each for each in self.all if not is_invalid_policy(each))
+        return tuple(sorted(valid, key=attrgetter("metadata.name")))
+
+
+class Reading(NamedTuple, Generic[_T]):
     time: float
-    policies: WaitPolicies
+    """The monotonic time at which the value was read."""
+    value: _T
+
+    def unless_older(self, seconds: float) -> _T | None:
+        return self.value if monotonic() - self.time < seconds else None
 
 
 class _Labels(ApiType):
@@ -96,6 +117,7 @@ class PolicyCache:
     """Watches both kinds of policy and the labels of namespaces.
 
     While a watch fails or stalls, :meth:`read_wait_policies` lists directly and misses nothing.
+    What a watch or a direct read has delivered stays in force until one of them replaces it.
     """
 
     def __init__(self, cluster: Cluster, failures: Counter) -> None:
@@ -104,7 +126,9 @@ class PolicyCache:
         self._listed: TTLCache[str, WaitPolicies] = TTLCache(
             _MAX_NAMESPACES, _FALLBACK_SECONDS, monotonic
         )
-        self._last_lists: LRUCache[str, _LastList] = LRUCache(_MAX_NAMESPACES)
+        self._watched_lists: LRUCache[str, PolicyList] = LRUCache(_MAX_NAMESPACES)
+        self._last_lists: LRUCache[str, Reading[PolicyList]] = LRUCache(_MAX_NAMESPACES)
+        self._last_labels: LRUCache[str, Reading[Mapping[str, str]]] = LRUCache(_MAX_NAMESPACES)
         self._locks = KeyedLocks()
         self.listeners: list[Callable[[], None]] = []
         """Called after each change of a policy or of a namespace's labels."""
@@ -137,7 +161,7 @@ class PolicyCache:
             self._selections.clear()
         if (cached := self._selections.get(namespace)) is not None:
             return cached
-        policies = self._watched_policies(namespace)
+        policies = self._watched_policies(namespace).all + self._watched_policies("").all
         labels = self._watched_labels(namespace)
         if _need_namespace_labels(policies) and (labels is None or _is_stale(self.namespaces)):
             return self._listed.get(namespace)
@@ -162,45 +186,87 @@ class PolicyCache:
             except ClusterFailure as failure:
                 return self._recall(namespace).after(failure)
             self._listed[namespace] = listed
-            self._last_lists[namespace] = _LastList(monotonic(), listed)
             return listed
 
-    def _recall(self, namespace: str) -> WaitPolicies:
-        """Return the policies from the watches or from a direct list, whichever is newer."""
-        watched_until = min(self.policies.last_contact, self.cluster_policies.last_contact)
-        if (last := self._last_lists.get(namespace)) and last.time > watched_until:
-            return last.policies
-        labels = self._watched_labels(namespace) or {}
-        return WaitPolicies(self._watched_policies(namespace), labels)
+    def known_policies(self, namespace: str, max_age: float = inf) -> PolicyList | None:
+        """Return the policies of a namespace, or for "" the cluster's. None if they are unknown.
 
-    def _watched_policies(self, namespace: str) -> list[AnyPolicy]:
-        own = self.policies.store.find("namespace", namespace)
-        return [each.value.policy for each in chain(own, self.cluster_policies.store)]
+        While the watch fails, a finite ``max_age`` asks for a direct read of at most that age.
+        """
+        watched, direct = self._watched_policies(namespace), self._last_lists.get(namespace)
+        return _newest(self._informer_for(namespace), watched, direct, max_age)
+
+    def known_labels(self, namespace: str, max_age: float = inf) -> Mapping[str, str] | None:
+        """Like :meth:`known_policies`, for the labels of a namespace."""
+        watched, direct = self._watched_labels(namespace), self._last_labels.get(namespace)
+        return _newest(self.namespaces, watched, direct, max_age)
+
+    async def list_policies(self, namespace: str) -> PolicyList:
+        """List policies directly. A 404 means that there are none only if the watch got one too."""
+        if (policies := await self._list_or_recall(namespace)) is None:
+            informer = self._informer_for(namespace)
+            if informer.is_served:
+                raise ServerFailure(f"{informer.resource} are not served yet")
+            policies = PolicyList()
+            self._last_lists[namespace] = Reading(monotonic(), policies)
+        return policies
+
+    async def find_labels(self, namespace: str) -> Mapping[str, str]:
+        """Read the labels of a namespace directly. A list confirms that it is missing."""
+        with suppress(NotFound):
+            labels = _read_labels(await self._cluster.get(NAMESPACES, Key("", namespace)))
+            self._last_labels[namespace] = Reading(monotonic(), labels)
+            return labels
+        return await self._list_labels(namespace)
+
+    def _recall(self, namespace: str) -> WaitPolicies:
+        lists = filter(None, map(self.known_policies, (namespace, "")))
+        policies = chain.from_iterable(each.all for each in lists)
+        return WaitPolicies(policies, self.known_labels(namespace) or {})
+
+    def _informer_for(self, namespace: str) -> Informer[StoredPolicy]:
+        return self.policies if namespace else self.cluster_policies
+
+    def _watched_policies(self, namespace: str) -> PolicyList:
+        if (policies := self._watched_lists.get(namespace)) is None:
+            store = self._informer_for(namespace).store
+            entries = store.find("namespace", namespace) if namespace else store
+            policies = PolicyList(each.value.policy for each in entries)
+            self._watched_lists[namespace] = policies
+        return policies
 
     def _watched_labels(self, namespace: str) -> Mapping[str, str] | None:
         entry = self.namespaces.store.get(Key("", namespace))
         return entry.value if entry else None
 
     async def _list_wait_policies(self, namespace: str) -> WaitPolicies:
-        own, shared = await asyncio.gather(self._list_policies(namespace), self._list_policies(""))
-        labels = await self._list_labels(namespace) if _need_namespace_labels(shared) else {}
-        return WaitPolicies([*own, *shared], labels)
+        lists = await asyncio.gather(self._list_or_recall(namespace), self._list_or_recall(""))
+        policies = [policy for each in lists if each for policy in each.all]
+        labels = await self._list_labels(namespace) if _need_namespace_labels(policies) else {}
+        return WaitPolicies(policies, labels)
 
-    async def _list_policies(self, namespace: str) -> list[AnyPolicy]:
+    async def _list_or_recall(self, namespace: str) -> PolicyList | None:
         """List the policies of ``namespace``; "" lists the cluster-scoped ones."""
         model: type[AnyPolicy] = ResponderPolicy if namespace else ClusterResponderPolicy
-        informer = self.policies if namespace else self.cluster_policies
-        pages = self._cluster.pages(informer.resource, namespace)
+        pages = self._cluster.pages(self._informer_for(namespace).resource, namespace)
+        policies: PolicyList | None
         try:
-            return [decode_policy(model, each) async for page in pages for each in page.items]
+            policies = PolicyList(
+                [decode_policy(model, each) async for page in pages for each in page.items]
+            )
         except NotFound:  # the watch has reported the policies that were deleted with their CRD
-            return [each.value.policy for each in informer.store if each.key.namespace == namespace]
+            policies = self.known_policies(namespace)
+        if policies is not None:
+            self._last_lists[namespace] = Reading(monotonic(), policies)
+        return policies
 
-    async def _list_labels(self, name: str) -> dict[str, str]:
+    async def _list_labels(self, name: str) -> Mapping[str, str]:
         # Earlier roles allow listing namespaces, but not getting them.
         pages = self._cluster.pages(NAMESPACES, selector=f"kubernetes.io/metadata.name={name}")
-        labels = [item["metadata"]["labels"] async for page in pages for item in page.items]
-        return labels[0] if labels else {}
+        found = [item["metadata"]["labels"] async for page in pages for item in page.items]
+        labels: Mapping[str, str] = found[0] if found else {}
+        self._last_labels[name] = Reading(monotonic(), labels)
+        return labels
 
     def _policy_changed(self, change: Change[StoredPolicy]) -> None:
         before, errors = (decode_errors(each.value.policy) if each else () for each in change)
@@ -211,6 +277,7 @@ class PolicyCache:
                 name=change.new.key.name,
                 error=str(errors[0]),
             )
+        self._watched_lists.pop(next(each.key.namespace for each in change if each), None)
         self._changed(change)
 
     def _changed(self, _change: Change[Any]) -> None:
@@ -221,6 +288,18 @@ class PolicyCache:
 
 def _read_labels(document: Encoded) -> Mapping[str, str]:
     return decode(_Namespace, document).metadata.labels
+
+
+def _newest(
+    informer: Informer[Any], watched: _T | None, direct: Reading[_T] | None, max_age: float
+) -> _T | None:
+    """Return what a healthy watch shows, or else the newer value, unless that is too old."""
+    if watched is not None and informer.synced.is_set():
+        if informer.not_ready_reason is None:
+            return watched
+        if direct is None or direct.time <= informer.last_contact:
+            return watched if max_age == inf else None
+    return direct.unless_older(max_age) if direct else None
 
 
 def _is_stale(informer: Informer[Any]) -> bool:

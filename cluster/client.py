@@ -212,8 +212,9 @@ class Cluster(Transport):
             return False
         if response.ok or response.status == HTTPStatus.NOT_FOUND:
             return response.content_type == _PROTOBUF  # else there is no such resource
-        # Repeat the request in JSON to get a readable error.
-        await self.get(resource, key)
+        # Repeat the request in JSON to get a readable error. A 404 is its normal answer.
+        with suppress(NotFound):
+            await self.get(resource, key)
         raise ServerFailure(f"{call}: HTTP {response.status}")
 
     # --- writing --------------------------------------------------------------------------------

@@ -22,6 +22,8 @@ import structlog
 from cachetools import TLRUCache, TTLCache
 
 from cluster._permissions import AuthorizerFailure, is_refusal_new
+from cluster._policy_cache import PolicyCache
+from cluster._policy_lookups import PolicyLookups
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.failures import ClusterFailure
 from cluster.lookups import LookupClient
@@ -48,8 +50,6 @@ from rules.facts import (
     TargetLookup,
     evict_permission,
 )
-from rules.policies import ClusterResponderPolicy, ResponderPolicy
-from rules.policy.reading import read_policies
 from rules.request import User
 
 ALLOWED_SECONDS: Final = 60.0
@@ -63,7 +63,7 @@ DENIED_SECONDS: Final = 10.0
 POD_SECONDS: Final = 5.0
 """Cache TTL of a pod, for lookups that can only cause a warning."""
 POLICY_SECONDS: Final = 5.0
-"""Cache TTL of policies and namespace labels. The gate's watches, if it is on, end it early."""
+"""How long a direct read of policies or namespace labels is reused while their watch fails."""
 EVICTEE_SECONDS: Final = 2.0
 """Cache TTL of a pod being evicted and of its node's cordon. kubectl retries every 5 seconds, and
 other tools that drain the same node call in between.
@@ -73,13 +73,13 @@ PREFETCH_THRESHOLD: Final = 8
 node's other pods are then prefetched with one list. A full node has hundreds.
 """
 MODE_SECONDS: Final = 5.0
-"""Cache TTL of the API mode (built-in or CRDs). The mode rarely changes, but a stale value
-registers the responders of new pods in the wrong place.
+"""How long the API mode (built-in or CRDs) is used before it is read again. It rarely changes, but
+a stale value registers the responders of new pods in the wrong place.
 """
 WARNING_SECONDS: Final = 1.0
 """How long an admission request waits for a lookup that can only cause a warning."""
 MAX_CACHED: Final = 8192
-"""Maximum number of cached results: about 8 MB plus the policies, as keys are bounded in size."""
+"""Maximum number of cached results: about 8 MB, as keys are bounded in size."""
 _UNKNOWN: Final[Any] = object()
 """Marks a missing result, because None is a result too."""
 _T = TypeVar("_T")
@@ -100,9 +100,7 @@ class _PodListKey(NamedTuple):
     namespace: str
 
 
-_SharedLookup: TypeAlias = (
-    PodLookup | PoliciesLookup | NamespaceLabels | NativeApiLookup | PodToEvictLookup | CordonLookup
-)
+_SharedLookup: TypeAlias = PodLookup | PodToEvictLookup | CordonLookup
 """Lookups with the same result for every user. Each is its own cache key."""
 _Key: TypeAlias = _AccessReviewKey | _PodListKey | _SharedLookup
 
@@ -159,7 +157,7 @@ class _LookupBatch:
 
 
 class CachingStateFinder:
-    """Looks up pods, policies and permissions for admission, in a TTL cache or the API server."""
+    """Looks up pods, policies and permissions for admission, in caches or the API server."""
 
     def __init__(self, cluster: LookupClient, metrics: LookupMetrics) -> None:
         self._cluster = cluster
@@ -171,6 +169,15 @@ class CachingStateFinder:
         self._lookups_by_node: TTLCache[str, Iterator[int]] = TTLCache(MAX_CACHED, EVICTEE_SECONDS)
         """A counter of recent pod lookups for each node."""
         self._prefetches: set[asyncio.Task[None]] = set()
+        self._policies = PolicyLookups(cluster, metrics.asked)
+
+    def use_policy_cache(self, cache: PolicyCache) -> None:
+        """Look up policies and namespace labels in a cache that the caller runs."""
+        self._policies.cache = cache
+
+    async def watch_policies(self) -> None:
+        """Watch policies and namespaces from the first pod on, unless there is a cache already."""
+        await self._policies.watch()
 
     def recall(self, user: User, questions: Mapping[Lookup, bool]) -> Facts | None:
         """Return the results of the lookups if all are cached, otherwise None."""
@@ -217,13 +224,11 @@ class CachingStateFinder:
         return Facts(results)
 
     def forget_policies(self) -> None:
-        """Drop cached policies and namespace labels, and their reads that began before now."""
-        for key in (*self._cache, *self._in_flight):
-            if isinstance(key, PoliciesLookup | NamespaceLabels):
-                self._cache.pop(key, None)
-                self._in_flight.pop(key, None)
+        """Do nothing: watches keep policies and namespace labels up to date."""
 
-    def _cached_result(self, user: User, lookup: Lookup, *, required: bool) -> Any:
+    def _cached_result(  # noqa: PLR0911 - one case per lookup type
+        self, user: User, lookup: Lookup, *, required: bool
+    ) -> Any:
         """Return a lookup's cached result, or :data:`_UNKNOWN` on a cache miss."""
         match lookup:
             case Permission():
@@ -242,6 +247,10 @@ class CachingStateFinder:
                 )
             case PodLookup() if required:
                 return _UNKNOWN
+            case PoliciesLookup() | NamespaceLabels() | NativeApiLookup():
+                max_age = MODE_SECONDS if isinstance(lookup, NativeApiLookup) else POLICY_SECONDS
+                known = self._policies.recall(lookup, max_age)
+                return _UNKNOWN if known is None else known
         return self._cache.get(cast("_SharedLookup", lookup), _UNKNOWN)
 
     def _cached_permission(self, user: User, permission: Permission) -> Any:
@@ -265,9 +274,19 @@ class CachingStateFinder:
                 return await self._find_target_pod(batch, lookup, required=required)
             case EvictPermissionLookup(target):
                 return await self._find_eviction_permission(batch, target)
+        return await self._read_shared(batch, lookup, required=required)
+
+    async def _read_shared(
+        self, batch: _LookupBatch, lookup: Lookup, *, required: bool
+    ) -> LookupResult:
+        """Resolve a lookup whose result is the same for every user."""
         empty: LookupResult = _not_found_if_name_invalid(lookup)
         if empty is not _UNKNOWN:
             return empty
+        if isinstance(lookup, PoliciesLookup | NamespaceLabels | NativeApiLookup):
+            if required:
+                self._policies.is_needed.set()
+            return await _retry(batch, partial(self._policies.read, lookup))
         key = cast("_SharedLookup", lookup)
         # A read that is already in flight may predate the state that the request claims.
         fresh = required and isinstance(key, PodLookup)
@@ -278,13 +297,6 @@ class CachingStateFinder:
         match key:
             case PodLookup():
                 return await self._cluster.find_pod(key)
-            case PoliciesLookup(namespace):
-                model = ResponderPolicy if namespace else ClusterResponderPolicy
-                return read_policies(model, await self._cluster.list_policies(namespace))
-            case NamespaceLabels(namespace):
-                return await self._cluster.find_labels(namespace)
-            case NativeApiLookup():
-                return await self._cluster.has_native_responders()
             case PodToEvictLookup():
                 return await self._find_pod_to_evict(key)
             case CordonLookup(node):
@@ -426,12 +438,8 @@ def _ttl_seconds(key: _Key, result: LookupResult) -> float:
             return ALLOWED_SECONDS if result else DENIED_SECONDS
         case PodLookup():
             return POD_SECONDS
-        case PodToEvictLookup() | CordonLookup():
-            return EVICTEE_SECONDS
-        case NativeApiLookup():
-            return MODE_SECONDS
         case _:
-            return POLICY_SECONDS
+            return EVICTEE_SECONDS
 
 
 def _not_found_if_name_invalid(lookup: Lookup) -> Any:

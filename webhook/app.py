@@ -126,6 +126,8 @@ class Server:
             app.cleanup_ctx.append(self._recorder.write_in_background)
         self.status.trouble = gate.not_ready_reason
         app.cleanup_ctx.append(lambda _: in_background(gate.run()))
+        if isinstance(finder, CachingStateFinder):
+            app.cleanup_ctx.append(lambda _: in_background(finder.watch_policies()))
         periodic = (self._reload_certificate, self._log_overload)
         app.cleanup_ctx.append(
             lambda _: in_background(run_periodically(REFRESH_SECONDS, *periodic))

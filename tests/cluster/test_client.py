@@ -160,6 +160,18 @@ async def test_built_in_check_raises_on_an_error_response(server: Server, cluste
             await cluster.is_built_in(EVICTIONS)
 
 
+async def test_built_in_check_raises_a_transient_error_if_only_its_first_request_fails(
+    server: Server, cluster: Cluster
+) -> None:
+    async def answer(request: web.Request) -> web.Response:
+        status = 500 if request.headers["Accept"] == _PROTOBUF else 404
+        return web.json_response({"message": "no"}, status=status)
+
+    server.handler = answer
+    with pytest.raises(ServerFailure, match="HTTP 500"):
+        await cluster.is_built_in(EVICTIONS)
+
+
 async def test_built_in_check_retries_with_reloaded_credentials(
     server: Server, cluster: Cluster
 ) -> None:

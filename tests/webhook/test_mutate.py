@@ -1,11 +1,9 @@
 """``/mutate`` over HTTP: its responses, its lookups, and what happens if those fail."""
 
-import asyncio
 import base64
 import io
 import json
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +23,8 @@ from tests.builders.reviews import (
     pod,
     review,
 )
+from tests.fakes.policy_cluster import PolicyCluster
+from tests.patience import PATIENCE
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, policy
 from tests.webhook.mutation import Mutator
@@ -36,69 +36,43 @@ ENTRY = {"name": "db.acme.io/failover", "priority": 10000}
 TARGET_WITHOUT_UID = {"pod": {"name": "web-0"}}
 
 
-@dataclass
-class FakeCluster(TimeSource):
+class FakeCluster(PolicyCluster, TimeSource):
     """A cluster with the pod web-0 and whatever policies a test gives it."""
 
-    policies: dict[str, list[Json]] = field(default_factory=dict)
-    """By namespace; "" for those of the cluster."""
-    labels: dict[str, str] = field(default_factory=dict)
-    native: bool = False
-    silent: bool = False
-    slow: bool = False
-    asked: list[str] = field(default_factory=list)
-
-    async def _ask(self, what: str) -> None:
-        self.asked.append(what)
-        if self.slow:
-            await asyncio.sleep(60)
-        if self.silent:
-            raise ConnectionError("refused")
+    @property
+    def cluster(self) -> PolicyCluster:
+        return self
 
     async def has_permission(self, user: User, permission: Permission, name: str) -> bool:
         raise AssertionError(f"no mutation asks whether {user} has {permission} on {name}")
 
     async def find_pod(self, lookup: PodLookup) -> LivePod | None:
-        await self._ask(f"pod {lookup.namespace}/{lookup.name}")
+        await self.ask(f"pod {lookup.namespace}/{lookup.name}")
         return LivePod(POD_UID) if lookup.name == "web-0" else None
 
     async def list_pods(self, namespace: str) -> Mapping[str, str]:
-        await self._ask(f"pods {namespace}")
+        await self.ask(f"pods {namespace}")
         return {POD_UID: "web-0"}
 
-    async def list_policies(self, namespace: str) -> list[Json]:
-        await self._ask(f"policies {namespace}".rstrip())
-        return self.policies.get(namespace, [])
-
-    async def find_labels(self, namespace: str) -> Mapping[str, str]:
-        await self._ask(f"labels {namespace}")
-        return self.labels
-
     async def has_native_responders(self) -> bool:
-        await self._ask("native")
-        return self.native
+        return await self.is_built_in(None)
 
 
-@pytest.fixture(scope="module")
-def shared() -> FakeCluster:
+@pytest.fixture
+def cluster() -> FakeCluster:
     return FakeCluster()
 
 
 @pytest.fixture
-def cluster(shared: FakeCluster) -> FakeCluster:
-    """Return the cluster, empty again."""
-    shared.__init__()  # type: ignore[misc]
-    return shared
-
-
-@pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory, shared: FakeCluster) -> Iterator[Running]:
-    """A server without lookup caches, in front of the cluster."""
-    with pytest.MonkeyPatch.context() as patch:
-        for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
-            patch.setattr(f"cluster.facts.{memory}", 0)
-        with running(tmp_path_factory.mktemp("site"), cluster=shared) as site:
-            yield site
+def site(
+    tmp_path_factory: pytest.TempPathFactory, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Running]:
+    """A server in front of the cluster. It waits for a new read in each lookup."""
+    for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
+        monkeypatch.setattr(f"cluster.facts.{memory}", 0)
+    monkeypatch.setattr("cluster._policy_lookups._WAIT_SECONDS", PATIENCE)
+    with running(tmp_path_factory.mktemp("site"), cluster=cluster) as site:
+        yield site
 
 
 def mutate(site: Running, call: Json, **how: Any) -> Answer:
@@ -277,7 +251,9 @@ def test_reapplied_pod_needs_a_lookup_only_if_an_older_release_created_it(
     del stored["metadata"]["annotations"]["usher.dev/own-responders"]
     update = review("UPDATE", pod(), stored, kind=POD, userInfo={"username": "jane"})
     assert changed(site, update) == stored
-    cluster.silent = True
+    cluster.failure = ConnectionError("refused")
+    assert changed(site, update) == stored  # by the policies that were read last
+    update["request"]["namespace"] = "unknown"
     assert mutate(site, update).response == {"uid": UID, "allowed": True}
 
 
@@ -319,7 +295,7 @@ def test_policies_and_api_mode_are_cached_but_pods_are_not(
 
 
 def test_invalid_policy_is_ignored(site: Running, cluster: FakeCluster) -> None:
-    cluster.policies["default"] = [policy("a", ("x", 1)), {"spec": []}, 7]  # type: ignore[list-item]
+    cluster.policies["default"] = [policy("a", ("x", 1)), {"spec": []}]
     assert mutate(site, new_pod()).response == {"uid": UID, "allowed": True}
 
 
@@ -330,7 +306,7 @@ def test_invalid_policy_is_ignored(site: Running, cluster: FakeCluster) -> None:
 def test_failed_lookup_returns_500_instead_of_a_partial_patch(
     site: Running, cluster: FakeCluster, log: io.StringIO, call: Json
 ) -> None:
-    cluster.silent = True
+    cluster.failure = ConnectionError("refused")
     before = site.metric("usher_webhook_errors_total", code="500")
     answer = mutate(site, call)
     assert answer.status == 500
@@ -344,7 +320,7 @@ def test_failed_lookup_returns_500_instead_of_a_partial_patch(
 
 
 def test_slow_lookup_returns_500(site: Running, cluster: FakeCluster) -> None:
-    cluster.slow = True
+    cluster.seconds = 60
     answer = site.call(request_without_uid(), target="/mutate?timeout=600ms")
     assert answer.status == 500
 
@@ -352,7 +328,7 @@ def test_slow_lookup_returns_500(site: Running, cluster: FakeCluster) -> None:
 def test_mutation_without_lookups_works_while_the_api_server_is_down(
     site: Running, cluster: FakeCluster
 ) -> None:
-    cluster.silent = True
+    cluster.failure = ConnectionError("refused")
     assert len(changed(site, too_many_requesters())["status"]["requesters"]) == 100
 
 
