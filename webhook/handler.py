@@ -22,10 +22,12 @@ from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
 from webhook._lookup_queue import LookupQueue, lookup_seconds
+from webhook._oversized import HEAD_BYTES, deny_oversized
 from webhook._responder_keeper import ResponderKeeper
 from webhook.access import GateAuthenticator
 from webhook.content import JSON, content_encoding, gunzip
 from webhook.endpoints import MutatingEndpoint, PendingReview, ValidatingEndpoint
+from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.limits import UID, ConnectionLimiter, OverloadedError
 from webhook.metrics import WebhookMetrics
@@ -63,6 +65,8 @@ class ReviewHandlers:
     ) -> None:
         self._timeout = settings.timeout
         self._max_body = settings.max_body
+        self._is_audit_only = policy.audit_only
+        self._is_gate_holding = settings.gate is GateMode.HOLD
         access = GateAuthenticator(gate, settings, metrics, policy)
         self._endpoints: dict[str, Endpoint] = {
             PATH: ValidatingEndpoint(policy, metrics),
@@ -95,6 +99,10 @@ class ReviewHandlers:
         timeout = _timeout_from_url(request.raw_path)
         seconds = min(timeout, self._timeout)
         encoding = content_encoding(request)
+        if (size := request.content_length or 0) > self._max_body and self._may_deny(endpoint):
+            head = await self._limiter.read_head(request, seconds, HEAD_BYTES)
+            if denial := deny_oversized(head, size, self._max_body):
+                return web.Response(body=denial, content_type=JSON)
         body = await self._limiter.read_body(request, seconds)
         if encoding == "gzip":
             body = gunzip(body, self._max_body)
@@ -118,6 +126,11 @@ class ReviewHandlers:
         if self._recorder and review.request and isinstance(endpoint, ValidatingEndpoint):
             self._recorder.enqueue(RequestAndResponse(body, now, facts, answer))
         return web.Response(body=answer, content_type=JSON)
+
+    def _may_deny(self, endpoint: Endpoint) -> bool:
+        if isinstance(endpoint, GateAuthenticator):
+            return self._is_gate_holding
+        return not self._is_audit_only
 
     async def _fetch_cluster_state(
         self,

@@ -136,6 +136,15 @@ class ConnectionLimiter:
             self.awaiting_api -= 1
             self._waiting_bytes -= size
 
+    async def read_head(self, request: web.Request, seconds: float, size: int) -> bytes:
+        """Read about ``size`` bytes of a body that is too large. Empty if they do not arrive."""
+        if request.content.is_eof():
+            return request.content.read_nowait()
+        try:
+            return await self._read_stream(request, seconds, size)
+        except web.HTTPRequestTimeout:
+            return b""
+
     async def read_body(self, request: web.Request, seconds: float) -> bytes:
         """Read the request body within ``seconds``. Raises HTTP 413 or 408 on failure."""
         limit, content = self._settings.max_body, request.content
@@ -143,14 +152,14 @@ class ConnectionLimiter:
             body = (
                 content.read_nowait()
                 if content.is_eof()
-                else await self._read_stream(request, seconds)
+                else await self._read_stream(request, seconds, limit)
             )
             if len(body) <= limit:
                 return body
         text = f"the body may have at most {limit} bytes\n"
         raise web.HTTPRequestEntityTooLarge(limit, text=text)
 
-    async def _read_stream(self, request: web.Request, seconds: float) -> bytes:
+    async def _read_stream(self, request: web.Request, seconds: float, limit: int) -> bytes:
         connection, body = self.open[request.protocol], bytearray()
         try:
             async with asyncio.timeout(seconds) as connection.read_timeout:
@@ -158,7 +167,7 @@ class ConnectionLimiter:
                 # Empty aiohttp's buffer promptly: it has an overhead for every chunk.
                 while part := await request.content.readany():
                     body += part
-                    if len(body) > self._settings.max_body:
+                    if len(body) > limit:
                         break
         except TimeoutError:
             if connection.was_shed:

@@ -190,7 +190,8 @@ def test_options_asterisk_request_is_a_404(site: Running) -> None:
 
 def test_a_declared_body_over_the_limit_is_a_413(site: Running) -> None:
     with site.connect() as connection:
-        connection.sendall(head("POST", "/validate", {**JSON, "Content-Length": str(7 * MIB + 1)}))
+        headers = {**JSON, "Content-Length": str(7 * MIB + 1)}
+        connection.sendall(head("POST", "/validate?timeout=200ms", headers))
         reply = answer(connection)
         assert reply.status == 413
         assert reply.headers["Connection"] == "close"
