@@ -10,6 +10,8 @@ import asyncio
 import socket
 import ssl
 from collections.abc import Callable
+from math import inf
+from time import monotonic
 from typing import Final
 
 import structlog
@@ -30,6 +32,10 @@ _BACKLOG: Final = 128
 Beyond the backlog, TCP retransmission makes the client retry."""
 _RETRY_SECONDS: Final = 1.0
 """Delay after accept() fails, for example with no file descriptors left. asyncio uses the same."""
+_LOG_SECONDS: Final = 60.0
+"""The least time between two lines about rejected certificates. Any client can cause them."""
+_REJECTIONS: Final = ("CERTIFICATE", "UNKNOWN_CA", "DECRYPT_ERROR")
+"""Parts of the names of the TLS alerts with which a client rejects a certificate."""
 
 
 class ConnectionAcceptor:
@@ -46,6 +52,9 @@ class ConnectionAcceptor:
         self._protocol = protocol
         self._context = context
         self._handshakes: set[asyncio.Task[None]] = set()
+        self._rejections = 0
+        """Clients that have rejected the certificate since the last log line."""
+        self._last_logged = -inf
 
     async def accept(self, listener: socket.socket) -> None:
         """Accept connections until cancelled, then close ``listener``."""
@@ -55,7 +64,7 @@ class ConnectionAcceptor:
             listener.listen(_BACKLOG)
             while True:
                 try:
-                    client, _ = await loop.sock_accept(listener)
+                    client, address = await loop.sock_accept(listener)
                 except OSError as error:
                     _log.error("cannot accept a connection", error=str(error))
                     await asyncio.sleep(_RETRY_SECONDS)
@@ -65,7 +74,7 @@ class ConnectionAcceptor:
                 except asyncio.CancelledError:
                     client.close()
                     raise
-                handshake = asyncio.create_task(self._set_up_connection(client))
+                handshake = asyncio.create_task(self._set_up_connection(client, address))
                 self._handshakes.add(handshake)
                 handshake.add_done_callback(self._handshakes.discard)
 
@@ -79,7 +88,7 @@ class ConnectionAcceptor:
         if idle >= _MAX_IDLE_CONNECTIONS:
             await asyncio.sleep(_THROTTLE_SECONDS)
 
-    async def _set_up_connection(self, client: socket.socket) -> None:
+    async def _set_up_connection(self, client: socket.socket, address: tuple[str, ...]) -> None:
         try:
             await asyncio.get_running_loop().connect_accepted_socket(
                 self._protocol,
@@ -90,3 +99,22 @@ class ConnectionAcceptor:
             )
         except OSError as error:
             _log.debug("connection failed", error=repr(error))
+            if _is_rejection(error):
+                self._log_rejection(error, address[0])
+
+    def _log_rejection(self, error: OSError, address: str) -> None:
+        self._rejections += 1
+        if monotonic() - self._last_logged >= _LOG_SECONDS:
+            _log.warning(
+                "a client rejected the webhook's certificate",
+                client=address,
+                error=str(error),
+                count=self._rejections,
+                hint="check the caBundles, and the certificate's names and expiry",
+            )
+            self._rejections, self._last_logged = 0, monotonic()
+
+
+def _is_rejection(error: OSError) -> bool:
+    reason = getattr(error, "reason", None) or ""
+    return "_ALERT_" in reason and any(each in reason for each in _REJECTIONS)

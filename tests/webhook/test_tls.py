@@ -1,6 +1,8 @@
 """The serving certificate, and its reloading while the server runs."""
 
 import io
+import json
+import socket
 import ssl
 from collections.abc import Callable, Iterator
 from datetime import timedelta
@@ -13,8 +15,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
+from cli import logs
 from tests.builders.reviews import creation, encoded
 from tests.webhook.running import (
+    HOST,
     JSON,
     NAMES,
     Running,
@@ -338,3 +342,29 @@ def test_client_ca_may_have_non_ascii_comments(authority, tmp_path):
     with running(tmp_path, authority=authority, clock=today, client_ca=bundle) as site:
         assert accepted(site, shown_by(trusting(authority), issuer, tmp_path / "client"))
         assert not accepted(site, trusting(authority))
+
+
+def test_clients_that_reject_the_certificate_are_logged_once_a_minute(
+    server: Running, log: io.StringIO, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def reject() -> None:
+        with pytest.raises(ssl.SSLCertVerificationError):
+            server.connect(trusting(issue_authority(today())))
+
+    def logged(level: str) -> list[dict[str, object]]:
+        lines = map(json.loads, log.getvalue().splitlines())
+        return [each for each in lines if each["level"] == level]
+
+    logs.configure("json", "debug", log)
+    monkeypatch.setattr("webhook.accepting.monotonic", lambda: 0)
+    socket.create_connection((HOST, server.port)).close()  # a TCP probe
+    for _ in range(20):
+        reject()
+    eventually(lambda: sum("ALERT" in str(each.get("error")) for each in logged("debug")) == 20)
+    assert server.call(creation()).status == 200  # so the last rejection has been counted
+    monkeypatch.setattr("webhook.accepting.monotonic", lambda: 60)
+    reject()
+    eventually(lambda: len(logged("warning")) > 1)
+    assert [(each["event"], each["client"], each["count"]) for each in logged("warning")] == [
+        ("a client rejected the webhook's certificate", HOST, count) for count in (1, 20)
+    ]
