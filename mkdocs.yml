@@ -33,6 +33,7 @@ nav:
       - Upgrade and uninstall: upgrade-and-uninstall.md
       - Incidents: incidents.md
       - Troubleshooting: troubleshooting.md
+      - Audit trail: audit-trail.md
       - Alerts: alerts.md
       - Certificates: certificates.md
       - Migration and backup: migration-and-backup.md

@@ -18,6 +18,7 @@ from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
 from rules.request import Request
 from webhook._responder_keeper import ResponderKeeper
+from webhook._trail import request_change
 from webhook._type_errors import type_error_verdict
 from webhook._warnings import with_warnings
 from webhook.metrics import WebhookMetrics
@@ -80,11 +81,13 @@ class ValidatingEndpoint:
             _log.info(**_verdict_log_fields(review, verdict))
         elif review.request is None:
             _log.debug("no rule applies", uid=review.uid, kind=review.kind, group=review.group)
+        if (change := request_change(review)) and verdict.allowed:
+            _log.info(**change.log_fields())
         return body
 
 
 class MutatingEndpoint:
-    """The /mutate endpoint. It never denies a request."""
+    """The /mutate endpoint. It never denies a request that it has read."""
 
     def __init__(
         self, policy: MutationPolicy, metrics: WebhookMetrics, keeper: ResponderKeeper | None = None

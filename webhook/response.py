@@ -18,6 +18,7 @@ from rules._text.texts import ELLIPSIS, printable, truncate
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
 from rules.mutate import MutationResult
 from rules.rule import DenialReason, Enforcement
+from webhook._trail import request_change
 from webhook.review import KIND, Review, resource_plural
 
 MAX_CAUSES: Final = 100
@@ -69,6 +70,8 @@ def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
         if warnings:
             response["warnings"] = truncate_warnings(warnings)
     response["auditAnnotations"] = _audit_annotations(verdict)
+    if response["allowed"] and (change := request_change(review)):
+        response["auditAnnotations"] |= change.audit_annotations()
     return {"apiVersion": review.api_version, "kind": KIND, "response": response}
 
 

@@ -93,7 +93,7 @@ def test_a_denial_is_logged(
 
     def logged() -> Object | None:
         lines = (line for line in usher.log() if line.get("namespace") == namespace)
-        return next((line for line in lines if line["resource"] == "evictions"), None)
+        return next((line for line in lines if line.get("resource") == "evictions"), None)
 
     line = eventually(logged, "the denial is logged")
     assert line["event"] == "denied"

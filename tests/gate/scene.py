@@ -210,14 +210,15 @@ class Webhook:
 
 @contextmanager
 def gated(
-    mode: Mode, values: Values = NO_VALUES, *, workloads: bool = False, hardened: bool = False
+    mode: Mode, values: Values = NO_VALUES, **options: bool
 ) -> Iterator[tuple[Cluster, Webhook]]:
     """A cluster with Kubernetes' own controllers, and the webhook as the chart registers it.
 
-    The chart's ``values`` decide the permissions. With ``workloads``, it also runs Deployments.
+    The chart's ``values`` decide the permissions. ``options`` go to ControlPlane: with
+    ``workloads``, it also runs Deployments.
     """
     try:
-        with running_cluster(mode, audit=True, workloads=workloads, hardened=hardened) as cluster:
+        with running_cluster(mode, audit=True, **options) as cluster:
             cluster.plane.start_controller_manager()
             cluster.plane.start_kubelet()
             grant(cluster, values)

@@ -213,7 +213,7 @@ def test_failed_lookup_skips_a_warning_guard_and_records_that(
         }
     )
     with running(tmp_path, cluster=cluster, policy=policy) as site:
-        response = site.call(by("drainer", creation())).response
+        response = site.call(by("drainer", creation(dryRun=True))).response
         assert response == {
             "uid": response["uid"],
             "allowed": True,

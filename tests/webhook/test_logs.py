@@ -10,7 +10,7 @@ import pytest
 import structlog
 
 from cli import logs
-from tests.builders.reviews import creation, eviction_request, refused_creation, review
+from tests.builders.reviews import creation, eviction_request, heartbeat, refused_creation, review
 from tests.webhook.running import Running, eventually
 
 HOSTILE = (
@@ -51,8 +51,8 @@ def test_denial_logs_exactly_one_line(site: Running, log: io.StringIO) -> None:
     assert all(cause["rule"] and cause["message"] for cause in causes)
 
 
-def test_admitted_request_logs_nothing(site: Running, log: io.StringIO) -> None:
-    site.call(creation())
+def test_admitted_heartbeat_logs_nothing(site: Running, log: io.StringIO) -> None:
+    assert site.call(heartbeat()).response["allowed"] is True
     site.call(review("CREATE", {}, kind=("acme.io", "v1", "Widget")))
     assert log.getvalue() == ""
 

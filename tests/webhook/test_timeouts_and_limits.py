@@ -307,7 +307,7 @@ def test_corrupt_tls_record_closes_the_connection_without_a_log_line(
         with plain:
             plain.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         connection.sendall(HEAD)
-    assert site.call(creation()).status == 200
+    assert site.call(creation(dryRun=True)).status == 200
     assert log.getvalue() == ""
 
 

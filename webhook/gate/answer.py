@@ -1,5 +1,6 @@
 """Encode the gate's decision as an AdmissionReview."""
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 from msgspec.json import encode as as_json
@@ -14,10 +15,22 @@ _CAUSE: Final = "EvictionResponder"
 """The counterpart of ``DisruptionBudget`` in ``status.details.causes``."""
 
 
-def encode(review: Review, decision: Decision, text: str, responder: str = "") -> bytes:
-    """Encode an AdmissionReview with the message ``text``, naming the active ``responder``."""
+def encode(
+    review: Review,
+    decision: Decision,
+    text: str,
+    responder: str = "",
+    *,
+    annotations: Mapping[str, str] | None = None,
+) -> bytes:
+    """Encode an AdmissionReview with the message ``text``, naming the active ``responder``.
+
+    ``annotations`` are further audit annotations.
+    """
     response: dict[str, Any] = {"uid": review.uid, "allowed": decision.answer not in _DENIALS}
     response["auditAnnotations"] = {"gate": str(decision.answer), "reason": decision.reason}
+    if annotations:
+        response["auditAnnotations"] |= annotations
     if responder:
         response["auditAnnotations"]["responder"] = responder
     if decision.answer in _DENIALS:

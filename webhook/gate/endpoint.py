@@ -27,6 +27,7 @@ from webhook.gate._explanation import explain
 from webhook.gate._findings import EvictionCall, Findings, is_still_held
 from webhook.gate._gathering import Gatherer, is_enforced
 from webhook.gate._recording.hold_writer import HoldWriter
+from webhook.gate._recording.request_plan import planned_change
 from webhook.gate._recording.request_writer import RequestWriter
 from webhook.gate._request_tracker import RequestTracker
 from webhook.gate._shared_pdbs import SharedPdbs
@@ -132,8 +133,8 @@ class Gate:
         )
         self._cache = cache = GateCache(cluster, own.reading_failures, self._on_eviction_change)
         self._policies = PolicyCache(cluster, own.reading_failures)
-        if isinstance(finder, CachingStateFinder):  # so that /mutate sees each change at once
-            self._policies.listeners.append(finder.forget_policies)
+        if isinstance(finder, CachingStateFinder):  # so that /mutate needs no watches of its own
+            finder.use_policy_cache(self._policies)
         self._tracker = RequestTracker(cache.progress, own, recorder.record, self._now)
         self._pdbs = SharedPdbs(cluster, own.reading_failures, cache, settings.mode)
         nodes = NodeReader(cluster, settings.reclaim_taints)
@@ -250,7 +251,16 @@ class Gate:
         label = _DECISION_LABELS[decision.answer]
         self._metrics.record_request(GATE, review, label, perf_counter() - began)
         active = turn if decision.answer is Answer.HOLD and turn and not turn.is_evictor else None
-        return encode(review, decision, text, active.responder if active else "")
+        responder = active.responder if active else ""
+        return encode(review, decision, text, responder, annotations=_trail(call, outcome))
+
+
+def _trail(call: EvictionCall, outcome: _Outcome) -> dict[str, str] | None:
+    """Return the audit annotations that say what the call has done."""
+    if call.is_dry_run_drain:
+        return {"dry-run": "true"}  # only the body says so, which an audit log may lack
+    change = planned_change(call, outcome.findings) if outcome.writes else None
+    return change.audit_annotations() if change else None
 
 
 class _PodLookup:

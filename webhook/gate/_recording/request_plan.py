@@ -30,6 +30,7 @@ from rules._text.texts import truncate
 from rules._text.times import format_time
 from rules.api import API_VERSION, Intent, PodReference
 from rules.policies import SURGE_RESPONDER
+from webhook._trail import Action, RequestChange
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import CallerKind
@@ -79,6 +80,22 @@ def plan_write(call: EvictionCall, findings: Findings) -> RequestWrite | None:
         return RequestWrite.YIELD
     is_due = not is_evictor and should_record_call(HeldEvictionCall(call.user.name, call.now), own)
     return RequestWrite.NOTE if is_due else None
+
+
+def planned_change(call: EvictionCall, findings: Findings) -> RequestChange | None:
+    """Return how the call's write changes the request, with the caller as its author."""
+    kind, own = plan_write(call, findings), findings.progress.own
+    if kind is RequestWrite.YIELD:
+        action = Action.WITHDRAWN
+    elif kind is RequestWrite.REQUEST and own is None:
+        action = Action.CREATED
+    elif kind is RequestWrite.REQUEST and own is not None and not own.is_active_or_queued:
+        action = Action.RENEWED
+    else:
+        return None
+    pod = findings.pod(call.name)
+    name = gate_request_name(pod.uid)
+    return RequestChange(action, call.user.name, call.namespace, name, GATE_REQUESTER, pod)
 
 
 def build_write(

@@ -23,7 +23,12 @@ from rules.facts import NO_FACTS, CordonLookup, PodToEvictLookup
 from webhook.gate import messages
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
-from webhook.gate._recording.request_plan import RequestWrite, build_write, plan_write
+from webhook.gate._recording.request_plan import (
+    RequestWrite,
+    build_write,
+    plan_write,
+    planned_change,
+)
 from webhook.gate._request_tracker import RequestTracker
 from webhook.gate.cache import GateCache
 from webhook.gate.progress import read_gate_request
@@ -84,6 +89,8 @@ class RequestWriter:
 
         places = self._writes.places
         await write(self._cluster, document, learn, places, patch, exists=own is not None)
+        if change := planned_change(call, findings):
+            _log.info(**change.log_fields())
         if is_new:
             names = [each.name for each in findings.found.responders]
             text = messages.held_event_message(names)
