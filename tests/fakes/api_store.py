@@ -38,6 +38,7 @@ _KEYS: Final = {
     "targetResponders": "name",
     "responders": "name",
     "ownerReferences": "uid",
+    "webhooks": "name",
 }
 CONTROLLER: Final = User("system:serviceaccount:usher-system:usher-controller")
 POLICY: Final = Policy(

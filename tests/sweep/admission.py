@@ -1,12 +1,14 @@
 """The admission chain: Usher's webhooks as the chart registers them, and one policy."""
 
 import asyncio
+import base64
 from types import SimpleNamespace
 
 import msgspec
 from aiohttp import web
 
 from tests.builders.reviews import review
+from tests.rules.json_patch import apply_patch
 from tests.sweep.messages import StatusError
 from tests.sweep.users import CONTROLLER
 
@@ -14,7 +16,7 @@ PINNED = "pinned"
 """The workload whose eviction an admission policy denies to every user but the controller."""
 SEALED = "sealed"
 """The workload whose eviction that policy denies to every user."""
-_GATE_SECONDS, _VALIDATE_SECONDS = 10, 5
+_GATE_SECONDS, _VALIDATE_SECONDS, _MUTATE_SECONDS = 10, 5, 3
 _VALIDATED = {"evictions": "Eviction", "evictionrequests": "EvictionRequest"}
 
 
@@ -42,6 +44,13 @@ class Admission:
             message = 'Internal error occurred: failed calling webhook "validate.usher.dev"'
             raise StatusError(500, message)
 
+    async def mutate_pod(self, request, pod):
+        """Return the pod with the webhook's patch, under ``failurePolicy: Fail``."""
+        webhook, document = "pods.mutate.usher.dev", _review(request, ("", "v1", "Pod"), pod, None)
+        if not (answer := await self._call(webhook, "/mutate", _MUTATE_SECONDS, document)):
+            raise StatusError(500, f'Internal error occurred: failed calling webhook "{webhook}"')
+        return apply_patch(pod, base64.b64decode(answer["patch"])) if "patch" in answer else pod
+
     async def admit_eviction(self, request, uid):
         body = request.body
         if "dryRun" in request.query:
@@ -57,21 +66,21 @@ class Admission:
             await self._call("gate.usher.dev", "/gate", _GATE_SECONDS, document)
 
     async def _call(self, webhook, path, seconds, document):
-        """Return whether the webhook has answered, and raise its denial."""
+        """Return the webhook's answer, or None without one. Raise its denial."""
         if path not in self.handlers:
-            return False
+            return None
         request = _WebhookRequest(f"{path}?timeout={seconds}s", msgspec.json.encode(document))
         try:
             async with asyncio.timeout(seconds):
                 response = await self.handlers[path](request)
         except (web.HTTPException, TimeoutError):
-            return False
+            return None
         answer = msgspec.json.decode(response.body)["response"]
         if not answer["allowed"]:
             status = answer["status"]
             message = f'admission webhook "{webhook}" denied the request: {status["message"]}'
             raise StatusError(status["code"], message, **status.get("details", {}))
-        return True
+        return answer
 
 
 def _review(request, kind, new, old):

@@ -56,6 +56,14 @@ class Client:
         path = f"/apis/{_LIFECYCLE}/namespaces/{NAMESPACE}/evictions/{name}/status"
         await self._send("PATCH", path, body)
 
+    async def preview_pod(self):
+        """Create a pod in a dry run. Return it as it would be stored, or None if it is rejected."""
+        body = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "new"}, "spec": {}}
+        path = f"/api/v1/namespaces/{NAMESPACE}/pods?dryRun=All"
+        request = parse_request(self._user, "POST", path, body)
+        reply = await self._network.send(request, can_fail=False)
+        return reply.body if reply.code == 201 else None
+
     async def create_paused_lease(self):
         metadata = {"name": LEASE.name, "annotations": {_PAUSED: "an incident"}}
         await self._send("POST", _LEASES, {"metadata": metadata, "spec": {}})

@@ -6,6 +6,7 @@ from tests.sweep.users import MISSING_VERBS
 
 
 def violations(trial):
+    yield from trial.problems
     for pod in trial.cluster.pods:
         yield from _judge_pod(trial, pod)
     for name in trial.scene.available:

@@ -26,7 +26,7 @@ class Target(NamedTuple):
     breaks_watches: bool
     starts: list[float]
     release: float
-    """When the first pod goes if nothing fails."""
+    """When the first pod goes if nothing fails. In a scene without pods, its last request."""
 
     @property
     def main_starts(self):
@@ -52,7 +52,8 @@ class Case(NamedTuple):
 
 def record_targets(scene):
     trial = play(SCENES[scene])
-    release = min(pod.deleted for pod in trial.pods) - BEGIN
+    end = trial.network.exchanges[-1].time
+    release = min((pod.deleted - BEGIN for pod in trial.pods), default=end)
     starts = defaultdict(set)
     for each in trial.network.exchanges:
         if each.has_arrived and each.request.user in PROCESSES:
@@ -98,12 +99,13 @@ def all_cases(targets):
 def covering_cases(targets):
     """Refuse each kind of request in every scene, and give it each other error in one of them.
 
-    Where all kinds fail together, every scene gets every error.
+    Where all kinds fail together, every scene gets every error. So does each kind in a scene with
+    processes of its own, which is cheap.
     """
     groups = defaultdict(list)
     for target in targets:
         if not target.kind.startswith("watch "):  # every case that breaks the watches fails these
-            scene = target.scene if target.kind == ALL else ""
+            scene = target.scene if target.kind == ALL or SCENES[target.scene].start else ""
             groups[scene, target.user, target.kind, target.breaks_watches].append(target)
     cases = []
     for key, group in groups.items():

@@ -39,7 +39,7 @@ from tests.gate.model.usher import SURGE_STATE
 from tests.sweep.session import ADDRESS, FixedConfiguration, Session
 from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
 from webhook.gate.decision import GateMode
-from webhook.gate.endpoint import Gate
+from webhook.gate.endpoint import create_gate
 from webhook.handler import ReviewHandlers
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
@@ -72,16 +72,17 @@ def connected_to(network):
         yield
 
 
-async def run_webhook(admission, ready):
+async def run_webhook(admission, ready, gate_mode=GateMode.HOLD):
     """Answer reviews from the first readiness on. A fault is too short to fail enough probes."""
-    settings = WebhookSettings(certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,))
+    settings = WebhookSettings(certificate=Path(), key=Path(), gate=gate_mode, leases=(LEASE,))
     policy = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER}))
     metrics, limiter = WebhookMetrics(), ConnectionLimiter(settings)
     async with open_lookup_client(None) as lookups, asyncio.TaskGroup() as group:
         finder = CachingStateFinder(lookups, metrics)
-        gate = Gate(settings, policy, lookups.cluster, finder, metrics)
+        gate = create_gate(settings, policy, lookups, finder, metrics)
         reviews = ReviewHandlers(settings, policy, metrics, lookups.time.now, finder, limiter, gate)
         group.create_task(gate.run())
+        group.create_task(finder.watch_policies())
         while gate.not_ready_reason():  # noqa: ASYNC110 - a readiness probe polls
             await asyncio.sleep(_PROBE_SECONDS)
         routes = reviews.application().router.routes()

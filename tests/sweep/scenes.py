@@ -3,11 +3,14 @@
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from tests.gate.model.availability_schedules import LONG_LIMIT, NEVER, WorkloadSpec
+from tests.sweep import certificates, new_pods
 from tests.sweep.admission import PINNED, SEALED
 from tests.sweep.clients import NODE, RETRY_SECONDS, Client
 from tests.sweep.processes import run_usher_drain
+from webhook.gate.decision import GateMode
 
 _HOLD_SECONDS = 8
 """A drain's first call and its first retry are too early."""
@@ -19,7 +22,7 @@ _KEEP_AVAILABLE = {"atMost": "1h", "keepAvailable": True}
 class Scene:
     act: Callable
     """What users do, once the webhook is ready. It gets the trial."""
-    workloads: tuple[WorkloadSpec, ...]
+    workloads: tuple[WorkloadSpec, ...] = ()
     waits: dict[str, dict] = field(default_factory=dict)
     """The ``wait`` of each workload's policy."""
     not_before: dict[str, float] = field(default_factory=dict)
@@ -30,6 +33,9 @@ class Scene:
     has_surge: bool = False
     watch_seconds: float = NEVER
     """When the server ends each watch, so that a short scene has renewals."""
+    may_watch: bool = True
+    start: Callable | None = None
+    """Returns the processes of a scene without evictions, given the trial and an event to set."""
 
 
 def _workload(name, replicas=1, kind="StatefulSet", **details):
@@ -71,6 +77,8 @@ async def _usher_drain(trial):
             return
         await asyncio.sleep(RETRY_SECONDS)
 
+
+_WITHOUT_GATE = partial(new_pods.start_webhook, gate_mode=GateMode.OFF)
 
 MAIN_SCENES = {
     "held-pod": Scene(
@@ -116,6 +124,10 @@ MAIN_SCENES = {
         waits={"db": _WHILE_BUSY},
         not_before={"db": 4, PINNED: NEVER},
     ),
+    "new-pods": Scene(new_pods.create_pods, start=new_pods.start_webhook),
+    "new-pods-without-gate": Scene(new_pods.create_pods, start=_WITHOUT_GATE),
+    "new-pods-without-watches": Scene(new_pods.create_pods, start=_WITHOUT_GATE, may_watch=False),
+    "certificates": Scene(certificates.rotate_authority, start=certificates.start_agent),
 }
 _COMBINED_SCENES = {
     "goes-last": Scene(

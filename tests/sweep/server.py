@@ -2,7 +2,7 @@
 
 from tests.fakes.api_store import server_side_apply
 from tests.sweep.admission import Admission
-from tests.sweep.messages import Reply, StatusError, not_found
+from tests.sweep.messages import Reply, StatusError, forbidden, not_found
 from tests.sweep.selection import selects
 from tests.sweep.users import is_allowed
 from tests.sweep.watches import Watch
@@ -12,13 +12,15 @@ _SUCCESS = {"apiVersion": "v1", "kind": "Status", "status": "Success"}
 
 
 class Server:
-    def __init__(self, storage, watch_seconds):
+    def __init__(self, storage, watch_seconds, *, may_watch=True):
         """A watch ends after ``watch_seconds``, unless its client asks for less."""
         self.storage, self.admission = storage, Admission(storage)
         self.writers = set()
         """The users whose writes were stored."""
         self._watch_seconds = watch_seconds
+        self._may_watch = may_watch
         self._applied = {}
+        self.after_write = lambda: None
 
     async def serve(self, request):
         try:
@@ -36,6 +38,8 @@ class Server:
         if request.verb == "get":
             return self._get(request)
         if request.verb == "watch":
+            if not self._may_watch:
+                raise forbidden(request)
             seconds = min(self._watch_seconds, int(request.query["timeoutSeconds"]))
             return Watch(self.storage, request, seconds)
         items = [each for each in self.storage.listed(request.resource) if selects(request, each)]
@@ -87,6 +91,8 @@ class Server:
         new["metadata"]["name"] = request.name
         if request.namespace:
             new["metadata"]["namespace"] = request.namespace
+        if request.resource == "pods" and old is None:
+            new = await self.admission.mutate_pod(request, new)
         await self.admission.admit_write(request, new, old)
         if self._lookup(request) is not old:  # it changed during admission
             return await self._write(request)
@@ -95,7 +101,9 @@ class Server:
         if _is_apply(request):
             self._applied[_field_owner(request, new)] = request.body
         self.writers.add(request.user)
-        return self._store(request, new)
+        stored = self._store(request, new)
+        self.after_write()
+        return stored
 
     def _updated(self, request, old):
         body = request.body

@@ -5,6 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from certs.injection import CaBundleClient
+from cluster._policy_lookups import PolicyLookups
 from cluster.failures import Forbidden
 from cluster.lookups import LookupClient
 from cluster.resources import Resource
@@ -38,6 +40,28 @@ def test_scene_fails_without_admission(scene, violation, monkeypatch):
     monkeypatch.setattr(Admission, "admit_eviction", _do_nothing)
     monkeypatch.setattr(Admission, "admit_write", _do_nothing)
     assert violation in play(SCENES[scene]).violations
+
+
+def test_webhook_that_forgets_what_it_has_read_is_found(monkeypatch):
+    monkeypatch.setattr(PolicyLookups, "recall", lambda *_: None)
+    faults = (case.fault for case in covering_cases(record_targets("new-pods")))
+    violation = "the webhook failed although it had read the policies"
+    assert any(violation in play(SCENES["new-pods"], each).violations for each in faults)
+
+
+def test_agent_that_takes_a_failed_read_for_a_missing_configuration_is_found(monkeypatch):
+    read = CaBundleClient.read
+
+    async def read_or_skip(client):
+        try:
+            return await read(client)
+        except Forbidden:
+            return []
+
+    monkeypatch.setattr(CaBundleClient, "read", read_or_skip)
+    faults = (case.fault for case in covering_cases(record_targets("certificates")))
+    violation = "usher does not trust the served certificate"
+    assert any(violation in play(SCENES["certificates"], each).violations for each in faults)
 
 
 def test_scene_that_does_not_end_fails(monkeypatch):

@@ -28,13 +28,16 @@ class Trial:
         self.scene = scene
         self.cluster = Cluster(schedules.Scene(scene.workloads, (schedules.DrainSpec(NODE),)))
         self.storage = Storage(self.cluster, scene.waits)
-        self.network = Network(Server(self.storage, scene.watch_seconds), fault)
+        server = Server(self.storage, scene.watch_seconds, may_watch=scene.may_watch)
+        self.network = Network(server, fault)
         self.pods = list(self.cluster.pods)
         """The pods that ran at the start."""
         self.handed_over = {}
         """When the responder finished its work on a pod."""
         self.responder_started = asyncio.Event()
         self.has_acted = False
+        self.problems = []
+        """The violations that a scene's own judges have seen."""
         self.exit_codes, self.logs, self.violations = [], [], []
         self.output = io.StringIO()
 
@@ -42,12 +45,7 @@ class Trial:
         scene, ready = self.scene, asyncio.Event()
         if scene.starts_paused:
             await Client(self.network).create_paused_lease()
-        servers = [
-            processes.run_webhook(self.network.server.admission, ready),
-            processes.run_controller(has_surge=scene.has_surge),
-        ]
-        if any(each.has_responder for each in scene.workloads):
-            servers.append(processes.run_responder(self._hand_over, self._take_back))
+        servers = scene.start(self, ready) if scene.start else self._eviction_servers(ready)
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(each) for each in servers]
             with suppress(TimeoutError):
@@ -57,6 +55,12 @@ class Trial:
             self.violations = list(dict.fromkeys(judges.violations(self)))
             for task in tasks:
                 task.cancel()
+
+    def _eviction_servers(self, ready):
+        yield processes.run_webhook(self.network.server.admission, ready)
+        yield processes.run_controller(has_surge=self.scene.has_surge)
+        if any(each.has_responder for each in self.scene.workloads):
+            yield processes.run_responder(self._hand_over, self._take_back)
 
     async def _act_and_settle(self):
         await self.scene.act(self)

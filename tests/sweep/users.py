@@ -3,8 +3,9 @@
 WEBHOOK = "usher-webhook"
 CONTROLLER = "usher-controller"
 DRAIN = "usher-drain"
+CERTS = "usher-certs"
 RESPONDER = "responder"
-PROCESSES = (WEBHOOK, CONTROLLER, DRAIN, RESPONDER)
+PROCESSES = (WEBHOOK, CONTROLLER, CERTS, DRAIN, RESPONDER)
 ADMINISTRATOR = "administrator"
 MISSING_VERBS = {
     "may-not-request": "request",
