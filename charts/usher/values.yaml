@@ -392,11 +392,11 @@ topologySpreadConstraints:
     whenUnsatisfiable: ScheduleAnyway
     matchLabelKeys: [pod-template-hash]
 # Probe timings. With topology `sidecar`, `usher supervise` checks and restarts the controller and
-# the certificate agent inside their containers.
+# the certificate agent inside their containers, and no probe of the controller can fail the pod.
 probes:
   # Startup probe.
   startup: {periodSeconds: 6, failureThreshold: 20, timeoutSeconds: 5}
-  # Readiness probe of the webhook.
+  # Readiness probe.
   readiness: {periodSeconds: 5, failureThreshold: 2, timeoutSeconds: 5}
   # Liveness probe.
   liveness: {periodSeconds: 10, failureThreshold: 3, timeoutSeconds: 5}
@@ -408,9 +408,10 @@ tolerations: []
 # Affinities of the pods. Unless you set `podAntiAffinity` or remove `topologySpreadConstraints`, the
 # pods prefer separate nodes, also where nodes have no zone label.
 affinity: {}
-# PriorityClass. Use `system-cluster-critical` to have Usher scheduled first after an outage.
+# PriorityClass of all pods. Use `system-cluster-critical` to have Usher scheduled first after an
+# outage.
 priorityClassName: ""
-# RuntimeClass of the pods.
+# RuntimeClass of all pods.
 runtimeClassName: ""
 # Extra labels of all pods, including those of `helm test` and the reports.
 podLabels: {}
@@ -434,7 +435,8 @@ podSecurityContext:
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+  # Some admission policies look for `NET_RAW` by name.
+  capabilities: {drop: [ALL, NET_RAW]}
 # Environment variables of every container.
 extraEnv: []
 # Volumes of the pod.
@@ -607,7 +609,9 @@ flowSchema:
 nameOverride: ""
 # Replaces the generated prefix of object names. At most 50 characters.
 fullnameOverride: ""
-# Extra labels for every object of the chart, and for every object that Usher's pods create.
+# Extra labels for every object of the chart, and for every object that Usher's pods create. Do not
+# include a label by which a GitOps tool tracks its objects: it could prune Usher's Secret, Lease and
+# holds.
 commonLabels: {}
 
 # -- Use as a subchart

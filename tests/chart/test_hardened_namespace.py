@@ -21,6 +21,12 @@ HARDENED = {
     "podAnnotations": {"acme.io/inject": "false"},
     "networkPolicy": {"enabled": True, "extraEgress": [PROXY]},
     "reports": {"enabled": True},
+    "priorityClassName": "high",
+    "runtimeClassName": "sandbox",
+    "tolerations": [{"key": "platform", "operator": "Exists"}],
+    "nodeSelector": {"pool": "platform"},
+    "image": {"pullSecrets": [{"name": "registry"}]},
+    "registration": {"gate": {"secret": "s3cret" * 6}},
 }
 VARIANTS = {
     "sidecar": {},
@@ -70,6 +76,63 @@ def test_every_pod_has_the_pod_labels_and_annotations(chart):
     for pod in pods(chart):
         assert pod["metadata"]["labels"]["mesh"] == "off"
         assert pod["metadata"]["annotations"]["acme.io/inject"] == "false"
+
+
+def test_every_pod_has_the_shared_fields(chart):
+    for pod in pods(chart):
+        spec = pod["spec"]
+        for field in ("priorityClassName", "runtimeClassName", "tolerations"):
+            assert spec[field] == HARDENED[field]
+        assert spec["nodeSelector"]["pool"] == "platform"
+        assert spec["imagePullSecrets"] == [{"name": "registry"}]
+        assert spec["securityContext"]["runAsNonRoot"] is True
+
+
+def test_pods_ask_for_their_token_and_no_service_account_mounts_it(chart):
+    assert {each["automountServiceAccountToken"] for each in chart.all("ServiceAccount")} == {False}
+    (job,) = (each for each in pods(chart) if each["spec"]["containers"][0]["name"] == "audit")
+    assert job["spec"]["automountServiceAccountToken"] is True
+
+
+def test_every_container_has_a_readiness_and_a_liveness_probe_that_start_no_process(chart):
+    for pod in pods(chart):
+        for container in pod["spec"]["containers"]:
+            for probe in ("readinessProbe", "livenessProbe"):
+                assert container[probe].keys() & {"httpGet", "tcpSocket"}
+
+
+def test_no_probe_starts_in_a_pod_that_runs_once(chart):
+    once = [each["spec"] for each in pods(chart) if each["spec"].get("restartPolicy") == "Never"]
+    assert len(once) == 3
+    deadline = chart.one("CronJob")["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"]
+    for spec in once:
+        (container,) = spec["containers"]
+        for probe in (value for field, value in container.items() if field.endswith("Probe")):
+            assert probe["initialDelaySeconds"] > spec.get("activeDeadlineSeconds", deadline)
+
+
+def test_controller_sidecar_becomes_ready_without_the_controller():
+    spec = render({"webhook": {"healthPort": 8090}}).one("Deployment")["spec"]["template"]["spec"]
+    _, controller = spec["containers"]
+    assert controller["readinessProbe"]["httpGet"] == {"path": "/livez", "port": 8090}
+
+
+def test_gate_secret_is_a_file_and_no_variable(chart):
+    assert "secretKeyRef" not in chart.text
+    spec = chart.one("Deployment", RELEASE)["spec"]["template"]["spec"]
+    webhook = spec["containers"][0]
+    file = parsed(webhook["args"])[1]["gate_secret_file"]
+    (mount,) = (each for each in webhook["volumeMounts"] if each["mountPath"] == str(file.parent))
+    (volume,) = (each for each in spec["volumes"] if each["name"] == mount["name"])
+    assert file.name in chart.one("Secret", volume["secret"]["secretName"])["data"]
+
+
+@pytest.mark.parametrize("secret", ["", "s3cret" * 6])
+def test_users_own_variable_for_the_gate_secret_is_the_only_one(secret):
+    variable = {"name": "USHER_GATE_SECRET", "value": "mine" * 8}
+    chart = render({"extraEnv": [variable], "registration": {"gate": {"secret": secret}}})
+    webhook, _ = chart.one("Deployment")["spec"]["template"]["spec"]["containers"]
+    assert webhook["env"] == [variable]
 
 
 def test_every_pod_may_reach_the_api_server_dns_and_the_extra_destinations(chart):

@@ -191,7 +191,7 @@ def test_every_container_has_resource_limits_probes_and_a_security_context(case:
         security = each["securityContext"]
         assert security["allowPrivilegeEscalation"] is False
         assert security["readOnlyRootFilesystem"] is True
-        assert security["capabilities"] == {"drop": ["ALL"]}
+        assert security["capabilities"] == {"drop": ["ALL", "NET_RAW"]}
     for spec in pod_specs(objects):
         assert spec["securityContext"]["runAsNonRoot"] is True
         assert spec["securityContext"]["seccompProfile"] == {"type": "RuntimeDefault"}
@@ -202,11 +202,17 @@ def test_every_container_has_resource_limits_probes_and_a_security_context(case:
             # A sidecar container never exits, because its program is supervised inside it.
             is_beside = len(mine) > 1 and each["name"] != "webhook"
             assert (each["args"][0] == "supervise") == is_beside
-            assert ("livenessProbe" in each) != is_beside
             # A pod cannot serve without a certificate, but it can without a controller.
-            assert ("startupProbe" in each) == (not is_beside or each["name"] == "certs")
+            assert _can_fail(each, "startupProbe") == (not is_beside or each["name"] == "certs")
+            assert _can_fail(each, "livenessProbe") != is_beside
+            assert _can_fail(each, "readinessProbe") != is_beside
             # Only the webhook decides readiness. Leadership and the stored certificates do not.
-            assert ("readinessProbe" in each) == (each["name"] == "webhook")
+            path = each.get("readinessProbe", {}).get("httpGet", {}).get("path")
+            assert (path == "/readyz") == (each["name"] == "webhook")
+
+
+def _can_fail(container: Object, probe: str) -> bool:
+    return probe in container and container[probe].get("failureThreshold") != 2**31 - 1
 
 
 @pytest.mark.parametrize("case", MATRIX)
@@ -230,7 +236,9 @@ def test_referenced_ports_and_volumes_exist(case: str) -> None:
         for each in mine:
             own = {port["name"] for port in each["ports"]}
             probes = [probe for name, probe in each.items() if name.endswith("Probe")]
-            assert {probe["httpGet"]["port"] for probe in probes} <= own
+            # A name is looked up in the probe's own container, but a number reaches the whole pod.
+            numbers = {port["containerPort"] for port in ports}
+            assert {probe["httpGet"]["port"] for probe in probes} <= own | numbers
             assert {mount["name"] for mount in each.get("volumeMounts", ())} <= volumes
     for service in rendered(case).all("Service"):
         found = _ports(deployments, service["spec"]["selector"])

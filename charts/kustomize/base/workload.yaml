@@ -107,7 +107,6 @@ spec:
       serviceAccountName: usher
       automountServiceAccountToken: true
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
       securityContext:
         fsGroup: 65532
         runAsGroup: 65532
@@ -115,6 +114,9 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
+      terminationGracePeriodSeconds: 60
       initContainers:
       - restartPolicy: Always
         name: certs
@@ -125,6 +127,7 @@ spec:
           capabilities:
             drop:
             - ALL
+            - NET_RAW
           readOnlyRootFilesystem: true
         args:
         - supervise
@@ -181,6 +184,7 @@ spec:
           capabilities:
             drop:
             - ALL
+            - NET_RAW
           readOnlyRootFilesystem: true
         env:
         - name: USHER_GATE_SECRET
@@ -241,12 +245,12 @@ spec:
         - name: webhook-health
           containerPort: 8080
           protocol: TCP
-        startupProbe:
-          failureThreshold: 20
+        livenessProbe:
+          failureThreshold: 3
           httpGet:
             path: /livez
             port: webhook-health
-          periodSeconds: 6
+          periodSeconds: 10
           timeoutSeconds: 5
         readinessProbe:
           failureThreshold: 2
@@ -255,12 +259,12 @@ spec:
             port: webhook-health
           periodSeconds: 5
           timeoutSeconds: 5
-        livenessProbe:
-          failureThreshold: 3
+        startupProbe:
+          failureThreshold: 20
           httpGet:
             path: /livez
             port: webhook-health
-          periodSeconds: 10
+          periodSeconds: 6
           timeoutSeconds: 5
         resources:
           limits:
@@ -280,6 +284,7 @@ spec:
           capabilities:
             drop:
             - ALL
+            - NET_RAW
           readOnlyRootFilesystem: true
         args:
         - supervise
@@ -317,6 +322,20 @@ spec:
         - name: control-health
           containerPort: 8081
           protocol: TCP
+        livenessProbe:
+          failureThreshold: 2147483647
+          httpGet:
+            path: /livez
+            port: control-health
+          periodSeconds: 10
+          timeoutSeconds: 5
+        readinessProbe:
+          failureThreshold: 2147483647
+          httpGet:
+            path: /livez
+            port: 8080
+          periodSeconds: 5
+          timeoutSeconds: 5
         resources:
           limits:
             memory: 256Mi
@@ -347,8 +366,6 @@ spec:
         maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
-      nodeSelector:
-        kubernetes.io/os: linux
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

@@ -42,7 +42,7 @@
   "mode" $v.mode
   "gate" (include "usher.gate" .)
   "gate-mutating" true
-  "gate-secret-file" (ternary nil "/certs/gate-secret" (empty (include "usher.agentHasGateSecret" .)))
+  "gate-secret-file" (or (include "usher.gateSecretFile" .) nil)
   "gate-slots" $v.controller.enabled
   "wait-limit" $v.controller.waitLimit
   "wait-probes" $v.controller.waitProbes

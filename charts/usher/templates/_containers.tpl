@@ -28,12 +28,7 @@
 {{- end }}
 {{- end -}}
 
-{{/* An HTTP probe. Takes (list path portName timings...); later timings override earlier ones. */}}
-{{- define "usher.probe" -}}
-{{- include "usher.merged" (append (slice . 2) (dict "httpGet" (dict "path" (index . 0) "port" (index . 1)))) -}}
-{{- end -}}
-
-{{/* Fields shared by all containers, including the test pod's. Takes (list root envVar...). */}}
+{{/* Fields shared by all containers. Takes (list root envVar...). */}}
 {{- define "usher.anyContainer" -}}
 {{- $root := first . -}}
 image: {{ include "usher.image" $root | quote }}
@@ -44,6 +39,17 @@ securityContext:
 {{- end }}
 {{- with concat (rest .) (default list $root.Values.extraEnv) }}
 env:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* Fields shared by the containers that run once: those of `helm test` and the reports.
+     Takes (list root resources). */}}
+{{- define "usher.jobContainer" -}}
+{{ include "usher.anyContainer" (list (first .)) }}
+{{ include "usher.jobProbes" . }}
+{{- with last . }}
+resources:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
@@ -61,13 +67,6 @@ env:
 {{- $v := $root.Values -}}
 {{- $own := get (dict "webhook" $v.webhook "controller" $v.controller "certs" $v.certificates.own) $part -}}
 {{- $isBeside := include "usher.isBeside" . -}}
-{{- $startup := list "/livez" -}}
-{{- if eq $part "certs" -}}
-{{- /* The agent is ready once the key pair exists. If the Secret and all webhook pods were lost,
-     that takes a little over --wait, and a restart would reset the wait. */ -}}
-{{- $waiting := divf (include "usher.seconds" $own.wait | float64) (dig "periodSeconds" 10 (default dict $v.probes.startup)) | ceil | int -}}
-{{- $startup = list "/readyz" (dict "failureThreshold" (add 30 $waiting)) -}}
-{{- end -}}
 {{- $health := dict -}}
 {{- range include "usher.healthPorts" $root | fromYamlArray }}{{ if eq .part $part }}{{ $health = . }}{{ end }}{{ end -}}
 {{- $env := list -}}
@@ -90,19 +89,7 @@ ports:
   - {name: https, containerPort: {{ int $own.port }}, protocol: TCP}
   {{- end }}
   - {name: {{ $health.name }}, containerPort: {{ $health.port }}, protocol: TCP}
-{{- if not (and $isBeside (eq $part "controller")) }}
-startupProbe:
-  {{- include "usher.probe" (concat (list (first $startup) $health.name $v.probes.startup) (rest $startup)) | nindent 2 }}
-{{- end }}
-{{- if eq $part "webhook" }}
-# Only the webhook decides readiness. Leadership and certificate renewal do not affect it.
-readinessProbe:
-  {{- include "usher.probe" (list "/readyz" $health.name $v.probes.readiness) | nindent 2 }}
-{{- end }}
-{{- if not $isBeside }}
-livenessProbe:
-  {{- include "usher.probe" (list "/livez" $health.name $v.probes.liveness) | nindent 2 }}
-{{- end }}
+{{- include "usher.probes" (list $root $part $health.name) }}
 {{- with $own.resources }}
 resources:
   {{- toYaml . | nindent 2 }}
@@ -111,6 +98,7 @@ resources:
 {{- if eq $part "webhook" }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs" "readOnly" true) }}{{ end -}}
 {{- if and (eq $part "certs") (eq $v.topology "sidecar") }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs") }}{{ end -}}
 {{- if and (eq $part "webhook") $v.webhook.clientCAConfigMap }}{{ $mounts = append $mounts (dict "name" "usher-client-ca" "mountPath" "/client-ca" "readOnly" true) }}{{ end -}}
+{{- if and (eq $part "webhook") $v.registration.gate.secret }}{{ $mounts = append $mounts (dict "name" "usher-gate" "mountPath" "/gate" "readOnly" true) }}{{ end -}}
 {{- with $mounts }}
 volumeMounts:
   {{- toYaml . | nindent 2 }}

@@ -28,20 +28,37 @@
 {{- if not .Values.registration.gate.secret }}{{ include "usher.agentCanHaveGateSecret" . }}{{ end -}}
 {{- end -}}
 
-{{/* The webhook's variable USHER_GATE_SECRET, as a YAML list. An apply does not remove a variable
-     that another installer has set. So a chart without a secret renders it too, and unsets it with
-     an optional key that does not exist. */}}
+{{/* The file in which the webhook finds the gate secret, if there is one. */}}
+{{- define "usher.gateSecretFile" -}}
+{{- if .Values.registration.gate.secret -}}
+/gate/secret
+{{- else if include "usher.agentHasGateSecret" . -}}
+/certs/gate-secret
+{{- end -}}
+{{- end -}}
+
+{{/* The volume with the chart's gate secret. It is optional, because another installer that takes
+     over may delete the Secret, and its apply does not remove the volume. */}}
+{{- define "usher.gateSecretVolume" -}}
+name: usher-gate
+secret:
+  secretName: {{ include "usher.fullname" . }}-gate
+  optional: true
+{{- end -}}
+
+{{/* The webhook's variable USHER_GATE_SECRET, as a YAML list. Charts before 0.10 set it, and an
+     apply does not remove a variable that another installer has set. So a chart without a secret
+     unsets it, with an optional key that does not exist. */}}
 {{- define "usher.gateSecretEnv" -}}
-{{- $hasSecret := not (empty .Values.registration.gate.secret) -}}
 {{- $isUsers := false -}}
 {{- range .Values.extraEnv }}{{ if eq .name "USHER_GATE_SECRET" }}{{ $isUsers = true }}{{ end }}{{ end -}}
-{{- if or $hasSecret (not $isUsers) -}}
+{{- if not (or .Values.registration.gate.secret $isUsers) -}}
 - name: USHER_GATE_SECRET
   valueFrom:
     secretKeyRef:
       name: {{ include "usher.fullname" . }}-gate
-      key: {{ ternary "secret" "unset" $hasSecret }}
-      optional: {{ not $hasSecret }}
+      key: unset
+      optional: true
 {{- end -}}
 {{- end -}}
 

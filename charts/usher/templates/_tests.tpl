@@ -14,23 +14,5 @@ metadata:
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 120
-  serviceAccountName: {{ include "usher.accountOf" (list .root .part) | quote }}
-  automountServiceAccountToken: {{ .needsToken }}
-  enableServiceLinks: false
-  {{- with include "usher.pullSecrets" .root | fromYamlArray }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $v.podSecurityContext }}
-  securityContext:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $v.nodeSelector }}
-  nodeSelector:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $v.tolerations }}
-  tolerations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "usher.anyPod" (list .root (include "usher.accountOf" (list .root .part)) .needsToken) | nindent 2 }}
 {{- end -}}

@@ -35,30 +35,13 @@ spec:
         checksum/gate-secret: {{ sha256sum $v.registration.gate.secret | quote }}
         {{- end }}
     spec:
-      serviceAccountName: {{ include "usher.serviceAccountName" (list $ .) | quote }}
-      automountServiceAccountToken: true
-      # A Service named usher would set USHER_PORT, which Usher reads as --port.
-      enableServiceLinks: false
+      {{- include "usher.anyPod" (list $ (include "usher.serviceAccountName" (list $ .)) true) | nindent 6 }}
       terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
-      {{- with include "usher.pullSecrets" $ | fromYamlArray }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $v.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $v.runtimeClassName }}
-      runtimeClassName: {{ . | quote }}
-      {{- end }}
       {{- if and $isWebhook $v.hostNetwork }}
       hostNetwork: true
       {{- end }}
       {{- with default (ternary "ClusterFirstWithHostNet" "" (and $isWebhook $v.hostNetwork)) $v.dnsPolicy }}
       dnsPolicy: {{ . }}
-      {{- end }}
-      {{- with $v.podSecurityContext }}
-      securityContext:
-        {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- if and $isSidecar $isOwn }}
       initContainers:
@@ -75,6 +58,9 @@ spec:
       {{- if and $isWebhook $v.webhook.clientCAConfigMap }}
       {{- $volumes = append $volumes (dict "name" "usher-client-ca" "configMap" (dict "name" $v.webhook.clientCAConfigMap)) }}
       {{- end }}
+      {{- if and $isWebhook $v.registration.gate.secret }}
+      {{- $volumes = append $volumes (include "usher.gateSecretVolume" $ | fromYaml) }}
+      {{- end }}
       {{- with $volumes }}
       volumes:
         {{- toYaml . | nindent 8 }}
@@ -84,14 +70,6 @@ spec:
         {{- range . }}
         - {{ toYaml (merge (dict) . (dict "labelSelector" (dict "matchLabels" ($selector | fromYaml)))) | nindent 10 | trim }}
         {{- end }}
-      {{- end }}
-      {{- with $v.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $v.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with include "usher.affinity" (list $v $selector) | fromYaml }}
       affinity:

@@ -27,19 +27,10 @@ spec:
           {{- end }}
         spec:
           restartPolicy: Never
-          serviceAccountName: {{ $name | quote }}
-          enableServiceLinks: false
-          {{- with include "usher.pullSecrets" . | fromYamlArray }}
-          imagePullSecrets:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- with .Values.podSecurityContext }}
-          securityContext:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- include "usher.anyPod" (list . $name true) | nindent 10 }}
           containers:
             - name: audit
-              {{- include "usher.anyContainer" (list .) | nindent 14 }}
+              {{- include "usher.jobContainer" (list . .Values.reports.resources) | nindent 14 }}
               args:
                 - audit
                 - --report
@@ -50,23 +41,12 @@ spec:
                 ) | nindent 16 }}
                 {{- include "usher.commonLabelsFlag" . | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}
-              {{- with .Values.reports.resources }}
-              resources:
-                {{- toYaml . | nindent 16 }}
-              {{- end }}
-          {{- with .Values.nodeSelector }}
-          nodeSelector:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          {{- with .Values.tolerations }}
-          tolerations:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
 {{- if .Values.serviceAccount.create }}
 ---
 apiVersion: v1
 kind: ServiceAccount
 {{ include "usher.metadata" (dict "root" . "suffix" "-reports" "annotations" .Values.serviceAccount.annotations) }}
+automountServiceAccountToken: false
 {{- end }}
 {{- if .Values.rbac.create }}
 ---

@@ -5,15 +5,11 @@
 {{ include "usher.testPod" (dict "root" . "suffix" "-test-leader" "part" "controller" "needsToken" true) }}
   containers:
     - name: leader
-      {{- include "usher.anyContainer" (list .) | nindent 6 }}
+      {{- include "usher.jobContainer" (list . .Values.webhook.resources) | nindent 6 }}
       args:
         - leader
         {{- include "usher.flags" (dict
           "lease-namespace" .Release.Namespace
           "lease-name" (printf "%s-controller" (include "usher.fullname" .))
         ) | nindent 8 }}
-      {{- with .Values.webhook.resources }}
-      resources:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
 {{- end }}

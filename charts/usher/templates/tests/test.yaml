@@ -5,7 +5,7 @@
 {{ include "usher.testPod" (dict "root" . "suffix" "-test" "part" (ternary "certs" "webhook" $own) "needsToken" $own) }}
   containers:
     - name: inspect
-      {{- include "usher.anyContainer" (list .) | nindent 6 }}
+      {{- include "usher.jobContainer" (list . .Values.webhook.resources) | nindent 6 }}
       args:
         - certs
         - inspect
@@ -18,10 +18,6 @@
         {{- if $own }}
         {{- include "usher.configurationFlags" . | nindent 8 }}
         {{- end }}
-      {{- with .Values.webhook.resources }}
-      resources:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- if not $own }}
       volumeMounts:
         - {name: ca, mountPath: /certs, readOnly: true}

@@ -1,0 +1,32 @@
+{{/* Fields shared by the specs of all pods, including those of `helm test` and the reports.
+     Takes (list root serviceAccountName needsToken). */}}
+{{- define "usher.anyPod" -}}
+{{- $root := first . -}}
+{{- $v := $root.Values -}}
+serviceAccountName: {{ index . 1 | quote }}
+automountServiceAccountToken: {{ last . }}
+# A Service named usher would set USHER_PORT, which Usher reads as --port.
+enableServiceLinks: false
+{{- with include "usher.pullSecrets" $root | fromYamlArray }}
+imagePullSecrets:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with $v.priorityClassName }}
+priorityClassName: {{ . | quote }}
+{{- end }}
+{{- with $v.runtimeClassName }}
+runtimeClassName: {{ . | quote }}
+{{- end }}
+{{- with $v.podSecurityContext }}
+securityContext:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with $v.nodeSelector }}
+nodeSelector:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with $v.tolerations }}
+tolerations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
