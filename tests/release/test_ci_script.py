@@ -20,7 +20,7 @@ SET_UP = (
 )
 STAND_IN = """#!/bin/sh
 echo "${0##*/} $*" >> calls
-case " $* " in *" $FAILING "*) exit 1 ;; esac
+case " $* " in *" $FAILING "*) echo "FAILED test_of_$1"; exit 1 ;; esac
 """
 
 
@@ -107,6 +107,12 @@ def test_failed_stage_fails_the_run_after_the_other_stages(ci, target, stage):
     assert done.returncode == 1
     assert [name for name, result in results(done).items() if result == "FAILED"] == [stage]
     assert results(done)["prebuilt"] == "passed"
+
+
+def test_end_of_the_log_repeats_an_early_failure(ci):
+    last_stage = "prebuilt        passed"
+    ending = ci("lowest", "prebuilt", failing="test-lowest").stdout.partition(last_stage)[2]
+    assert "[lowest] FAILED test_of_test-lowest" in ending
 
 
 def test_arguments_choose_stages(ci):
