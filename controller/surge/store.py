@@ -17,7 +17,7 @@ import structlog
 
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
-from cluster.failures import Conflict, NotFound
+from cluster.failures import Conflict, NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS
 from controller.surge.model import ReplacementProblem, Surge
@@ -36,6 +36,9 @@ _CHECK_INTERVAL: Final = timedelta(minutes=5)
 _MAX_FAILURES: Final = 200
 _MAX_MESSAGE_BYTES: Final = 500
 """With :data:`_MAX_FAILURES`, stays within the API's limit of 256 KiB for annotations."""
+_NAMESPACE_BYTES: Final = 128 * 1024
+"""One namespace's share of the ConfigMap's 1 MiB, up to which it may start surges. Those that have
+started may grow to twice as much, so that they can finish."""
 
 
 class _StoredFailure(ApiType):
@@ -128,6 +131,8 @@ class SurgeStore:
     async def save(self, uid: str, deployment: Key, surge: Surge | None) -> None:
         """Store ``surge``, or delete the entry if it is None. Raises ClusterFailure."""
         entry = StoredSurge(deployment.namespace, deployment.name, surge) if surge else None
+        if entry is not None:
+            self._require_room(uid, entry)
         self._unwritten[uid] = entry
         try:
             async with self._write_lock:
@@ -135,6 +140,21 @@ class SurgeStore:
                     await self._write_changes()
         finally:
             self._unwritten.pop(uid, None)
+
+    def _require_room(self, uid: str, entry: StoredSurge) -> None:
+        """Keep one namespace from filling the ConfigMap, which would stop all others' surges."""
+        sizes = {
+            key: _size_of(each)
+            for key, each in (self._entries | self._unwritten).items()
+            if each and each.namespace == entry.namespace
+        }
+        limit = 2 * _NAMESPACE_BYTES if uid in sizes else _NAMESPACE_BYTES
+        growth = _size_of(entry) - sizes.get(uid, 0)
+        if growth > 0 and sum(sizes.values()) + growth > limit:
+            raise Rejected(
+                f"the surges of namespace {entry.namespace} have filled its share of the ConfigMap "
+                f"{self._key.name}; waiting for some to end"
+            )
 
     async def _write_changes(self) -> None:
         changes = self._unwritten.copy()
@@ -190,3 +210,7 @@ class SurgeStore:
         if self._owners:
             document["metadata"]["ownerReferences"] = self._owners
         return await self._cluster.replace(CONFIG_MAPS, self._key, document)
+
+
+def _size_of(entry: StoredSurge) -> int:
+    return len(msgspec.json.encode(entry))

@@ -8,9 +8,16 @@ from datetime import timedelta
 import msgspec
 import pytest
 
+from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
-from controller.surge.model import FailureReason, ReplacementProblem
+from controller.surge.model import (
+    FailureReason,
+    Replacement,
+    ReplacementProblem,
+    ReplicaOverride,
+    Surge,
+)
 from controller.surge.store import SurgeStore
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
@@ -79,6 +86,33 @@ async def test_config_map_that_is_deleted_during_a_surge_is_recreated():
     await leader.work()
     assert list(await loaded(world)) == surges
     turn.cancel()
+
+
+def surge_with_message(length):
+    trouble = ReplacementProblem(FailureReason.NOT_READY, "x" * length)
+    replacement = Replacement("uid", "web-0", World().now, trouble=trouble)
+    return Surge(ReplicaOverride.from_replicas(1), (replacement,))
+
+
+async def test_namespace_that_has_filled_its_share_stops_only_its_own_new_surges():
+    store, large = await loaded(World()), surge_with_message(60_000)
+    for name in ("a", "b"):
+        await store.save(name, Key("tenant", name), large)
+    with pytest.raises(Rejected, match="namespace tenant have filled its share"):
+        await store.save("c", Key("tenant", "c"), large)
+    await store.save("other", Key("other", "web"), large)
+    await store.save("a", Key("tenant", "a"), None)
+    await store.save("c", Key("tenant", "c"), large)
+    assert {uid for uid, _ in store} == {"b", "c", "other"}
+
+
+async def test_started_surge_may_outgrow_the_share_but_not_fill_the_config_map():
+    store, key = await loaded(world := World()), Key("tenant", "web")
+    for length in (1, 200_000):
+        await store.save("web", key, surge_with_message(length))
+    with pytest.raises(Rejected):
+        await store.save("web", key, surge_with_message(1_000_000))
+    assert (await loaded(world)).get("web") == surge_with_message(200_000)
 
 
 async def test_write_keeps_the_owners_of_the_config_map():
