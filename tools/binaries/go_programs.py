@@ -160,6 +160,13 @@ _ALL = (
         first_build_seconds=20,
     ),
     Binary(
+        name="goclient",
+        title="a requester and a responder on client-go 0.37.2",
+        module=TESTS,
+        sources=("goclient",),
+        first_build_seconds=10,
+    ),
+    Binary(
         name="gowebhook",
         title="Go webhook for benchmarks",
         module=TESTS,
