@@ -15,6 +15,7 @@ from cli.exits import ClusterError, InputError
 from cli.settings.model import Option, Options
 from cluster._credential_failure import CredentialsUnavailable
 from cluster._denials import is_from_webhook
+from cluster._hidden_crds import HIDDEN_CRDS
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -147,7 +148,7 @@ def explain_failure(failure: ClusterFailure, *, page: str) -> str:
     if isinstance(failure, NotFound):
         return (
             f"the cluster does not serve {API_VERSION}. Install the CustomResourceDefinitions "
-            "(usher crds | kubectl apply --server-side -f -) or turn the API on."
+            f"(usher crds | kubectl apply --server-side -f -) or turn the API on. {HIDDEN_CRDS}."
         )
     if isinstance(failure, Gone):
         return "the cluster changed while it was read page by page. Try again."

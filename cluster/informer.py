@@ -12,6 +12,7 @@ from cachetools import LRUCache
 from prometheus_client import Counter
 
 from cluster._containment import FailureLog
+from cluster._hidden_crds import HIDDEN_CRDS
 from cluster._watch_check import WatchOutdated, check_watch, watch_connection
 from cluster.backoff import jittered, retry_after
 from cluster.client import Cluster
@@ -37,6 +38,7 @@ from cluster.store import (
     parse_resource_version,
 )
 from cluster.watch import WatchEvent
+from rules.api import GROUP
 from rules.decode import DecodeError, Encoded
 
 ValueT = TypeVar("ValueT")
@@ -383,10 +385,11 @@ def _metadata_of(document: Encoded) -> Metadata:
 
 def _describe_failure(failure: ClusterFailure, resource: Resource) -> str:
     if isinstance(failure, NotFound):
-        return (
+        advice = (
             f"waiting for {resource} to be served; install the CustomResourceDefinitions "
             "(usher crds | kubectl apply -f -) or turn the API on"
         )
+        return f"{advice}. {HIDDEN_CRDS}" if resource.group == GROUP else advice
     if isinstance(failure, Forbidden):
         return failure.explanation
     if isinstance(failure, TooManyRequests):

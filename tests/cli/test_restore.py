@@ -183,6 +183,7 @@ def test_unserved_api_exits_3_with_a_message(usher: Usher, exported: str, comman
         run = usher(command, file, *_K)
     assert run.exit_code == 3
     assert "does not serve lifecycle.k8s.io/v1alpha1" in run.stderr
+    assert "may serve another version" in run.stderr
     assert not Path("new").exists()
 
 

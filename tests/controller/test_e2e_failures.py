@@ -162,6 +162,7 @@ def test_controller_waits_until_the_crds_are_installed(tmp_path: Path) -> None:
         with running(cluster, tmp_path) as program:
             wanted = "waiting for evictions.lifecycle.k8s.io to be served"
             eventually(lambda: wanted in program.ask("/readyz")[1], "the controller says so")
+            assert program.line("may serve another version of lifecycle.k8s.io")
             assert program.ask("/livez") == (200, "ok\n")
             cluster.install_definitions()
             users = Users(cluster)

@@ -10,6 +10,7 @@ from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli._forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._missing_api import MISSING_API
 from cli.status.formatting import describe_leader
+from cluster._hidden_crds import HIDDEN_CRDS
 from cluster._patch_limits import REMEDY
 from cluster._registration.faults import NO_ANSWER, WRONG_SECRET
 from cluster._registration.probe import Probe
@@ -61,13 +62,14 @@ def _describe_controller(state: ClusterState) -> str:
 def _missing_api(forecast: Forecast) -> Iterator[Occurrence]:
     """The cluster does not serve `lifecycle.k8s.io`, so no responder starts.
 
-    Policies still hold pods. Further features stop if Usher restarts meanwhile.
+    Policies still hold pods. Further features stop if Usher restarts meanwhile. If the CRDs are
+    installed, Kubernetes may serve another version of the group, which hides them.
 
     Remedy: Set the chart value `crds.enabled=true`.
     See docs/migration-and-backup.md#migrate-from-crds-to-the-native-api.
     """
     if not forecast.state.is_api_served:
-        yield Occurrence("The cluster", MISSING_API, "set crds.enabled=true")
+        yield Occurrence("The cluster", MISSING_API, f"set crds.enabled=true. {HIDDEN_CRDS}")
 
 
 @FINDINGS.problem(_BROKEN_REGISTRATION)
