@@ -26,6 +26,7 @@ from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._hold.store import HoldStore
 from cluster._permissions import is_permission_missing
 from cluster._reads import list_decoded
+from cluster._then_evict import THEN_EVICT_ANNOTATION
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
@@ -343,7 +344,12 @@ class Drain:
                 try:
                     if uid in waiting:
                         await self._override_wait(pod)
-                    await self._cluster.evict(pod.key, uid, spec.delete_options)
+                    await self._cluster.evict(
+                        pod.key,
+                        uid,
+                        spec.delete_options,
+                        annotations={THEN_EVICT_ANNOTATION: "true"},
+                    )
                 except (Rejected, *TRANSIENT) as denial:
                     history.denials[uid] = printable(str(denial))
 

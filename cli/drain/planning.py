@@ -13,6 +13,8 @@ from cli.drain.spec import DrainSpec
 from cli.status import formatting
 from cli.status.overview import Overview, Phase, PodEviction, stuck_terminating_cause
 from cluster.key import Key
+from controller.eviction.planning._expired_requests import has_missed_deadline
+from controller.eviction.planning._request_deadlines import is_overdue
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED, parse_requested_deadline
 from rules._lifecycle.request_metadata import (
     RETRY_WINDOW,
@@ -193,13 +195,27 @@ def _reasons_not_evictable(
     is_fresh = request.status.observed_generation == request.metadata.generation
     if invalid is not None and invalid.reason == EVICTION_INVALID and is_fresh:
         yield f"cannot be evicted: {invalid.message}"
-    if eviction is None or eviction.failure is None or spec.then_evict:
+    if not spec.then_evict:
+        yield from _missed_deadlines(request, eviction, spec, history, now)
+
+
+def _missed_deadlines(
+    request: EvictionRequest,
+    eviction: PodEviction | None,
+    spec: DrainSpec,
+    history: DrainHistory,
+    now: datetime,
+) -> Iterator[str]:
+    if has_missed_deadline(request) and is_overdue(request, now):
+        yield _OVERDUE  # the Eviction may continue for other requests
+    if eviction is None or eviction.failure is None:
         return
     failed = eviction.failure.last_transition_time or ZERO
-    if eviction.failure.reason != DEADLINE_EXCEEDED or failed < history.asked[uid]:
+    if eviction.failure.reason != DEADLINE_EXCEEDED or failed < history.asked[eviction.uid]:
         return
-    if eviction.deadline is None and parse_requested_deadline(eviction.failure):
-        return  # that deadline has been lifted, so the controller starts a new Eviction
+    is_unaffected = eviction.deadline is None or not has_missed_deadline(request)
+    if is_unaffected and parse_requested_deadline(eviction.failure):
+        return  # that deadline is another's or has been lifted, so a new Eviction starts
     is_from_another_command = eviction.deadline not in (None, spec.deadline)
     is_recent = failed >= history.cordoned.replace(microsecond=0) and now - failed < RETRY_WINDOW
     if is_from_another_command and is_recent:

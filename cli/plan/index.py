@@ -3,7 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import cache
 from typing import Final, Generic, TypeVar
 
@@ -13,6 +13,7 @@ from cli.plan.as_json import PlanInput, PodsAndPdbs
 from cluster.key import Key
 from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.plan import ReconcileKind
+from controller.eviction.planning._request_deadlines import latest_deadline_first
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from rules._lifecycle.request_metadata import wants_eviction
 from rules._text.times import ZERO
@@ -69,11 +70,12 @@ class DumpIndex:
         requests = self._requests.find_objects(namespace, target)
         if len(requests) <= MAX_REQUESTS:
             return requests
-        return tuple(sorted(requests, key=_active_and_oldest_first)[:MAX_REQUESTS])
+        return tuple(sorted(requests, key=_active_first)[:MAX_REQUESTS])
 
 
-def _active_and_oldest_first(request: EvictionRequest) -> tuple[bool, datetime]:
-    return not wants_eviction(request), request.metadata.creation_timestamp or ZERO
+def _active_first(request: EvictionRequest) -> tuple[bool, timedelta, datetime]:
+    created = request.metadata.creation_timestamp or ZERO
+    return not wants_eviction(request), latest_deadline_first(request), created
 
 
 class _ObjectIndex(Generic[_ObjectT]):

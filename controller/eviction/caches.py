@@ -6,7 +6,7 @@ To save memory, objects keep only the fields that the controller reads.
 import re
 import sys
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import lru_cache
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
@@ -20,6 +20,7 @@ from controller.eviction._large_values import short_owners, short_responders, sh
 from controller.eviction._pod_labels import MAX_LABELS, reduce_labels
 from controller.eviction.compression import CompressedObject, pack_eviction, pack_request
 from controller.eviction.ownership import ManagedFields, drop_unowned_requester_labels
+from controller.eviction.planning._request_deadlines import latest_deadline_first
 from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import (
@@ -159,7 +160,7 @@ class InformerCaches:
     def requests_of(
         self, namespace: str, uid: str, most: int | None = None
     ) -> Sequence[Entry[EvictionRequest]]:
-        """Return up to ``most`` requests for a pod: active ones first, then by age."""
+        """Return up to ``most`` requests for a pod: active ones first, then by deadline and age."""
         return self.requests.find("target", (namespace, uid), most)
 
     def snapshot(
@@ -208,13 +209,13 @@ def _target_pod_key(entry: Entry[Eviction] | Entry[EvictionRequest]) -> tuple[st
     return (entry.key.namespace, sys.intern(pod.uid)) if pod else None
 
 
-def _request_sort_key(entry: Entry[EvictionRequest]) -> tuple[int, datetime, Key]:
+def _request_sort_key(entry: Entry[EvictionRequest]) -> tuple[int, timedelta, datetime, Key]:
     """Order requests: active, then finished, then withdrawn."""
     kept = entry.kept
     if isinstance(kept, CompressedObject):
-        return 1 if kept.summary.wants else 2, ZERO, entry.key
+        return 1 if kept.summary.wants else 2, timedelta.min, ZERO, entry.key
     created = kept.metadata.creation_timestamp or ZERO
-    return 0 if wants_eviction(kept) else 2, created, entry.key
+    return 0 if wants_eviction(kept) else 2, latest_deadline_first(kept), created, entry.key
 
 
 def _target_if_open(entry: Entry[EvictionRequest]) -> tuple[str, str] | None:

@@ -7,6 +7,7 @@ from cluster.key import Key
 from cluster.store import Change, Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
+from controller.eviction.planning._request_deadlines import records_then_evict
 from controller.eviction.planning.progression import active_evictor_status
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._lifecycle.current_eviction import has_ended
@@ -220,5 +221,6 @@ def _fields_affecting_eviction(request: EvictionRequest) -> object:
         request.spec.intent,
         request.metadata.deletion_timestamp,
         deadline_of(request),
+        records_then_evict(request),
         allows_default_evictor(request),
     )

@@ -25,6 +25,7 @@ from cluster.recorder import Record
 from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
+from controller.eviction.planning._request_deadlines import requests_to_evict_for
 from controller.eviction.planning.events import eviction_denied_event, involved_objects
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.target import ResolvedTarget
@@ -137,7 +138,7 @@ class Evictor:
         )
         plan = plan_at(self._now(), self._attempts.get(uid))
         if plan.calls is not None:
-            requests = snapshot.requests_of(key.namespace, pod)
+            requests = requests_to_evict_for(snapshot.requests_of(key.namespace, pod), self._now())
             if reason := switchover or await self._reason_to_defer(eviction, pod_key, requests):
                 attempts = self._attempts.get(uid, EvictionAttempts())
                 self._attempts[uid] = attempts.with_attempt(

@@ -14,8 +14,8 @@ from msgspec.structs import replace
 
 from cluster.event import Event
 from cluster.key import Key
+from controller.eviction.planning._request_deadlines import requests_to_evict_for
 from controller.eviction.planning.assumptions import PodIsGone
-from controller.eviction.planning.deadline import without_stale_requests
 from controller.eviction.planning.events import eviction_denied_event
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.snapshot import Snapshot
@@ -164,7 +164,7 @@ def plan_evictor(
     end = target.pod.metadata.deletion_timestamp
     if end is not None:
         return _wait_for_termination(stored, end, now, termination_cause)
-    requests = without_stale_requests(snapshot.requests_of(key.namespace, reference), eviction)
+    requests = requests_to_evict_for(snapshot.requests_of(key.namespace, reference), now)
     if not any(map(allows_default_evictor, requests)):
         waiting = _wait_for_client_retry(stored, budget_refusal, refused_since, now)
         return waiting if any(map(wants_eviction, requests)) else EvictorPlan()

@@ -31,7 +31,7 @@ DRAIN_LABEL: Final = "usher.dev/drain"
 ANNOTATION_PREFIX: Final = "usher.dev/"
 """Only the requester may change these annotations; see the guard ``requester-identity``."""
 DEADLINE_ANNOTATION: Final = "usher.dev/deadline"
-"""The eviction's deadline, in RFC 3339. The earliest one among a pod's requests applies."""
+"""When the request fails, in RFC 3339. The pod's Eviction fails with the last of its requests."""
 DELETE_OPTIONS_ANNOTATION: Final = "usher.dev/delete-options"
 """The ``deleteOptions`` that the default evictor sends, as JSON."""
 
@@ -42,6 +42,8 @@ CALL_TIME_ANNOTATION: Final = "usher.dev/last-call-time"
 """The time of that call."""
 CALLER_PREFIX: Final = "usher.dev/caller-"
 """Followed by a digest of a user name: the time of that user's last call."""
+THEN_EVICT_CALL_ANNOTATION: Final = f"{CALLER_PREFIX}then-evict"
+"""The time of the last call for ``--then-evict``. The gate removes it as it does a user's."""
 CORDONED_NODE_ANNOTATION: Final = "usher.dev/cordoned-node"
 """The pod's node, if it was being drained. Uncordoning it withdraws the request."""
 AUTOSCALER_ANNOTATION: Final = "usher.dev/cluster-autoscaler"
@@ -60,6 +62,7 @@ CACHED_ANNOTATIONS: Final[tuple[str, ...]] = (
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     CALL_TIME_ANNOTATION,
+    THEN_EVICT_CALL_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,

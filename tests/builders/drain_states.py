@@ -1,5 +1,6 @@
 """What ``usher drain`` plans for some pods, requests and Evictions."""
 
+from datetime import datetime
 from typing import Final
 
 from cli._forecast.objects.pods import DrainedPod
@@ -9,6 +10,7 @@ from cli.drain.planning import DrainHistory, DrainState, plan_drain
 from cli.drain.spec import DrainSpec
 from cli.status.overview import PodEviction
 from cluster.key import Key
+from rules._text.times import ZERO
 from rules.api import EvictionRequest
 from tests.builders.drained_pods import NOW
 
@@ -21,6 +23,8 @@ def drain_state(
     evictions: dict[str, PodEviction] | None = None,
     order: DrainSpec = DRAIN_SPEC,
     memory: DrainHistory | None = None,
+    now: datetime = ZERO,
 ) -> DrainState:
     outlooks = [check_pod(one, PreflightContext(NOW)) for one in pods]
-    return plan_drain(outlooks, requests or {}, evictions or {}, order, memory or DrainHistory(NOW))
+    history = memory or DrainHistory(NOW)
+    return plan_drain(outlooks, requests or {}, evictions or {}, order, history, now=now)

@@ -5,11 +5,14 @@ from typing import Final
 
 import pytest
 
+from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
+from controller.evictor.planning import plan_evictor
+from rules._lifecycle.request_metadata import GATE_REQUESTER, THEN_EVICT_CALL_ANNOTATION
 from rules._text.times import format_time
 from rules.api import EVICTOR
-from tests.builders.served_objects import target_of
+from tests.builders.served_objects import NAMESPACE, target_of
 from tests.controller.program import reasons, states
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended
@@ -141,15 +144,16 @@ def test_request_deadline_fails_the_eviction(with_deadline: Scene) -> None:
     assert list(with_deadline.store.evictions) == [EVICTION]
 
 
-def test_earliest_deadline_of_the_active_requests_applies(with_deadline: Scene) -> None:
+def test_last_deadline_of_the_active_requests_fails_the_eviction(with_deadline: Scene) -> None:
     hasty, gone = with_deadline.ask("vpa.example.com/resize"), with_deadline.ask("acme.io/x")
     with_deadline.store.set_deadline(hasty, with_deadline.store.now + DEADLINE / 2)
-    with_deadline.store.set_deadline(gone, with_deadline.store.now + SECOND)
     with_deadline.store.flip_request(gone, "Withdrawn")
-    with_deadline.wait(DEADLINE / 2 - SECOND)
+    with_deadline.wait(DEADLINE - SECOND)
     assert with_deadline.ends() == {EVICTION: set()}
     with_deadline.wait(SECOND)
     assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}}
+    with_deadline.wait(DEADLINE)
+    assert list(with_deadline.store.evictions) == [EVICTION]
 
 
 def test_global_deadline_applies_if_earlier_than_the_request_deadline(scene: Scene) -> None:
@@ -208,17 +212,6 @@ def test_changing_to_another_past_deadline_starts_no_new_eviction(with_deadline:
     assert list(with_deadline.store.evictions) == [EVICTION]
 
 
-def test_deadline_of_a_withdrawn_request_does_not_block_other_requesters(
-    with_deadline: Scene,
-) -> None:
-    with_deadline.ask("vpa.example.com/resize")
-    with_deadline.wait(DEADLINE)
-    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}}
-    with_deadline.store.flip_request(with_deadline.request, "Withdrawn")
-    with_deadline.wait(SECOND)
-    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
-
-
 def test_deadline_is_not_enforced_while_the_clock_is_untrusted() -> None:
     scene = Scene(PlanningOptions(trusts_clock=False))
     scene.store.set_deadline(scene.request, scene.store.now - SECOND)
@@ -226,6 +219,110 @@ def test_deadline_is_not_enforced_while_the_clock_is_untrusted() -> None:
     assert scene.ends() == {EVICTION: set()}
     planned = scene.controller.plan(Item(ReconcileKind.EVICTION, EVICTION))
     assert planned.requeue_after == timedelta(minutes=1)
+
+
+# --- beside other requests ----------------------------------------------------------------------
+
+
+@pytest.fixture(params=["vpa.example.com/resize", "ops.acme.io/drain", GATE_REQUESTER])
+def other(with_deadline: Scene, request: pytest.FixtureRequest) -> str:
+    """A second request for the pod, without a deadline."""
+    name = with_deadline.ask(request.param)
+    with_deadline.controller.settle()
+    return name
+
+
+def test_deadline_fails_only_its_own_request(with_deadline: Scene, other: str) -> None:
+    scene, requests = with_deadline, with_deadline.store.requests
+    item = Item(ReconcileKind.REQUEST, scene.request)
+    assert scene.controller.plan(item).requeue_after == DEADLINE
+    scene.wait(DEADLINE - SECOND)
+    assert reasons(requests[scene.request]) == set()
+    scene.wait(SECOND)
+    assert reasons(requests[scene.request]) == {"DeadlineExceeded"}
+    assert (scene.ends(), reasons(requests[other])) == ({EVICTION: set()}, set())
+    assert states(scene.store.evictions[EVICTION])[FIRST] == "Active"
+
+
+def test_eviction_fails_once_only_overdue_requests_are_left(
+    with_deadline: Scene, other: str
+) -> None:
+    with_deadline.wait(DEADLINE)
+    with_deadline.store.flip_request(other, "Withdrawn")
+    with_deadline.wait(SECOND)
+    assert with_deadline.ends() == {EVICTION: {"DeadlineExceeded"}}
+
+
+@pytest.mark.usefixtures("other")
+def test_overdue_request_rejoins_the_eviction_with_a_new_deadline(with_deadline: Scene) -> None:
+    scene = with_deadline
+    scene.wait(DEADLINE)
+    scene.store.set_deadline(scene.request, scene.store.now + DEADLINE)
+    scene.wait(SECOND)
+    assert (scene.ends(), reasons(scene.store.requests[scene.request])) == (
+        {EVICTION: set()},
+        set(),
+    )
+
+
+@pytest.mark.usefixtures("other")
+def test_overdue_request_succeeds_if_another_evicts_the_pod(with_deadline: Scene) -> None:
+    with_deadline.wait(DEADLINE)
+    with_deadline.store.remove_pod("web")
+    with_deadline.wait(SECOND)
+    with_deadline.wait(DEADLINE)
+    assert reasons(with_deadline.store.requests[with_deadline.request]) == {"PodDeleted"}
+
+
+@pytest.mark.parametrize("is_overdue", [False, True])
+def test_evictor_does_not_call_for_an_overdue_request(*, is_overdue: bool) -> None:
+    """The gate's request alone leaves the pod to the drain tool's retry."""
+    scene = Scene(PlanningOptions())
+    scene.ask(GATE_REQUESTER)
+    scene.store.set_deadline(scene.request, scene.store.now + (0 if is_overdue else 1) * DEADLINE)
+    for responder in (FIRST, OTHER):
+        scene.store.report(EVICTION, responder, {"completionTime": format_time(scene.store.now)})
+        scene.controller.settle()
+    assert states(scene.store.evictions[EVICTION])[EVICTOR] == "Active"
+    key, seen = Key(NAMESPACE, EVICTION), scene.controller.snapshot()
+    assert (plan_evictor(key, seen, scene.store.now, None).calls is None) == is_overdue
+
+
+def test_request_of_the_same_second_as_an_overdue_eviction_gets_its_own() -> None:
+    scene = Scene(PlanningOptions(), begin=False)
+    scene.store.set_deadline(scene.request, scene.store.now)
+    scene.controller.settle()
+    gate = scene.ask(GATE_REQUESTER)
+    scene.controller.settle()
+    assert scene.ends() == {EVICTION: {"DeadlineExceeded"}, "pod-2-web": set()}
+    assert reasons(scene.store.requests[gate]) == set()
+    assert reasons(scene.store.requests[scene.request]) == {"DeadlineExceeded"}
+
+
+def test_then_evict_call_counts_only_on_the_gates_request(with_deadline: Scene, other: str) -> None:
+    scene, stored = with_deadline, with_deadline.store.requests[other]
+    stored["metadata"]["annotations"] = {THEN_EVICT_CALL_ANNOTATION: format_time(scene.store.now)}
+    scene.wait(DEADLINE)
+    scene.wait(DEADLINE)
+    is_gate = stored["spec"]["requester"] == GATE_REQUESTER
+    assert scene.ends() == {EVICTION: {"DeadlineExceeded"} if is_gate else set()}
+
+
+def test_global_deadline_fails_an_eviction_that_outlasts_a_requests_deadline(scene: Scene) -> None:
+    gate = scene.ask(GATE_REQUESTER)
+    scene.store.set_deadline(scene.request, scene.store.now + SECOND)
+    for span in (SECOND, DEADLINE, DEADLINE):
+        scene.wait(span)
+    assert scene.ends() == {EVICTION: {"DeadlineExceeded"}}
+    assert reasons(scene.store.requests[gate]) == {"DeadlineExceeded"}
+
+
+def test_request_does_not_fail_beside_another_while_the_clock_is_untrusted() -> None:
+    scene = Scene(PlanningOptions(trusts_clock=False))
+    scene.ask(GATE_REQUESTER)
+    scene.store.set_deadline(scene.request, scene.store.now)
+    scene.wait(SECOND)
+    assert reasons(scene.store.requests[scene.request]) == set()
 
 
 # --- what comes next ----------------------------------------------------------------------------

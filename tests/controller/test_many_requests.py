@@ -30,6 +30,7 @@ from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
 from rules import api
+from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
 from rules._text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE, Document
@@ -88,6 +89,14 @@ def test_snapshot_holds_a_bounded_number_of_requests() -> None:
         assert len(seen) <= MAX_REQUESTS + 1
         assert seen[0].metadata.name == wanting["metadata"]["name"]
         assert name in [each.metadata.name for each in seen]
+
+
+def test_requests_with_deadlines_do_not_crowd_out_one_without() -> None:
+    hasty, patient = [request(number) for number in range(200)], request(200)
+    for document in hasty:
+        document["metadata"]["annotations"] = {DEADLINE_ANNOTATION: format_time(START)}
+    snapshot = snapshot_of(view_of([*hasty, patient]), hasty[0]["metadata"]["name"])
+    assert patient["metadata"]["name"] in names_in(snapshot)
 
 
 def test_usher_plan_reads_as_few_requests_as_the_controller() -> None:

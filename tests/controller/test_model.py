@@ -14,7 +14,7 @@ from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.target import ResolvedTarget
 from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.request_metadata import earliest_deadline
+from rules._lifecycle.request_metadata import deadline_of, wants_eviction
 from rules._lifecycle.states import PROCESSED
 from rules._text.times import format_time
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
@@ -182,8 +182,12 @@ class Lifecycle:
             if has_ended(eviction) or ResolvedTarget.find(seen, NAMESPACE, pod).is_evicted:
                 continue
             assert not self.deadline or self.store.now - created < self.deadline
-            asked = earliest_deadline(seen.requests_of(NAMESPACE, pod))
-            assert asked is None or self.store.now < asked
+            active = filter(wants_eviction, seen.requests_of(NAMESPACE, pod))
+            ends = [(each, deadline_of(each)) for each in active]
+            overdue = [each for each, end in ends if end and end <= self.store.now]
+            assert len(overdue) < len(ends)
+            for request in overdue:
+                assert _final(self.store.requests[request.metadata.name])
 
     def no_way_back(self) -> None:
         for eviction in self.store.evictions.values():

@@ -259,14 +259,14 @@ class Replica:
         routes = handlers.application().router.routes()
         self._handle = next(each.handler for each in routes if each.resource.canonical == GATE_PATH)
 
-    async def admit(self, user: str, pod: str, uid: str) -> int:
+    async def admit(self, user: str, pod: str, uid: str, **metadata) -> int:
         """Return 200, or the code of the denial."""
-        return (await self.answer(user, pod, uid)).get("code", 200)
+        return (await self.answer(user, pod, uid, **metadata)).get("code", 200)
 
-    async def answer(self, user: str, pod: str, uid: str) -> dict:
+    async def answer(self, user: str, pod: str, uid: str, **metadata) -> dict:
         """Return the status of the denial, which is empty if the call is admitted."""
         body = {
-            "metadata": {"name": pod, "namespace": NAMESPACE},
+            "metadata": {"name": pod, "namespace": NAMESPACE, **metadata},
             "deleteOptions": {"preconditions": {"uid": uid}},
         }
         kind = ("policy", "v1", "Eviction")

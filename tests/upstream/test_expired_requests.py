@@ -110,8 +110,8 @@ def test_expired_request_of_another_requester_is_withdrawn_only_if_it_opted_in_t
 
 
 def test_withdrawal_never_restarts_the_eviction_for_another_failed_request():
-    scene = Scene()
-    own, other = scene.request(deadline=DEADLINE), scene.request(OTHER)
+    scene = Scene(DEADLINE)
+    own, other = scene.request(deadline=2 * DEADLINE), scene.request(OTHER)
     scene.wait(DEADLINE)
     scene.wait(timedelta(days=1))
     assert (scene.active(), scene.delay(own)) == ({own, other}, RETRY_WINDOW)
@@ -120,9 +120,18 @@ def test_withdrawal_never_restarts_the_eviction_for_another_failed_request():
     assert (scene.active(), len(scene.store.evictions)) == (set(), 1)
 
 
+def test_overdue_request_is_withdrawn_while_the_eviction_continues_for_another():
+    scene = Scene()
+    own, other = scene.request(deadline=DEADLINE), scene.request(OTHER)
+    scene.wait(DEADLINE)
+    assert scene.delay(own) == RETRY_WINDOW
+    scene.wait(RETRY_WINDOW)
+    assert (scene.active(), len(scene.store.evictions)) == ({other}, 1)
+
+
 @pytest.mark.parametrize("deadlines", [(DEADLINE, None), (None, DEADLINE), (DEADLINE, DEADLINE)])
 def test_requests_of_two_commands_are_withdrawn_without_a_restart(deadlines):
-    scene = Scene()
+    scene = Scene(DEADLINE)
     for deadline in deadlines:
         scene.request(deadline=deadline)
     for span in (DEADLINE, RETRY_WINDOW, RETRY_WINDOW):

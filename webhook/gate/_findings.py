@@ -45,6 +45,7 @@ class EvictionCall(NamedTuple):
     is_from_descheduler: bool = False
     is_dry_run: bool = False
     """Whether it is a dry run of either kind."""
+    is_for_then_evict: bool = False
 
     @property
     def read_only_cause(self) -> str:

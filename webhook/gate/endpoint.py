@@ -11,13 +11,14 @@ import structlog
 from cluster._hold.nodes import NodeReader
 from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
 from cluster._policy_cache import PolicyCache
+from cluster._then_evict import CallMetadata
 from cluster.client import Cluster
 from cluster.event import EventLevel
 from cluster.facts import CachingStateFinder, ClusterStateFinder
 from cluster.lookups import LookupClient
 from cluster.recorder import EventRecorder
 from rules._lifecycle.delete_options import DeleteOptions
-from rules.api import ApiType, ObjectMeta, PodReference
+from rules.api import ApiType, PodReference
 from rules.decode import read
 from rules.evaluate import Policy
 from rules.facts import Facts, PodToEvict, PodToEvictLookup
@@ -62,7 +63,7 @@ _DECISION_LABELS: Final = {
 
 
 class _PolicyV1Eviction(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
+    metadata: CallMetadata = CallMetadata()
     delete_options: DeleteOptions = DeleteOptions()
 
 
@@ -208,6 +209,7 @@ class Gate:
             is_dry_run_drain=bool(body.delete_options.dry_run) and not review.dry_run,
             is_from_descheduler=_DESCHEDULER in body.metadata.annotations.items(),
             is_dry_run=is_dry_run,
+            is_for_then_evict=body.metadata.is_for_then_evict,
         )
 
     def _conclude(self, call: EvictionCall, findings: Findings) -> _Outcome:

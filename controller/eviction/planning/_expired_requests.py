@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from cluster.key import Key
 from controller.eviction.planning._deadline_failures import deadline_failure_time
+from controller.eviction.planning._request_deadlines import is_overdue
 from controller.eviction.planning.deadline import skip_retry_after_deadline
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.snapshot import Snapshot
@@ -46,6 +47,8 @@ def time_until_withdrawal(key: Key, snapshot: Snapshot, now: datetime) -> timede
         return None
     eviction = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
     failed = deadline_failure_time(eviction) if eviction else None
+    if failed is None and is_overdue(request, now):  # the Eviction continues for other requests
+        failed = deadline_failure_time(request)
     if failed is None or not _is_from_command(request):
         return None
     idle = now - max(failed, last_eviction_call_time(request) or ZERO)

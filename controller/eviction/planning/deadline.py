@@ -9,6 +9,11 @@ from datetime import datetime, timedelta
 from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning._deadline_failures import deadline_failure_time
+from controller.eviction.planning._request_deadlines import (
+    last_deadline,
+    records_then_evict,
+    requests_with_time_left,
+)
 from controller.eviction.planning.eviction import next_status, ordered_responders
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK, end_active_turn
 from controller.eviction.planning.requesters import planned_requesters
@@ -17,7 +22,6 @@ from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan, eviction_status_write
 from rules._lifecycle.current_eviction import has_ended, relevant_eviction
 from rules._lifecycle.request_metadata import (
-    GATE_REQUESTER,
     RETRY_WINDOW,
     deadline_of,
     earliest_deadline,
@@ -25,7 +29,14 @@ from rules._lifecycle.request_metadata import (
 )
 from rules._lifecycle.states import condition_of
 from rules._text.times import ZERO
-from rules.api import Condition, ConditionType, Eviction, EvictionRequest, ResponderState
+from rules.api import (
+    Condition,
+    ConditionStatus,
+    ConditionType,
+    Eviction,
+    EvictionRequest,
+    ResponderState,
+)
 
 
 def enforce_deadline(
@@ -39,8 +50,8 @@ def enforce_deadline(
 ) -> Plan:
     """Return ``plan``, or a plan that fails the Eviction if its deadline has passed.
 
-    The deadline is the earliest of its requests' deadlines and, unless zero, ``longest`` after its
-    creation. It does not apply while the clock is untrusted, or once the pod is evicted.
+    That is when all of its requests are overdue or, unless zero, ``longest`` after its creation.
+    No deadline applies while the clock is untrusted, or once the pod is evicted.
     """
     eviction = snapshot.eviction(key)
     pod = eviction.spec.target.pod if eviction else None
@@ -62,7 +73,7 @@ def enforce_deadline(
     if requested is not None and (latest is None or requested <= latest):
         outcome = conditions.missed_deadline_outcome(requested)
     else:
-        outcome = conditions.timeout_outcome(longest, requested)
+        outcome = conditions.timeout_outcome(longest, _next_deadline(requests, now))
     responders = end_active_turn(
         ordered_responders(eviction, target), eviction.status.responders, ResponderState.INTERRUPTED
     )
@@ -72,10 +83,13 @@ def enforce_deadline(
 
 
 def _requested_deadline(requests: Sequence[EvictionRequest], eviction: Eviction) -> datetime | None:
-    # The gate admits a pod whose Eviction failed, so an old deadline would skip its responders.
-    if any(each.spec.requester == GATE_REQUESTER and wants_eviction(each) for each in requests):
-        requests = without_stale_requests(requests, eviction)
-    return earliest_deadline(requests)
+    if any(map(records_then_evict, requests)):
+        return earliest_deadline(without_stale_requests(requests, eviction))
+    return last_deadline(filter(wants_eviction, requests))
+
+
+def _next_deadline(requests: Sequence[EvictionRequest], now: datetime) -> datetime | None:
+    return earliest_deadline(requests_with_time_left(requests, now))
 
 
 def without_stale_requests(
@@ -103,8 +117,8 @@ def has_request_expired(request: EvictionRequest, now: datetime) -> bool:
 def skip_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     """Remove the creation of an Eviction from ``plan`` if the last one passed its deadline.
 
-    A new or renewed request, or a changed deadline, still gets one. So does a pod that has since
-    stopped, so that its requests report success.
+    A new or renewed request, a changed deadline, or a request that another's deadline cannot end,
+    still gets one. So does a pod that has since stopped, so that its requests report success.
     """
     request = snapshot.eviction_request(key)
     pod = request.spec.target.pod if request else None
@@ -117,21 +131,22 @@ def skip_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
     if ResolvedTarget.find(snapshot, key.namespace, pod).is_evicted:
         return plan
     requests = snapshot.requests_of(key.namespace, pod)
-    is_renewed = any(_is_request_renewed(other, overdue) for other in requests)
-    if is_renewed or _is_deadline_extended(requests, failed):
+    is_renewed = any(_is_request_renewed(other, overdue, failed) for other in requests)
+    if is_renewed or _has_time_left(requests, failed):
         return plan
     return plan.drop_writes_to_resource(EVICTIONS)
 
 
-def _is_deadline_extended(requests: Iterable[EvictionRequest], failed: Condition) -> bool:
-    """Whether the requests' deadline was removed, or moved past the Eviction's failure time."""
-    requested = earliest_deadline(requests)
-    if requested == conditions.parse_requested_deadline(failed):
-        return False
-    return requested is None or requested > (failed.last_transition_time or ZERO)
+def _has_time_left(requests: Sequence[EvictionRequest], failed: Condition) -> bool:
+    """Whether a request was not overdue when the Eviction failed, by today's deadlines.
+
+    After the controller's own limit, that counts only if the next deadline has changed since.
+    """
+    left = requests_with_time_left(requests, failed.last_transition_time or ZERO)
+    return bool(left) and earliest_deadline(left) != conditions.parse_requested_deadline(failed)
 
 
-def _is_request_renewed(request: EvictionRequest, overdue: Eviction) -> bool:
+def _is_request_renewed(request: EvictionRequest, overdue: Eviction, failed: Condition) -> bool:
     """Whether the request was created or renewed after the overdue Eviction.
 
     A request with a status is renewed by a new generation. One without is compared by creation
@@ -141,9 +156,17 @@ def _is_request_renewed(request: EvictionRequest, overdue: Eviction) -> bool:
     if not wants_eviction(request):
         return False
     observed = request.status.observed_generation
-    if observed is not None:
-        return observed != request.metadata.generation
-    return _created_at(request) > _created_at(overdue)
+    if observed is None:
+        return _created_at(request) > _created_at(overdue)
+    return observed != request.metadata.generation or _has_restarted_since(request, failed)
+
+
+def _has_restarted_since(request: EvictionRequest, failed: Condition) -> bool:
+    """Whether the request reports on a later Eviction, which a stale cache can lack."""
+    own = condition_of(request.status.conditions, ConditionType.FAILED)
+    if own is None or own.status == ConditionStatus.TRUE:
+        return False
+    return (own.last_transition_time or ZERO) > (failed.last_transition_time or ZERO)
 
 
 def _created_at(item: Eviction | EvictionRequest) -> datetime:

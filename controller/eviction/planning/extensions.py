@@ -10,11 +10,15 @@ from typing import Final
 
 from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
+from controller.eviction.planning._request_outcomes import (
+    fail_overdue_request,
+    without_earlier_outcome,
+)
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
-from controller.eviction.planning.writes import EVICTIONS, Plan
+from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Plan
 from rules._lifecycle.current_eviction import has_ended, relevant_eviction
 from rules._lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW, is_done, wants_eviction
 from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
@@ -59,14 +63,16 @@ def apply_deadline_and_retry_delay(
     now: datetime,
     extras: PlanningOptions,
 ) -> Plan:
-    """Adjust ``plan`` for eviction deadlines and the delay before retrying a failed Eviction."""
+    """Adjust ``plan`` for deadlines, and for when and how a failed Eviction is retried."""
+    trusts = extras.trusts_clock
     if sync == ReconcileKind.EVICTION:
-        trusts = extras.trusts_clock
         return enforce_deadline(plan, key, snapshot, now, extras.deadline, trusts_clock=trusts)
     if sync == ReconcileKind.REQUEST:
         plan = skip_retry_after_deadline(plan, key, snapshot)
         if extras.damping > _OFF:
             plan = apply_retry_delay(plan, key, snapshot, now, extras.damping)
+        plan = without_earlier_outcome(plan, key, snapshot, now)
+        plan = fail_overdue_request(plan, key, snapshot, now, trusts_clock=trusts)
     return plan
 
 
@@ -76,14 +82,19 @@ def apply_retry_delay(
     """Delay the creation of an Eviction after the last one failed with NoFurtherResponder."""
     request = snapshot.eviction_request(key)
     pod = request.spec.target.pod if request else None
-    if pod is None or not any(write.resource == EVICTIONS for write in plan.writes):
+    if request is None or pod is None or not any(w.resource == EVICTIONS for w in plan.writes):
         return plan
     relevant = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
     failed = condition_of(relevant.status.conditions, ConditionType.FAILED) if relevant else None
     if failed is None or failed.reason != NO_FURTHER_RESPONDER.failed.reason:
         return plan
     left = damping - (now - (failed.last_transition_time or now))
-    return plan.drop_writes_to_resource(EVICTIONS).cap_requeue_delay(left) if left > _OFF else plan
+    if left <= _OFF:
+        return plan
+    is_new = request.status.observed_generation != request.metadata.generation
+    if is_new and wants_eviction(request):  # the failure is not this request's
+        plan = plan.drop_writes_to_resource(EVICTION_REQUESTS)
+    return plan.drop_writes_to_resource(EVICTIONS).cap_requeue_delay(left)
 
 
 def check_ttl(

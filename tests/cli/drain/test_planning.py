@@ -171,6 +171,15 @@ def test_pod_is_still_awaited_after_the_deadline_with_then_evict() -> None:
     assert standing.waiting == (WEB,)
 
 
+@pytest.mark.parametrize("then_evict", [False, True])
+def test_drain_gives_up_at_its_deadline_although_the_eviction_continues(then_evict) -> None:
+    order = replace(DRAIN_SPEC, deadline=NOW, then_evict=then_evict)
+    requests = stored(WEB, order, **failed("DeadlineExceeded"))
+    memory = DrainHistory(NOW, asked={WEB.metadata.uid: ZERO})
+    state = drain_state(WEB, requests=requests, memory=memory, order=order, now=NOW)
+    assert (len(state.waiting), len(state.left)) == ((1, 0) if then_evict else (0, 1))
+
+
 def test_pod_created_well_after_the_cordon_is_not_evicted() -> None:
     """The scheduler may have chosen the node before the cordon. A later pod must tolerate it."""
     soon, late = (

@@ -1,0 +1,79 @@
+"""Correct a request's planned status where its Eviction's outcome is not its own.
+
+The upstream controller always copies the conditions of the pod's current Eviction.
+"""
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from cluster.key import Key
+from controller.eviction.planning import conditions
+from controller.eviction.planning._expired_requests import has_missed_deadline
+from controller.eviction.planning._request_deadlines import requests_with_time_left
+from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK
+from controller.eviction.planning.snapshot import Snapshot
+from controller.eviction.planning.target import ResolvedTarget
+from controller.eviction.planning.writes import (
+    EVICTION_REQUESTS,
+    EVICTIONS,
+    Plan,
+    request_status_write,
+)
+from rules._lifecycle.request_metadata import deadline_of, is_done, wants_eviction
+from rules._lifecycle.states import EVICTION_INVALID
+from rules.api import PodReference
+
+_OVERDUE_RECHECK: Final = timedelta(seconds=1)
+"""When to check an overdue request again whose Eviction should fail. Another may yet join it."""
+
+
+def without_earlier_outcome(plan: Plan, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
+    """Drop the copy of a failed Eviction's outcome from a plan that creates its successor.
+
+    The successor's first status updates the request. Until then, the request's generation stays
+    unobserved, so a stale cache or a new leader plans the same Eviction again.
+    """
+    request = snapshot.eviction_request(key)
+    pod = request.spec.target.pod if request else None
+    reason = _final_reason(plan)
+    if pod is None or reason is None or not any(w.resource == EVICTIONS for w in plan.writes):
+        return plan
+    target = ResolvedTarget.find(snapshot, key.namespace, pod)
+    if reason == EVICTION_INVALID and target.responders_error(now):
+        return plan  # every successor is invalid too, and only this outcome ends the request
+    return plan.drop_writes_to_resource(EVICTION_REQUESTS)
+
+
+def fail_overdue_request(
+    plan: Plan, key: Key, snapshot: Snapshot, now: datetime, *, trusts_clock: bool
+) -> Plan:
+    """Fail a request at its own deadline, although its Eviction continues for other requests."""
+    request = snapshot.eviction_request(key)
+    if request is None or not wants_eviction(request) or is_done(request):
+        return plan
+    pod, deadline = request.spec.target.pod, deadline_of(request)
+    if pod is None or deadline is None or _ends_anyway(plan, key, snapshot, pod):
+        return plan
+    without_status = plan.drop_writes_to_resource(EVICTION_REQUESTS)
+    if has_missed_deadline(request):
+        return without_status if deadline <= now else plan
+    remaining = deadline - now if trusts_clock else max(deadline - now, SUSPENDED_TIMEOUT_RECHECK)
+    if remaining > timedelta():
+        return plan.cap_requeue_delay(remaining)
+    if not requests_with_time_left(snapshot.requests_of(key.namespace, pod), now):
+        return plan.cap_requeue_delay(_OVERDUE_RECHECK)
+    outcome = conditions.missed_deadline_outcome(deadline)
+    failed = conditions.build_conditions(outcome, request.status.conditions, now)
+    status = request_status_write(key, failed, request.metadata.generation)
+    return Plan((*without_status.writes, status))
+
+
+def _ends_anyway(plan: Plan, key: Key, snapshot: Snapshot, pod: PodReference) -> bool:
+    """Whether the request is invalid or its pod is evicted, which no deadline changes."""
+    is_evicted = ResolvedTarget.find(snapshot, key.namespace, pod).is_evicted
+    return is_evicted or _final_reason(plan) == EVICTION_INVALID
+
+
+def _final_reason(plan: Plan) -> str | None:
+    """Return the reason with which the plan ends its request, if it does."""
+    return next(filter(None, (write.terminal_condition_reason for write in plan.writes)), None)
