@@ -107,7 +107,7 @@ def failure_from_status(
 ) -> ClusterFailure:
     """Convert an HTTP status code and its ``metav1.Status`` to a ClusterFailure."""
     status = status if isinstance(status, dict) else {}
-    message = str(status.get("message") or f"HTTP {code}")
+    message = _one_line(status.get("message") or "") or f"HTTP {code}"
     details = status.get("details") or {}
     causes = details.get("causes") or []
     retry_after = retry_after or details.get("retryAfterSeconds") or retry_after
@@ -118,12 +118,17 @@ def failure_from_status(
         refused = call._replace(verb="create") if _lacks_create(message) else call
         return Forbidden(message, str(refused), is_terminating, call.name)
     if code == HTTPStatus.TOO_MANY_REQUESTS:
-        reasons = [str(cause.get("message", "")) for cause in causes]
+        reasons = [_one_line(cause.get("message", "")) for cause in causes]
         return TooManyRequests(message, retry_after, reasons, _classify_429(message, causes))
     is_starting = code == HTTPStatus.FORBIDDEN and message.endswith(ADMISSION_NOT_READY)
     if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0 or is_starting:
         return ServerFailure(message, retry_after)
     return _BY_CODE.get(code, Rejected)(message)
+
+
+def _one_line(message: object) -> str:
+    """Collapse white space. Kyverno's denials have several lines, which output would escape."""
+    return " ".join(str(message).split())
 
 
 def _classify_429(message: str, causes: Sequence[Mapping[str, Any]]) -> TooManyRequestsCause:

@@ -58,6 +58,19 @@ def test_each_status_code_maps_to_its_failure_type(code: int, kind: type[Cluster
     assert str(failure) == "so it is"
 
 
+@pytest.mark.parametrize("code", [400, 403, 429, 500])
+def test_denial_of_several_lines_becomes_one_line(code: int) -> None:
+    message = 'admission webhook "a" denied the request: \n\nblocked by\r\n\nban:\n\tno: <b>\n'
+    failure = failure_from_status(code, {"message": message}, None, CALL)
+    assert str(failure) == 'admission webhook "a" denied the request: blocked by ban: no: <b>'
+
+
+def test_cause_of_several_lines_becomes_one_line() -> None:
+    failure = failure_from_status(429, {"details": {"causes": [{"message": "a\n  b"}]}}, None, CALL)
+    assert isinstance(failure, TooManyRequests)
+    assert failure.causes == ["a b"]
+
+
 def test_response_without_a_status_object_is_described_by_its_code() -> None:
     assert str(failure_from_status(502, ["?"], None, CALL)) == "HTTP 502"
 
