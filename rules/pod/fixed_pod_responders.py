@@ -10,21 +10,30 @@ Refused: a responder added to a pod that exists
 """
 
 from collections.abc import Iterator
+from typing import Final
 
 from rules.api import Pod
 from rules.field import FieldError, invalid
 from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 
+_FIELD_DETAIL: Final = "field is immutable"
+_ANNOTATION_DETAIL: Final = (
+    f"{_FIELD_DETAIL}; if a mutating webhook sets this annotation, limit that webhook to CREATE"
+)
+
 
 def _check(new: Pod, *, old: Pod, context: Context) -> Iterator[FieldError]:
     if context.root:
         return  # the template of a workload may change
-    for declared, stored in zip(
-        responder_lists(new, context.root), responder_lists(old, context.root), strict=True
+    for declared, stored, detail in zip(
+        responder_lists(new, context.root),
+        responder_lists(old, context.root),
+        (_FIELD_DETAIL, _ANNOTATION_DETAIL),
+        strict=True,
     ):
         if declared.problem is None and declared.responders != stored.responders:
-            yield invalid(declared.path, list(declared.responders), "field is immutable")
+            yield invalid(declared.path, list(declared.responders), detail)
 
 
 RULE: Rule[Pod] = Rule(

@@ -93,3 +93,10 @@ def test_stored_responders_are_not_restored_for_other_kinds_of_pod_writes(write)
 def test_stored_responders_are_not_restored_in_audit_only_mode():
     write = update(pod(TEXT), pod())
     assert keep_stored_responders(write, Policy(audit_only=True)) == UNCHANGED
+
+
+def test_denial_of_a_persons_update_names_mutating_webhooks_only_for_the_annotation():
+    denied = evaluate(update(pod(TEXT, FIRST), pod(), user=User("jane")), Policy()).denied
+    native, annotated = (each.error.detail for each in denied)
+    assert native == "field is immutable"
+    assert annotated.startswith("field is immutable; if a mutating webhook sets this annotation")
