@@ -3,9 +3,10 @@
 import json
 from functools import cache
 from itertools import pairwise
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
-import yaml
 
 from cli.validation.options import PolicyOptions
 from rules.catalog import GUARDS
@@ -22,9 +23,18 @@ DAY = 24 * 60
 """In minutes."""
 
 
+def applied(*steps):
+    """Render the values that a release has after these steps."""
+    with TemporaryDirectory() as folder:
+        for step in steps:
+            Path(folder, step).write_text(FILES[step])
+        return render({}, *(f"--values={folder}/{step}" for step in steps))
+
+
 @cache
 def rendered(step):
-    return render(yaml.safe_load(FILES.get(step, "{}")))
+    """Render a step on top of the earlier ones, or else the chart's defaults."""
+    return applied(*list(FILES)[: list(FILES).index(step) + 1]) if step in FILES else render({})
 
 
 def modes(chart, namespace, kind="Deployment"):
@@ -63,6 +73,17 @@ def test_page_names_the_guards_that_the_second_step_denies_everywhere():
     named = PAGE.partition("From this step on,")[2].partition("deny everywhere")[0]
     for guard, mode in modes(rendered("2-tenants.yaml"), "new").items():
         assert (f"`{guard}`" in named) is (mode == "deny")
+
+
+@pytest.mark.parametrize("earlier", [["1-audit.yaml"], ["1-audit.yaml", "2-tenants.yaml"]])
+def test_last_step_gives_a_new_namespace_the_defaults(earlier):
+    assert modes(applied(*earlier, "3-deny.yaml"), "new") == modes(rendered("defaults"), "new")
+
+
+@pytest.mark.parametrize("step", ["1-audit.yaml", "2-tenants.yaml"])
+def test_earlier_file_takes_the_release_back_to_its_step(step):
+    for namespace in (*TENANTS, "new"):
+        assert modes(applied(*FILES, step), namespace) == modes(rendered(step), namespace)
 
 
 def test_nothing_fails_closed_before_the_last_step():

@@ -54,6 +54,15 @@ AUDIT: Final = [
             "validate.usher.dev/unanswered": "target-truth",
         }
     },
+    _AUDITED
+    | {
+        "annotations": {
+            "withdrawals.validate.usher.dev/verdict": "deny",
+            "withdrawals.validate.usher.dev/rules": "requester-identity",
+            "withdrawals.validate.usher.dev/unanswered": "eviction-right",
+            "engine.example.com/rules": "not Usher's",
+        }
+    },
 ]
 
 
@@ -122,7 +131,7 @@ def test_documented_subject_access_review_matches_the_guards_permission(folder: 
 
 @needs_program("jq")
 def test_documented_jq_queries_find_the_user_behind_a_violation(folder: Path) -> None:
-    logs, audit = (script for script in _scripts() if "jq" in script)
+    logs, audit = (script for script in _scripts() if "jq" in script and "helm" not in script)
     run = run_shell(f"{logs}\necho ---\n{audit}", folder, folder / "fake")
     from_logs, _, from_audit = run.stdout.partition("---\n")
     assert [line.strip() for line in from_logs.splitlines()] == [
@@ -131,7 +140,9 @@ def test_documented_jq_queries_find_the_user_behind_a_violation(folder: Path) ->
     ]
     assert from_audit.splitlines() == [
         "jane\tdb\tpod-1-db-0\tpatch\tallow\tresponder-identity",
+        "jane\tdb\tpod-1-db-0\tpatch\tdeny\trequester-identity",
         "2026-07-01T12:00:00Z\ttarget-truth",
+        "2026-07-01T12:00:00Z\teviction-right",
     ]
 
 

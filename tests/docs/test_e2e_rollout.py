@@ -10,19 +10,24 @@ from urllib.request import ProxyHandler, build_opener
 import pytest
 import yaml
 
-from tests.chart.release import QUICK, flags
-from tests.chart.shared_release import cluster, release
+from tests.chart.cluster import running_cluster
+from tests.chart.release import flags
+from tests.chart.shared_release import SMALL, release
 from tests.controlplane.availability import skip_or_fail
+from tests.docs.answer import Terminal
 from tests.docs.rollout import FILES, PAGE, TENANTS
+from tests.docs.webhook_guide import transcript
 from tests.e2e.objects import REQUESTER, pod, request
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks
 from tests.patience import PATIENCE
+from tools.controlplane import Mode
 
-__all__ = ["cluster", "release"]
+__all__ = ["release"]
 pytestmark = pytest.mark.e2e
 
-VALUES = {"replicas": 1, "webhook": {"drainSeconds": 1}}
+(UPGRADE,) = (block.removeprefix("$ ") for block in blocks(PAGE, "console"))
+WITHDRAWAL = json.dumps({"spec": {"intent": "Withdrawn"}})
 RESPONSES = {
     "1-audit.yaml": ["nothing", "nothing", "nothing"],
     "2-tenants.yaml": ["a denial", "a denial", "a warning"],
@@ -40,6 +45,12 @@ MAY_USE_NAME = {
     "resourceNames": [REQUESTER],
     "verbs": ["request"],
 }
+
+
+@pytest.fixture
+def cluster(tmp_path_factory):
+    with running_cluster(Mode.CRD_1_34, tmp_path_factory.mktemp("rollout"), audit=True) as cluster:
+        yield cluster
 
 
 class Tenant:
@@ -66,12 +77,15 @@ class Tenant:
         binding = ("create", "rolebinding", name, f"--role={name}", f"--user={user}")
         return created.stderr or self.kubectl(*binding, *impersonation).stderr
 
-    def request(self, requester=REQUESTER):
+    def manifest(self, requester=REQUESTER):
         document = request()
         document["spec"]["requester"] = requester
         document["spec"]["target"]["pod"]["uid"] = self._uid
+        return json.dumps(document)
+
+    def request(self, requester=REQUESTER):
         create = ("create", "--dry-run=server", "-f", "-", "--as", self.operator)
-        return self.kubectl(*create, stdin=json.dumps(document))
+        return self.kubectl(*create, stdin=self.manifest(requester))
 
     def response(self, requester=REQUESTER):
         run = self.request(requester)
@@ -80,9 +94,14 @@ class Tenant:
         return "a denial" if run.returncode else "a warning"
 
 
+def script_with(text):
+    (script,) = (each for each in blocks(PAGE, "sh") if text in each)
+    return script
+
+
 def logged_violators(cluster):
     """Run the page's command. The fake kubelet does not serve ``kubectl logs``."""
-    (script,) = (each for each in blocks(PAGE, "sh") if each.startswith("kubectl logs"))
+    script = script_with("kubectl logs")
     log = "".join(cluster.log(each["metadata"]["name"], "webhook") for each in cluster.pods())
     printed = subprocess.check_output(
         ["bash", "-c", script.partition("|")[2]], input=log, text=True
@@ -123,21 +142,52 @@ def assert_grant_needs_a_cluster_administrator(late):
     eventually(lambda: late.response() == "nothing", "the violation ends")
 
 
+def assert_commands_show_a_denied_withdrawal(cluster, terminal, tenant):
+    """Withdrawals have a webhook of their own."""
+    tenant.kubectl(
+        "create", "-f", "-", "--as", tenant.operator, stdin=tenant.manifest(), check=True
+    )
+    may_patch = MAY_EVICT | {"resources": ["evictionrequests"], "verbs": ["get", "patch"]}
+    assert tenant.grant("patch", may_patch, "stranger") == ""
+    withdraw = ("patch", "evictionrequest/drain-web-0", "--type=merge", "--as=stranger")
+    eventually(
+        lambda: "requester-identity" in tenant.kubectl(*withdraw, "-p", WITHDRAWAL).stderr,
+        "the withdrawal is denied",
+    )
+    eventually(lambda: "stranger" in logged_violators(cluster), "the log has the denial")
+
+    def audited():
+        complete_lines = (cluster.plane.folder / "audit.log").read_text().rpartition("\n")[0]
+        terminal.files["audit.log"] = complete_lines
+        return terminal.run(script_with("audit.log")).splitlines()
+
+    row = f"stranger\t{tenant.name}\tdrain-web-0\tpatch\tdeny\trequester-identity"
+    eventually(lambda: row in audited(), "the audit log has the denial")
+
+
+def assert_command_shows_a_mistyped_namespace(terminal):
+    script = script_with("enforceIn")
+    assert "NotFound" not in terminal.run(script)
+    terminal.files["typo.yaml"] = "enforceIn: {taem-d: {eviction-right: deny}}"
+    terminal.run(UPGRADE.replace("1-audit.yaml", "typo.yaml"))
+    assert '(NotFound): namespaces "taem-d"' in terminal.run(script, exit_code=123)
+
+
 def test_two_tenants_reach_deny_while_the_third_stays_at_warn(cluster, release, tmp_path):
     if not shutil.which("jq"):
         skip_or_fail("jq is not installed")
-    for name, text in {**FILES, "values.yaml": yaml.safe_dump(VALUES)}.items():
-        (tmp_path / name).write_text(text)
-    (command,) = (block.removeprefix("$ helm ") for block in blocks(PAGE, "console"))
+    terminal = Terminal(cluster, tmp_path)
+    terminal.files |= FILES
+    (install, _), *_ = transcript("Install")
+    assert "gate=off,audit=true" in install
+    terminal.run(f"{install} {shlex.join(flags(SMALL))}")
     *ready, late = tenants = [Tenant(cluster, name) for name in TENANTS]
     for tenant in ready:
         assert tenant.grant("name", MAY_USE_NAME, tenant.operator) == ""
 
     assert FILES.keys() == RESPONSES.keys()
     for step, responses in RESPONSES.items():
-        words = shlex.split(command.replace("1-audit.yaml", step))
-        words = [str(tmp_path / word) if word.endswith(".yaml") else word for word in words]
-        release.helm(*words, "--install", "--create-namespace", *flags(QUICK))
+        terminal.run(UPGRADE.replace("1-audit.yaml", step))
         cluster.await_rollout()
         eventually(lambda: len(cluster.pods()) == 1, "the previous pod is gone")
         assert_only_violator(cluster, tenants, late)
@@ -145,4 +195,7 @@ def test_two_tenants_reach_deny_while_the_third_stays_at_warn(cluster, release, 
         assert logged_violators(cluster) == {tenant.operator for tenant in tenants}
     assert release.webhooks()["validate.usher.dev"]["failurePolicy"] == "Fail"
     assert release.await_verdicts().status, "a namespace without modes of its own denies"
+    assert "gate.usher.dev" not in release.webhooks(), "the installation's values are kept"
     assert_grant_needs_a_cluster_administrator(late)
+    assert_commands_show_a_denied_withdrawal(cluster, terminal, ready[0])
+    assert_command_shows_a_mistyped_namespace(terminal)
