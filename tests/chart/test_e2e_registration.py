@@ -189,6 +189,31 @@ def test_request_can_be_withdrawn_while_the_webhook_is_down(
         assert "deletionTimestamp" not in left["metadata"]
 
 
+def test_withdrawal_adds_no_protected_metadata_while_the_webhook_is_down(
+    users: Users, webhook: Webhook
+) -> None:
+    pod = users.create_pod("db-0")
+    users.request(pod, "drain")
+    path = users.path("evictionrequests", "drain")
+    owner = _owner(pod) | {"blockOwnerDeletion": False}
+    stored = {"finalizers": ["acme.io/own"], "annotations": {"usher.dev/own": "1"}}
+    users.patch(path, {"metadata": stored})
+
+    def withdraw(metadata: Object) -> str:
+        change = {"metadata": metadata, "spec": {"intent": "Withdrawn"}}
+        answer = users.cluster.api("PATCH", f"{path}?dryRun=All", change, content_type=MERGE_PATCH)
+        return "" if answer.ok else answer.message
+
+    with webhook.away():
+        assert _WEBHOOK_DOWN in withdraw({"finalizers": ["acme.io/own", "acme.io/other"]})
+        assert _WEBHOOK_DOWN in withdraw({"ownerReferences": [owner]})
+        assert _WEBHOOK_DOWN in withdraw({"annotations": {"usher.dev/background": "true"}})
+        assert _WEBHOOK_DOWN in withdraw({"annotations": {"usher.dev/own": "2"}})
+        assert withdraw({"annotations": {"acme.io/note": "sorry"}}) == ""
+        assert withdraw({"finalizers": None, "annotations": None}) == ""
+    users.patch(path, {"metadata": {"finalizers": None}})
+
+
 def _is_canceled(eviction: Object) -> bool:
     return "CanceledDueToNoRequesters" in reasons(eviction)
 

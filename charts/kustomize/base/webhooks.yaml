@@ -229,7 +229,10 @@ webhooks:
       != "" || (request.operation == "UPDATE" && object.?spec != oldObject.?spec)'
   - name: not-a-withdrawal
     expression: request.resource.resource != "evictionrequests" || request.operation != "UPDATE" || !(object.?spec.?intent.orValue("")
-      == "Withdrawn" && oldObject.?spec.?intent.orValue("") != "Withdrawn")
+      == "Withdrawn" && oldObject.?spec.?intent.orValue("") != "Withdrawn" && object.metadata.?finalizers.orValue([]).all(each,
+      each in oldObject.metadata.?finalizers.orValue([])) && object.metadata.?ownerReferences.orValue([]).all(each, each in
+      oldObject.metadata.?ownerReferences.orValue([])) && object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/")
+      || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]))
   rules:
   - apiGroups:
     - lifecycle.k8s.io
@@ -346,7 +349,10 @@ webhooks:
       != "" || (request.operation == "UPDATE" && object.?spec != oldObject.?spec)'
   - name: a-withdrawal
     expression: request.operation == "DELETE" || (object.?spec.?intent.orValue("") == "Withdrawn" && oldObject.?spec.?intent.orValue("")
-      != "Withdrawn")
+      != "Withdrawn" && object.metadata.?finalizers.orValue([]).all(each, each in oldObject.metadata.?finalizers.orValue([]))
+      && object.metadata.?ownerReferences.orValue([]).all(each, each in oldObject.metadata.?ownerReferences.orValue([])) &&
+      object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/") || object.metadata.?annotations[?key]
+      == oldObject.metadata.?annotations[?key]))
   rules:
   - apiGroups:
     - lifecycle.k8s.io

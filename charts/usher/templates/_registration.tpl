@@ -109,10 +109,17 @@ objectSelector:
     || (request.operation == "UPDATE" && object.?spec != oldObject.?spec)
 {{- end -}}
 
-{{/* Whether an UPDATE withdraws an EvictionRequest. */}}
+{{/* Whether an UPDATE withdraws an EvictionRequest. Such a write may fail open, so it must not
+     add anything that the guard requester-identity protects. */}}
 {{- define "usher.withdraws" -}}
 (object.?spec.?intent.orValue("") == "Withdrawn"
-&& oldObject.?spec.?intent.orValue("") != "Withdrawn")
+&& oldObject.?spec.?intent.orValue("") != "Withdrawn"
+&& object.metadata.?finalizers.orValue([]).all(each,
+each in oldObject.metadata.?finalizers.orValue([]))
+&& object.metadata.?ownerReferences.orValue([]).all(each,
+each in oldObject.metadata.?ownerReferences.orValue([]))
+&& object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/")
+|| object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]))
 {{- end -}}
 
 {{/* Matches writes that add or change the responders of a pod or pod template, and Deployments
