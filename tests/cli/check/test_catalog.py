@@ -67,4 +67,5 @@ def test_every_warning_of_the_webhook_is_a_finding():
     assert "MissingUnit" in reasons
     covered_by_others = {"GateOff", "GateOnlyWarns", "NamespaceExcluded", "UpstreamController"}
     names = {name.title().replace("-", "") for name in FINDINGS}
-    assert reasons - names - covered_by_others == {"SurgeLabelMisplaced"}  # not about pods
+    # The first is not about pods. The second is only for admission, because it can be intended.
+    assert reasons - names - covered_by_others == {"SurgeLabelMisplaced", "HoldsEveryPod"}
