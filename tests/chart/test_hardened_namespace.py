@@ -27,6 +27,7 @@ HARDENED = {
     "nodeSelector": {"pool": "platform"},
     "image": {"pullSecrets": [{"name": "registry"}]},
     "registration": {"gate": {"secret": "s3cret" * 6}},
+    "extraEnv": [{"name": "USHER_GATE_SECRET", "value": ""}],
 }
 VARIANTS = {
     "sidecar": {},
@@ -117,7 +118,7 @@ def test_controller_sidecar_becomes_ready_without_the_controller():
     assert controller["readinessProbe"]["httpGet"] == {"path": "/livez", "port": 8090}
 
 
-def test_gate_secret_is_a_file_and_no_variable(chart):
+def test_gate_secret_is_a_file_if_the_user_empties_its_variable(chart):
     assert "secretKeyRef" not in chart.text
     spec = chart.one("Deployment", RELEASE)["spec"]["template"]["spec"]
     webhook = spec["containers"][0]

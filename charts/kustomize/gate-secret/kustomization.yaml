@@ -12,17 +12,9 @@ patches:
             containers:
               - name: webhook
                 env:
-                  - {name: USHER_GATE_SECRET, $patch: delete}
-                volumeMounts:
-                  - {name: usher-gate, mountPath: /gate, readOnly: true}
-            volumes:
-              - name: usher-gate
-                secret: {secretName: usher-gate, optional: true}
-  # The last --gate-secret-file counts.
-  - target: {kind: Deployment, name: usher}
-    patch: |
-      - {op: test, path: /spec/template/spec/containers/0/name, value: webhook}
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --gate-secret-file=/gate/secret}
+                  - name: USHER_GATE_SECRET
+                    valueFrom:
+                      secretKeyRef: {name: usher-gate, key: secret, optional: false}
   - target: {kind: MutatingWebhookConfiguration, name: usher-gate}
     patch: |
       - {op: replace, path: /metadata/annotations/usher.dev~1inject-gate-secret, value: "false"}

@@ -98,7 +98,7 @@ resources:
 {{- if eq $part "webhook" }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs" "readOnly" true) }}{{ end -}}
 {{- if and (eq $part "certs") (eq $v.topology "sidecar") }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs") }}{{ end -}}
 {{- if and (eq $part "webhook") $v.webhook.clientCAConfigMap }}{{ $mounts = append $mounts (dict "name" "usher-client-ca" "mountPath" "/client-ca" "readOnly" true) }}{{ end -}}
-{{- if and (eq $part "webhook") $v.registration.gate.secret }}{{ $mounts = append $mounts (dict "name" "usher-gate" "mountPath" "/gate" "readOnly" true) }}{{ end -}}
+{{- if and (eq $part "webhook") (include "usher.mountsGateSecret" $root) }}{{ $mounts = append $mounts (dict "name" "usher-gate" "mountPath" "/gate" "readOnly" true) }}{{ end -}}
 {{- with $mounts }}
 volumeMounts:
   {{- toYaml . | nindent 2 }}

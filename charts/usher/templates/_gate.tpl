@@ -28,9 +28,19 @@
 {{- if not .Values.registration.gate.secret }}{{ include "usher.agentCanHaveGateSecret" . }}{{ end -}}
 {{- end -}}
 
+{{/* Not empty if extraEnv has the variable USHER_GATE_SECRET, which then replaces the chart's. */}}
+{{- define "usher.userSetsGateVariable" -}}
+{{- range .Values.extraEnv }}{{ if eq .name "USHER_GATE_SECRET" }}true{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* Not empty if the chart's gate secret is mounted, for the case that the user's variable is empty. */}}
+{{- define "usher.mountsGateSecret" -}}
+{{- if .Values.registration.gate.secret }}{{ include "usher.userSetsGateVariable" . }}{{ end -}}
+{{- end -}}
+
 {{/* The file in which the webhook finds the gate secret, if there is one. */}}
 {{- define "usher.gateSecretFile" -}}
-{{- if .Values.registration.gate.secret -}}
+{{- if include "usher.mountsGateSecret" . -}}
 /gate/secret
 {{- else if include "usher.agentHasGateSecret" . -}}
 /certs/gate-secret
@@ -46,19 +56,18 @@ secret:
   optional: true
 {{- end -}}
 
-{{/* The webhook's variable USHER_GATE_SECRET, as a YAML list. Charts before 0.10 set it, and an
-     apply does not remove a variable that another installer has set. So a chart without a secret
-     unsets it, with an optional key that does not exist. */}}
+{{/* The webhook's variable USHER_GATE_SECRET, as a YAML list. An apply does not remove a variable
+     that another installer has set. So a chart without a secret renders it too, and unsets it with
+     an optional key that does not exist. */}}
 {{- define "usher.gateSecretEnv" -}}
-{{- $isUsers := false -}}
-{{- range .Values.extraEnv }}{{ if eq .name "USHER_GATE_SECRET" }}{{ $isUsers = true }}{{ end }}{{ end -}}
-{{- if not (or .Values.registration.gate.secret $isUsers) -}}
+{{- $hasSecret := not (empty .Values.registration.gate.secret) -}}
+{{- if not (include "usher.userSetsGateVariable" .) -}}
 - name: USHER_GATE_SECRET
   valueFrom:
     secretKeyRef:
       name: {{ include "usher.fullname" . }}-gate
-      key: unset
-      optional: true
+      key: {{ ternary "secret" "unset" $hasSecret }}
+      optional: {{ not $hasSecret }}
 {{- end -}}
 {{- end -}}
 

@@ -58,7 +58,7 @@ spec:
       {{- if and $isWebhook $v.webhook.clientCAConfigMap }}
       {{- $volumes = append $volumes (dict "name" "usher-client-ca" "configMap" (dict "name" $v.webhook.clientCAConfigMap)) }}
       {{- end }}
-      {{- if and $isWebhook $v.registration.gate.secret }}
+      {{- if and $isWebhook (include "usher.mountsGateSecret" $) }}
       {{- $volumes = append $volumes (include "usher.gateSecretVolume" $ | fromYaml) }}
       {{- end }}
       {{- with $volumes }}
