@@ -6,11 +6,13 @@ from datetime import timedelta
 import pytest
 from msgspec.structs import replace
 
+from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
+from controller.eviction.planning.deferral import defer_interim_status
 from controller.eviction.planning.extensions import PlanningOptions
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules.api import RESPONDERS_ANNOTATION
-from tests.builders.served_objects import target_of
+from tests.builders.served_objects import NAMESPACE, target_of
 from tests.controller.program import reasons
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended
@@ -87,7 +89,7 @@ def test_first_status_of_a_retry_is_that_of_the_new_eviction(fail, retry, crash_
     scene.store.now += SECOND
     name = retry(scene)
     scene.sync(name, crash_after=crash_after)
-    assert scene.outcome(name) is None
+    assert not scene.outcome(name)
     scene.controller.settle()
     assert (scene.outcome(name), len(scene.store.evictions)) == (set(), 2)
 
@@ -107,6 +109,30 @@ def test_cache_without_the_new_eviction_brings_no_earlier_outcome_back(fail, ret
     assert not scene.outcome(name)
     scene.controller.settle()
     assert (scene.outcome(name), len(scene.store.evictions)) == (set(), 2)
+
+
+@RETRIES
+def test_retry_whose_eviction_fails_at_once_starts_only_one(retry):
+    """The controller syncs Evictions before requests, so no request sees this one in progress."""
+    scene = canceled()
+    scene.store.now += SECOND
+    name = retry(scene)
+    scene.store.set_deadline(name, scene.store.now)
+    scene.sync(name)
+    scene.controller.sync(Item(ReconcileKind.EVICTION, "pod-2-web"))
+    scene.sync(name)
+    assert (scene.outcome(name), len(scene.store.evictions)) == ({"DeadlineExceeded"}, 2)
+
+
+def test_first_status_of_a_retry_is_not_deferred():
+    scene = canceled()
+    name = scene.request()
+    key, seen = Key(NAMESPACE, name), scene.controller.snapshot()
+    planned = scene.controller.plan(Item(ReconcileKind.REQUEST, name))
+    assert len(planned.writes) == 2
+    assert (
+        defer_interim_status(ReconcileKind.REQUEST, planned, key, seen, scene.store.now) == planned
+    )
 
 
 def exhaust_responders(scene):

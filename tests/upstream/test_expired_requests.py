@@ -129,6 +129,17 @@ def test_overdue_request_is_withdrawn_while_the_eviction_continues_for_another()
     assert (scene.active(), len(scene.store.evictions)) == ({other}, 1)
 
 
+def test_renewed_request_that_is_overdue_at_once_gets_the_whole_retry_window():
+    scene = Scene()
+    own = scene.request(deadline=DEADLINE)
+    scene.store.flip_request(own, "Withdrawn")
+    scene.wait(SECOND)
+    scene.wait(2 * DEADLINE)
+    scene.store.flip_request(own, "Eviction")
+    scene.request(OTHER)
+    assert scene.delay(own) == RETRY_WINDOW
+
+
 @pytest.mark.parametrize("deadlines", [(DEADLINE, None), (None, DEADLINE), (DEADLINE, DEADLINE)])
 def test_requests_of_two_commands_are_withdrawn_without_a_restart(deadlines):
     scene = Scene(DEADLINE)

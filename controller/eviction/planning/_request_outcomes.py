@@ -21,27 +21,28 @@ from controller.eviction.planning.writes import (
 )
 from rules._lifecycle.request_metadata import deadline_of, is_done, wants_eviction
 from rules._lifecycle.states import EVICTION_INVALID
-from rules.api import PodReference
+from rules.api import ConditionType, EvictionRequest, PodReference
 
 _OVERDUE_RECHECK: Final = timedelta(seconds=1)
 """When to check an overdue request again whose Eviction should fail. Another may yet join it."""
 
 
 def without_earlier_outcome(plan: Plan, key: Key, snapshot: Snapshot, now: datetime) -> Plan:
-    """Drop the copy of a failed Eviction's outcome from a plan that creates its successor.
+    """Report progress, not a failed Eviction's outcome, in a plan that creates its successor.
 
-    The successor's first status updates the request. Until then, the request's generation stays
-    unobserved, so a stale cache or a new leader plans the same Eviction again.
+    The status is replaced and not left out: a request whose generation stayed unobserved would get
+    one successor after another if they fail at once.
     """
     request = snapshot.eviction_request(key)
     pod = request.spec.target.pod if request else None
-    reason = _final_reason(plan)
-    if pod is None or reason is None or not any(w.resource == EVICTIONS for w in plan.writes):
+    if request is None or pod is None or not any(w.resource == EVICTIONS for w in plan.writes):
+        return plan
+    if not snapshot.evictions_of(key.namespace, pod):
         return plan
     target = ResolvedTarget.find(snapshot, key.namespace, pod)
-    if reason == EVICTION_INVALID and target.responders_error(now):
+    if _final_reason(plan) == EVICTION_INVALID and target.responders_error(now):
         return plan  # every successor is invalid too, and only this outcome ends the request
-    return plan.drop_writes_to_resource(EVICTION_REQUESTS)
+    return _with_outcome(plan, key, request, conditions.AWAITING_EVICTION, now)
 
 
 def fail_overdue_request(
@@ -54,18 +55,24 @@ def fail_overdue_request(
     pod, deadline = request.spec.target.pod, deadline_of(request)
     if pod is None or deadline is None or _ends_anyway(plan, key, snapshot, pod):
         return plan
-    without_status = plan.drop_writes_to_resource(EVICTION_REQUESTS)
     if has_missed_deadline(request):
-        return without_status if deadline <= now else plan
+        return plan.drop_writes_to_resource(EVICTION_REQUESTS) if deadline <= now else plan
     remaining = deadline - now if trusts_clock else max(deadline - now, SUSPENDED_TIMEOUT_RECHECK)
     if remaining > timedelta():
         return plan.cap_requeue_delay(remaining)
     if not requests_with_time_left(snapshot.requests_of(key.namespace, pod), now):
         return plan.cap_requeue_delay(_OVERDUE_RECHECK)
-    outcome = conditions.missed_deadline_outcome(deadline)
-    failed = conditions.build_conditions(outcome, request.status.conditions, now)
-    status = request_status_write(key, failed, request.metadata.generation)
-    return Plan((*without_status.writes, status))
+    return _with_outcome(plan, key, request, conditions.missed_deadline_outcome(deadline), now)
+
+
+def _with_outcome(
+    plan: Plan, key: Key, request: EvictionRequest, outcome: conditions.Outcome, now: datetime
+) -> Plan:
+    """Replace the plan's status update. Failed gets a new time, never an earlier Eviction's."""
+    kept = [each for each in request.status.conditions if each.type != ConditionType.FAILED]
+    planned = conditions.build_conditions(outcome, kept, now)
+    status = request_status_write(key, planned, request.metadata.generation)
+    return Plan((*plan.drop_writes_to_resource(EVICTION_REQUESTS).writes, status))
 
 
 def _ends_anyway(plan: Plan, key: Key, snapshot: Snapshot, pod: PodReference) -> bool:

@@ -59,6 +59,9 @@ def _defer_first_request_status(plan: Plan, key: Key, snapshot: Snapshot, now: d
     if request is None or not reports or request.status.observed_generation is not None:
         return plan
     others = plan.drop_writes_to_resource(EVICTION_REQUESTS)
+    pod = request.spec.target.pod
+    if others.writes and pod and snapshot.evictions_of(key.namespace, pod):
+        return plan  # only its status says that the request has had its new Eviction
     remaining = INTERIM_DELAY if others.writes else _remaining_deferral(key, request, snapshot, now)
     if remaining <= timedelta() or any(report.sets_terminal_condition for report in reports):
         return plan
