@@ -17,7 +17,7 @@ from rules._drain.hold.clock import running_waits
 from rules._drain.hold.record import EvictionHold
 from rules._drain.hold.requests import first_hold, has_old_hold
 from rules._drain.hold.responders import may_disrupt
-from rules._lifecycle.current_eviction import has_ended, relevant_eviction
+from rules._lifecycle.current_eviction import has_ended, relevance_rank
 from rules._lifecycle.request_metadata import GATE_LABEL, gate_request_name, is_gate_request
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
 from rules.decode import Encoded, decode
@@ -56,7 +56,10 @@ class GateCache:
             cluster,
             EVICTIONS,
             _read_eviction,
-            Store(target=Index(_target_pod_key), started=Index(_namespace_if_disruptive)),
+            Store(
+                target=Index(_target_pod_key, _relevant_first),
+                started=Index(_namespace_if_disruptive),
+            ),
             self._eviction_changed,
             failures,
         )
@@ -187,8 +190,8 @@ class GateCache:
         return entry if entry and entry.value.pod == pod else None
 
     def _find_eviction(self, namespace: str, uid: str) -> Eviction | None:
-        found = self._evictions.store.find("target", (namespace, uid))
-        return relevant_eviction(filter(None, (entry.value for entry in found)))
+        found = self._evictions.store.find("target", (namespace, uid), 1)
+        return found[0].value if found else None
 
     def _eviction_changed(self, change: Change[Eviction | None]) -> None:
         for entry in filter(None, (change.new, change.old)):
@@ -220,6 +223,10 @@ def _target_pod_key(entry: Entry[Eviction | None]) -> tuple[str, str] | None:
     eviction = entry.value
     pod = eviction.spec.target.pod if eviction is not None else None
     return (entry.key.namespace, pod.uid) if pod is not None else None
+
+
+def _relevant_first(entry: Entry[Eviction | None]) -> tuple[object, Key]:
+    return entry.value and relevance_rank(entry.value), entry.key
 
 
 def _namespace_if_disruptive(entry: Entry[Eviction | None]) -> str | None:
