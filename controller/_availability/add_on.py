@@ -14,7 +14,7 @@ from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.store import Change
-from controller._availability.neighbors import Neighbors
+from controller._availability.neighbors import Neighbors, WorkloadNeighbors
 from controller._availability.plan import (
     Applicant,
     Replica,
@@ -70,6 +70,11 @@ _RESYNC: Final = timedelta(seconds=2)
 """Turns must be renewed, and they lapse without any event."""
 _ARRIVAL_RESYNC: Final = timedelta(seconds=1)
 """A pod that only awaits the drain's other calls must be free before its caller retries."""
+_DELAY_STEP_PODS: Final = 10
+_DELAY_STEP_SECONDS: Final = 0.05
+"""A pass visits every pod, so a larger workload collects its changes for longer."""
+_MAX_DELAY_SECONDS: Final = 0.5
+"""The gate waits 1.5 seconds for the answer to a pod's first call."""
 _ONLY_GOING_LAST: Final = (Protection.NONE, Protection.LAST)
 
 
@@ -125,7 +130,17 @@ class AvailabilityAddOn(AddOn):
         if new and (not old or workload_key(old) != workload_key(new)):
             self._hold_changed(Key(new.key.namespace, new.uid))
         for workload in self._records.keys() & {before, after}:
-            self._enqueue(workload)
+            self._enqueue(workload, is_urgent=self._may_take_a_place(change))
+
+    def _may_take_a_place(self, change: Change[PodCacheEntry]) -> bool:
+        """Whether a ready pod is lost without a turn, so that another pod must lose its own."""
+        old, new = change
+        if old is None or not _is_serving(old):
+            return False
+        if new and _is_serving(new) and workload_key(new) == workload_key(old):
+            return False
+        hold = self._holds.get(old.key.namespace, old.uid)
+        return not (hold and hold.status.workload.has_turn(self._core.cluster.time.now()))
 
     def _hold_changed(self, key: Key) -> None:
         if not self._is_running:
@@ -148,8 +163,10 @@ class AvailabilityAddOn(AddOn):
     def pods_waiting_for(self, item: WorkItem) -> list[str]:
         return [hold.metadata.name for hold in self._holds_of(item.key) if hold.is_waiting]
 
-    def _enqueue(self, workload: Key) -> None:
-        self._core.enqueue(WorkItem(_WORK_ITEM_KIND, workload, ""), 0)
+    def _enqueue(self, workload: Key, *, is_urgent: bool = False) -> None:
+        steps = 0 if is_urgent else self._index.count_pods(workload) // _DELAY_STEP_PODS
+        delay = min(steps * _DELAY_STEP_SECONDS, _MAX_DELAY_SECONDS)
+        self._core.enqueue(WorkItem(_WORK_ITEM_KIND, workload, ""), delay)
 
     async def _reconcile(self, item: WorkItem) -> timedelta | None:
         """Raises ClusterFailure, DecodeError and NotLeadingError."""
@@ -174,8 +191,7 @@ class AvailabilityAddOn(AddOn):
                 raise
         self._turns[key] = plan.turn
         await self._publish_answers(plan)
-        for hold in plan.evicted:
-            await self._note_replacement(hold, plan.workload)
+        await self._note_replacements(key, plan)
         last = (uid for uid, each in plan.answers.items() if each.protection in _ONLY_GOING_LAST)
         nodes = {plan.called[uid].hold.spec.node for uid in last}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
@@ -206,7 +222,9 @@ class AvailabilityAddOn(AddOn):
             if called[uid].hold.status.workload.is_surged:
                 has_ended = called[uid].inputs.has_surge_ended
                 answers[uid] = answer_during_surge(workload, has_ended=has_ended)
-        answers = {uid: await self._with_last_place(called[uid], answers[uid]) for uid in answers}
+        neighbors = WorkloadNeighbors(self._neighbors, key)
+        for uid, answer in answers.items():
+            answers[uid] = await self._with_last_place(called[uid], answer, neighbors)
         return Plan(now, workload, called, evicted, answers, turn)
 
     async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
@@ -234,17 +252,19 @@ class AvailabilityAddOn(AddOn):
         }
         reads = (partial(self._tied.read, pods[uid]) for uid in holds)
         await asyncio.gather(*map(retry_until_decided, reads))
-        ties = {}
+        ties, neighbors = {}, WorkloadNeighbors(self._neighbors, key)
         for uid, hold in holds.items():
             if uid in self._tied:
                 node = hold.spec.node
-                neighbors, now = await self._neighbors.held_on(node), self._core.cluster.time.now()
-                awaits = has_pod_to_await(hold, key.name, neighbors, now)
+                earlier, now = await neighbors.on(node, is_tied=True), self._core.cluster.time.now()
+                awaits = has_pod_to_await(hold, key.name, earlier, now)
                 ties[uid] = Tie(node, awaits or self._neighbors.are_calls_arriving(node))
         return ties
 
     def _has_one_replica(self, key: Key, facts: Facts) -> bool:
         """Count the replicas that have yet to be recreated too."""
+        if len(facts.replicas) > 1:
+            return False
         return self._workload(key, facts, self._holds_of(key)).size <= 1
 
     async def _read_uncached(self, key: Key, cached: Facts, plan: Plan) -> Facts:
@@ -305,29 +325,35 @@ class AvailabilityAddOn(AddOn):
             return await read_replicas(self._core.cluster, *key)
         return None
 
-    async def _with_last_place(self, held: HeldPod, answer: WorkloadAnswer) -> WorkloadAnswer:
+    async def _with_last_place(
+        self, held: HeldPod, answer: WorkloadAnswer, neighbors: WorkloadNeighbors
+    ) -> WorkloadAnswer:
         if not answer.may_go_last:
             return answer
         node = held.hold.spec.node
-        neighbors, now = await self._neighbors.held_on(node), self._core.cluster.time.now()
+        earlier = await neighbors.on(node, is_tied=answer.is_tied)
+        now = self._core.cluster.time.now()
         are_calls_arriving = self._neighbors.are_calls_arriving(node)
         last = plan_last_place(
-            held.hold, answer, held.inputs, neighbors, now, are_calls_arriving=are_calls_arriving
+            held.hold, answer, held.inputs, earlier, now, are_calls_arriving=are_calls_arriving
         )
         return answer._replace(last=last)
 
-    async def _note_replacement(self, evicted: EvictionHold, workload: Workload) -> None:
-        before, replicas = evicted.status.workload, len(workload.replicas)
-        if before.name != workload.name:
+    async def _note_replacements(self, key: Key, plan: Plan) -> None:
+        workload = plan.workload
+        if not (evicted := [e for e in plan.evicted if e.status.workload.name == workload.name]):
             return
-        key = Key(evicted.metadata.namespace, workload.name)
-        if virtual_pods := virtual_cluster_pods(key, self._core.view.pods):
-            await self._holds.update(evicted, partial(record_recovery, pods=virtual_pods))
-        elif not replicas:
-            await self._holds.update(evicted, record_replacement)
-        elif replicas >= before.size:
-            is_ready = len(workload.available) >= min(before.ready, workload.size)
-            await self._holds.update(evicted, partial(record_replacement, is_ready=is_ready))
+        replicas, available = len(workload.replicas), len(workload.available)
+        virtual_pods = virtual_cluster_pods(key, self._core.view.pods)
+        for hold in evicted:
+            before = hold.status.workload
+            if virtual_pods:
+                await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
+            elif not replicas:
+                await self._holds.update(hold, record_replacement)
+            elif replicas >= before.size:
+                is_ready = available >= min(before.ready, workload.size)
+                await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
 
     def _holds_of(self, workload: Key) -> list[EvictionHold]:
         """Return the records that still concern a workload, and forget the others."""
@@ -420,6 +446,10 @@ def _ready_before_turns(holds: list[EvictionHold], replicas: list[Replica]) -> i
     available = {each.uid for each in replicas if each.is_available}
     answers = (hold.status.workload for hold in holds if hold.metadata.name not in available)
     return max((each.ready for each in answers if each.awaits_replacement), default=0)
+
+
+def _is_serving(pod: CachedPod) -> bool:
+    return pod.value.health.is_ready and not pod.value.health.is_deleted
 
 
 def _awaited_pod(hold: EvictionHold) -> str:

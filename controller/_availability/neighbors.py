@@ -83,3 +83,20 @@ class Neighbors:
         pod = await read_pod(self._core, hold)
         neighbor = held_neighbor(hold, pod.inputs, self._core.cluster.time.now())
         return [neighbor] if neighbor and not pod.is_node_bound else []
+
+
+class WorkloadNeighbors:
+    """The neighbors that one workload's pods may wait for. Each node is read once."""
+
+    def __init__(self, neighbors: Neighbors, workload: Key) -> None:
+        self._neighbors = neighbors
+        self._workload = f"{workload.namespace}/{workload.name}"
+        self._found: dict[tuple[str, bool], list[HeldNeighbor]] = {}
+
+    async def on(self, node: str, *, is_tied: bool) -> list[HeldNeighbor]:
+        """Raises ClusterFailure and DecodeError."""
+        if (node, is_tied) not in self._found:
+            held = await self._neighbors.held_on(node)
+            earlier = [each for each in held if each.goes_before(self._workload, is_tied=is_tied)]
+            self._found[node, is_tied] = earlier
+        return self._found[node, is_tied]

@@ -161,10 +161,12 @@ def _hand_out_turns(
     for pod in asking:
         if pod.uid not in deferred:
             turn.note_yes(pod.name, pod.uid, pod.last_call, now)
+    together = {pod.uid for pod in first}
     if not _has_places_for_all(first, turn, now):
-        deferred.update(pod.uid for pod in first)
+        deferred |= together
+    ready, has_extra_pods = len(workload.available), workload.has_extra_pods
     changed = {}
-    for pod in sorted(in_line, key=lambda pod: pod not in first):
+    for pod in sorted(in_line, key=lambda pod: pod.uid not in together):
         answer, ahead = answers[pod.uid], turn.pod_ahead_of(pod.uid, now)
         if pod.tied_to in crowded:
             answer = answer._replace(problem=_TOO_MANY_TIED)
@@ -177,8 +179,9 @@ def _hand_out_turns(
             answer = answer._replace(protection=Protection.LAST, room_since=turn.room_since)
         else:
             turn.take(pod.name, pod.uid, now)
-            size = _size_to_restore(workload, pod)
-            answer = answer._replace(has_turn=True, size=size, ready=len(workload.available))
+            # A surge and a rollout add pods, so the workload will not return to its present size.
+            size = 0 if pod.lists_surge or has_extra_pods else workload.size
+            answer = answer._replace(has_turn=True, size=size, ready=ready)
         changed[pod.uid] = answer
     return changed
 
@@ -216,7 +219,7 @@ def _places_for_turns(workload: Workload, applicants: Collection[Applicant], now
     size = workload.size - min(len(stuck), unavailable - emptied)
     size = min(size, workload.desired or size)
     places = free_places(size, available)
-    has_lost_no_pod = any(_has_lost_no_pod(workload, each, now) for each in waiting)
+    has_lost_no_pod = _has_lost_no_pod(workload, waiting, now)
     if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):
         places = max(places, 1)
     if workload.may_lose_a_pod_to_its_rollout:
@@ -250,23 +253,21 @@ def _broken_pods(workload: Workload, waiting: Collection[Applicant], now: dateti
     }
 
 
-def _has_lost_no_pod(workload: Workload, pod: Applicant, now: datetime) -> bool:
+def _has_lost_no_pod(workload: Workload, waiting: Collection[Applicant], now: datetime) -> bool:
     """Whether a pod has waited half of ``atMost``, and only for places that were empty before.
 
     If the drain has evicted a broken pod, its replacement is new, so only the count shows this.
     A pod that is unready since the second half may replace one that has had a turn.
     """
-    if not (pod.has_waited_half(now) and 0 < pod.most_ready <= len(workload.available)):
+    times = [each.unready_since for each in workload.replicas if not each.is_available]
+    if len(workload.replicas) < workload.size or not all(times):
         return False
-    if len(workload.replicas) < workload.size:
-        return False
-    times = (each.unready_since for each in workload.replicas if not each.is_available)
-    return all(since and not pod.has_waited_half(since + CLOCK_ERROR) for since in times)
-
-
-def _size_to_restore(workload: Workload, pod: Applicant) -> int:
-    """A surge and a rollout add extra pods, so the workload will not return to its present size."""
-    return 0 if pod.lists_surge or workload.has_extra_pods else workload.size
+    available, latest = len(workload.available), max(filter(None, times), default=None)
+    return any(
+        latest is None or not pod.has_waited_half(latest + CLOCK_ERROR)
+        for pod in waiting
+        if pod.has_waited_half(now) and 0 < pod.most_ready <= available
+    )
 
 
 def _problem(workload: Workload, ahead: str, places: int) -> str:

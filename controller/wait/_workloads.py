@@ -65,6 +65,9 @@ class WorkloadIndex:
         pods = map(self._pods.get, self._members.get(workload, ()))
         return [pod for pod in pods if pod is not None and is_replica(pod)]
 
+    def count_pods(self, workload: Key) -> int:
+        return len(self._members.get(workload, ()))
+
     def missing(self, workload: Key) -> int:
         """Count the pods that were deleted a moment ago, and may be about to get a successor."""
         return self._missing.get(workload, 0)

@@ -11,6 +11,7 @@ from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB
 from tests.builders.holds import policy
+from tests.counted_calls import count_calls
 from tests.wait.times import at
 
 
@@ -156,3 +157,14 @@ def test_workload_is_marked_as_facing_an_outage_only_if_all_its_ready_pods_await
     state = workload("abc", unavailable="c")
     assert plan(state, "ab")["a"].may_go_down
     assert not plan(state, "a")["a"].may_go_down
+
+
+def test_ten_times_the_pods_cost_at_most_twelve_times_the_calls():
+    def drain(count):
+        names, turn = [str(number) for number in range(count)], WorkloadTurn(WEB)
+        state = troubled(names, set(names[: count // 10]), new=set(names[::2]))
+        options = {"first_call": at(-300), "at_most": timedelta(minutes=10), "most_ready": 1}
+        passes = [plan(state, names, turn, seconds, **options) for seconds in range(0, 60, 10)]
+        assert turns(passes[0]) != turns(passes[-1]) != ""  # the first turns have become overdue
+
+    assert count_calls(drain, 200) <= 12 * count_calls(drain, 20)

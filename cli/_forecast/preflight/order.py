@@ -107,8 +107,8 @@ def _behind(
     is_tied: bool,
 ) -> PreflightResult:
     pod, own, itself = result.pod, result.wait, _as_neighbor(result, context)
-    awaited = awaited_neighbors(
-        itself.pod, itself.workload, _START, held, _START, is_tied=itself.is_tied
+    awaited = list(
+        awaited_neighbors(itself.pod, itself.workload, _START, held, _START, is_tied=itself.is_tied)
     )
     if not (awaited and extends_wait(awaited[0].limit, itself.limit if itself in held else None)):
         return result

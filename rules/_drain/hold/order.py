@@ -5,8 +5,9 @@ able to run only on this node, and their replacements may need it in order to st
 that is *tied* to its node goes last for the same reason, even if its workload can spare it.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -41,6 +42,14 @@ class HeldNeighbor(NamedTuple):
     """The latest time at which its last call can have come. Not every call is recorded."""
     is_tied: bool = False
 
+    def goes_before(self, workload: str, *, is_tied: bool) -> bool:
+        """Whether a pod of ``workload`` that goes last may wait for this one.
+
+        A tied pod also waits for the replicas that can move, because they would get no turn while
+        it is away.
+        """
+        return self.workload != workload or (is_tied and not self.is_tied)
+
 
 def held_neighbor(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> HeldNeighbor | None:
     """Describe a pod that others must wait for. None waits for a PDB or a user's responder."""
@@ -62,7 +71,7 @@ def has_pod_to_await(
 ) -> bool:
     """Whether a tied pod of ``workload`` must let a neighbor go first."""
     name, called = f"{hold.metadata.namespace}/{workload}", last_call_time(hold.status, now)
-    return bool(awaited_neighbors(_pod_name(hold), name, called, neighbors, now, is_tied=True))
+    return any(awaited_neighbors(_pod_name(hold), name, called, neighbors, now, is_tied=True))
 
 
 def plan_last_place(
@@ -86,8 +95,8 @@ def plan_last_place(
     called = last_call_time(hold.status, now)
     names = _pod_name(hold), _workload_name(hold)
     awaits_turn = workload.takes_turns and not workload.awaits_neighbors
-    if awaited := awaited_neighbors(*names, called, neighbors, now, is_tied=answer.is_tied):
-        latest = awaited[0]
+    awaited = awaited_neighbors(*names, called, neighbors, now, is_tied=answer.is_tied)
+    if latest := next(awaited, None):
         place = LastPlace(latest.pod, latest.limit)
         may_be_saved = workload.may_be_saved(has_surge_ended=inputs.has_surge_ended)
         if stored and (may_be_saved or are_calls_arriving) and _is_close(stored, place, now):
@@ -110,19 +119,15 @@ def awaited_neighbors(
     now: datetime,
     *,
     is_tied: bool = False,
-) -> list[HeldNeighbor]:
-    """Return the pods that ``pod`` waits for. It shares the limit of the first.
+) -> Iterator[HeldNeighbor]:
+    """Yield the pods that ``pod`` waits for. It shares the limit of the first.
 
-    A tool that calls for this pod alone may not turn to a neighbor until this one is gone. A tied
-    pod also waits for the replicas that can move, because they would get no turn while it is away.
+    A tool that calls for this pod alone may not turn to a neighbor until this one is gone.
     """
-    others = (
-        each
-        for each in neighbors
-        if each.pod != pod and (each.workload != workload or (is_tied and not each.is_tied))
-    )
-    awaited = (each for each in others if each.limit > now and each.called_until >= called)
-    return sorted(awaited, key=lambda each: (each.limit, each.pod), reverse=True)
+    for each in sorted(neighbors, key=attrgetter("limit", "pod"), reverse=True):
+        is_held = each.limit > now and each.called_until >= called
+        if is_held and each.pod != pod and each.goes_before(workload, is_tied=is_tied):
+            yield each
 
 
 def extends_wait(limit: datetime, own_limit: datetime | None) -> bool:
