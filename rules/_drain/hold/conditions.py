@@ -3,6 +3,8 @@
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 from hashlib import sha256
+from itertools import accumulate
+from operator import attrgetter
 from threading import Lock
 from typing import Final, NamedTuple
 
@@ -23,6 +25,9 @@ from rules.policy.wait import WAIT_FIELD, validate_wait
 
 _MAX_VALIDATED: Final = 4096
 """How many results of validation are cached. Every call needs those of its pod's policies."""
+MAX_CLOCKS: Final = 1000
+"""How many clocks a pod's policies get. With the longest names, its record then still fits etcd."""
+_SHARED_CLOCK: Final = "all further policies"
 
 
 class _ContainerState(ApiType):
@@ -68,6 +73,10 @@ class PolicyWait(NamedTuple):
         return timedelta.max if self.error else policy_duration(self.spec.at_most)
 
     @property
+    def clock_name(self) -> str:
+        return self.name
+
+    @property
     def kinds(self) -> list[ConditionKind]:
         """The kinds of condition that the policy has. Without any, it waits for the pod's end."""
         kinds = kinds_of(self.spec)
@@ -85,6 +94,20 @@ class PolicyWait(NamedTuple):
         return found and found._replace(
             reason=printable(f"{self.name} holds the pod {found.reason}")
         )
+
+
+class SurplusWait(PolicyWait):
+    """A ``wait`` beyond :data:`MAX_CLOCKS`. It shares a clock, and only the cap limits it."""
+
+    __slots__ = ()
+
+    @property
+    def at_most(self) -> timedelta:
+        return timedelta.max
+
+    @property
+    def clock_name(self) -> str:
+        return _SHARED_CLOCK
 
 
 def _last_unmet(
@@ -109,6 +132,19 @@ def policy_waits(policies: Iterable[AnyPolicy]) -> Iterator[PolicyWait]:
             yield PolicyWait(name, wait, _first_error(wait))
 
 
+def clocked_waits(policies: Iterable[AnyPolicy]) -> list[PolicyWait]:
+    """Return the waits of one pod's policies. Cluster policies get their clocks first."""
+    waits = list(policy_waits(policies))
+    if sum(len(each.kinds) for each in waits) <= MAX_CLOCKS:
+        return waits
+    waits.sort(key=attrgetter("name"))
+    clocks = accumulate(len(each.kinds) for each in waits)
+    return [
+        wait if count <= MAX_CLOCKS else SurplusWait(*wait)
+        for wait, count in zip(waits, clocks, strict=True)
+    ]
+
+
 def _digest(wait: WaitSpec) -> bytes:
     """A selector's labels are not hashable, and its text can be too large to keep."""
     return sha256(repr(wait).encode()).digest()
@@ -121,10 +157,10 @@ def _first_error(wait: WaitSpec) -> FieldError | None:
 
 
 def unmet_conditions(pod: _WaitingPod, now: datetime) -> frozenset[tuple[str, str]]:
-    """Return the policy's name and the kind of each unmet condition, apart from probes."""
+    """Return the clock's name and the kind of each unmet condition, apart from probes."""
     return frozenset(
-        (wait.name, kind.value)
-        for wait in policy_waits(pod.policies)
+        (wait.clock_name, kind.value)
+        for wait in clocked_waits(pod.policies)
         for kind in wait.kinds_for(pod)
         if kind is not ConditionKind.PROBE and wait.unmet(kind, pod, now)
     )

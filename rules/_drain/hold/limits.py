@@ -7,17 +7,17 @@ other policy holds the pod by an earlier kind. The administrator's cap bounds th
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from heapq import nlargest
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
-from rules._drain.hold.conditions import PolicyWait, policy_waits
+from rules._drain.hold.conditions import PolicyWait, SurplusWait, clocked_waits
 from rules._drain.hold.record import CLOCK_ERROR, Clocks, ConditionKind, PolicyClock
 from rules._drain.hold.windows import next_close_time
 from rules._drain.wait.condition import Unmet, WaitingPod
 from rules._text.times import add_duration, format_duration, format_time
-from rules.policies import AnyPolicy, HttpGet
+from rules.policies import AnyPolicy, HttpGet, MaintenanceWindow
 
 DEFAULT_WAIT_LIMIT: Final = timedelta(hours=24)
 """The default of the administrator's cap on ``atMost``."""
@@ -102,6 +102,13 @@ class WaitDecision(NamedTuple):
 NOT_HELD: Final = WaitDecision("no policy holds the pod")
 
 
+class _PodWait(NamedTuple):
+    """A policy's ``wait``, and its kinds of condition that apply to the pod."""
+
+    policy: PolicyWait
+    kinds: Sequence[ConditionKind]
+
+
 class _Claim(NamedTuple):
     """One unmet condition, with the time that it gets."""
 
@@ -120,7 +127,8 @@ class _Claim(NamedTuple):
 
 def decide_wait(pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime) -> WaitDecision:
     """Hold the pod as long as any policy does, so that no policy can weaken another."""
-    if not (waits := [each for each in policy_waits(pod.policies) if each.kinds_for(pod)]):
+    clocked = clocked_waits(pod.policies)
+    if not (waits := [_PodWait(each, kinds) for each in clocked if (kinds := each.kinds_for(pod))]):
         return NOT_HELD
     claims, clocks = _claims(waits, pod, stored, cap, now)
     if not (holding := [each for each in claims if each.end > now]):
@@ -169,7 +177,7 @@ def hold_to_limit(reason: str, start: datetime, limit: timedelta, now: datetime)
 
 def longest_wait(policies: Iterable[AnyPolicy], cap: timedelta) -> timedelta:
     """Return the longest hold that ``policies`` allow, whether or not a condition holds now."""
-    waits, ends = list(policy_waits(policies)), dict[int, timedelta]()
+    waits, ends = clocked_waits(policies), dict[int, timedelta]()
     for kind in ConditionKind:
         ahead = _latest_two(ends)
         for position, wait in enumerate(waits):
@@ -189,33 +197,33 @@ def _latest_two(ends: Mapping[int, _EndT]) -> list[tuple[int, _EndT]]:
 
 
 def _claims(
-    waits: Sequence[PolicyWait], pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime
+    waits: Sequence[_PodWait], pod: WaitingPod, stored: Clocks, cap: timedelta, now: datetime
 ) -> tuple[list[_Claim], Clocks]:
     """Return the unmet conditions at ``now``, earliest kind first, and the clocks that follow."""
     start, attempt = _started(stored.start_time, now), _started(stored.attempt_time, now)
     known = {(each.policy, each.condition): each for each in stored.policies}
     claims: list[_Claim] = []
-    clocks: list[PolicyClock] = []
+    clocks: dict[tuple[str, str], PolicyClock] = {}
     ends: dict[int, datetime] = {}
-    kinds = [each.kinds_for(pod) for each in waits]
     for kind in ConditionKind:
         ahead = [(other, end) for other, end in _latest_two(ends) if end > now]
-        for position, wait in enumerate(waits):
-            if kind not in kinds[position]:
+        for position, (wait, kinds) in enumerate(waits):
+            if kind not in kinds:
                 continue
-            clock = known.get((wait.name, kind), PolicyClock(wait.name, kind.value))
+            key = wait.clock_name, kind
+            clock = known.get(key) or PolicyClock(wait.clock_name, kind.value)
             origin = attempt if clock.ends_with_drain else start
             own = _started(clock.start_time, now) if known else origin
             own = max((own, *(end for other, end in ahead if other != position)))
-            clocks.append(replace(clock, start_time=own))
+            clock = clocks[key] = replace(clock, start_time=own)
             if unmet := wait.unmet(kind, pod, now):
                 wanted = _uncapped_limit(kind, pod, add_duration(own, wait.at_most))
                 limit = min(wanted, add_duration(origin, cap))
-                claims.append(_Claim(wait, kind, unmet, clocks[-1], own, limit, limit < wanted))
+                claims.append(_Claim(wait, kind, unmet, clock, own, limit, limit < wanted))
                 ends[position] = max(claims[-1].end, ends.get(position, now))
-    has_start = stored.start_time or not all(each.ends_with_drain for each in clocks)
-    clocks.sort(key=lambda each: each.policy)  # caches list policies in any order
-    return claims, Clocks(start if has_start else None, attempt, stored.started_by, tuple(clocks))
+    ordered = sorted(clocks.values(), key=attrgetter("policy"))  # caches list policies in any order
+    has_start = stored.start_time or not all(each.ends_with_drain for each in ordered)
+    return claims, Clocks(start if has_start else None, attempt, stored.started_by, tuple(ordered))
 
 
 def _uncapped_limit(kind: ConditionKind, pod: WaitingPod, at_most: datetime) -> datetime:
@@ -226,7 +234,7 @@ def _uncapped_limit(kind: ConditionKind, pod: WaitingPod, at_most: datetime) -> 
 
 
 def _look_ahead(
-    waits: Sequence[PolicyWait],
+    waits: Sequence[_PodWait],
     pod: WaitingPod,
     claims: list[_Claim],
     clocks: Clocks,
@@ -236,16 +244,26 @@ def _look_ahead(
     """Return when nothing holds the pod if only time passes, and what is still unmet then.
 
     A window that closes before another policy lets go defers that policy's clock again. Each such
-    step checks every policy, so the search returns None when it has used up its checks.
+    step checks every policy, so the search returns None as soon as its checks cannot suffice.
     """
-    windows = [w for wait in waits if len(waits) > 1 and not wait.error for w in wait.spec.windows]
+    windows = _deferring_windows(waits)
     steps = max(_MIN_LOOK_AHEAD_STEPS, _LOOK_AHEAD_CHECKS // (len(waits) + len(windows)))
     while (end := max((each.end for each in claims), default=time)) > time:
-        if (steps := steps - 1) < 0:
+        closings = (next_close_time(window, time) for window in windows)
+        stops = {end, *(closing for closing in closings if closing < end)}
+        if len(stops) > steps:
             return None
-        time = min((end, *(next_close_time(window, time) for window in windows)))
+        time, steps = min(stops), steps - 1
         claims, clocks = _claims(waits, pod, clocks, cap, time)
     return time, claims
+
+
+def _deferring_windows(waits: Sequence[_PodWait]) -> list[MaintenanceWindow]:
+    """Return the windows that can defer a clock. Nothing defers a clock of the first kind."""
+    has_later_kind = any(kind is not ConditionKind.TIME for each in waits for kind in each.kinds)
+    if len(waits) == 1 or not has_later_kind:
+        return []
+    return [window for wait, _ in waits if not wait.error for window in wait.spec.windows]
 
 
 def _end_of_cap(clocks: Clocks, cap: timedelta, now: datetime) -> datetime:
@@ -296,8 +314,12 @@ def _probes(claims: Sequence[_Claim]) -> tuple[HttpGet, ...]:
 
 
 def _describe(claim: _Claim, cap: timedelta) -> str:
-    if claim.is_capped and claim.end == claim.limit and not claim.policy.error:
-        return (
-            f"{claim.unmet.reason} (controller.waitLimit caps its atMost at {format_duration(cap)})"
+    if not claim.is_capped or claim.end != claim.limit or claim.policy.error:
+        return claim.unmet.reason
+    note = f"controller.waitLimit caps its atMost at {format_duration(cap)}"
+    if isinstance(claim.policy, SurplusWait):
+        note = (
+            "the pod has too many policies, so controller.waitLimit "
+            f"replaces its atMost with {format_duration(cap)}"
         )
-    return claim.unmet.reason
+    return f"{claim.unmet.reason} ({note})"
