@@ -14,6 +14,7 @@ from tests.tenant_sweep.storage import timestamp
 from webhook.review import resource_plural
 
 NODE = "node-0"
+FAILED_NODE = "failed"
 _LIFECYCLE, _USHER = "lifecycle.k8s.io/v1alpha1", "usher.dev/v1alpha1"
 _PAST = timestamp(900)
 _EVICTOR = "imperative-eviction.k8s.io/evictor"
@@ -86,6 +87,13 @@ def pod(namespace, name, app, metadata=(), **spec):
 
 def pod_with_responder(namespace, name="db-0"):
     return pod(namespace, name, "db", {"annotations": _RESPONDERS})
+
+
+def on_failed_node(document):
+    """Move a pod from the drained node. Any other object stays as it is."""
+    if document.get("spec", {}).get("nodeName") != NODE:
+        return document
+    return document | {"spec": document["spec"] | {"nodeName": FAILED_NODE}}
 
 
 def _detailed_pod(namespace, _number=0):

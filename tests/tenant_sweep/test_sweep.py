@@ -26,11 +26,6 @@ _CLUSTER_SCOPED = {
 """No tenant can write these."""
 _CASES_PER_TRIAL = 40
 """Their pods share a node."""
-_QUADRATIC = {
-    "pod": "keepAvailable plans the whole workload after each change of a pod",
-    "replica": "keepAvailable plans the whole workload after each change of a pod",
-    "open-eviction": "the gate compares all Evictions of a pod after each change of one",
-}
 _SAMPLE_OF_EACH_KIND = {resource_of(each.build("any")): name for name, each in SAMPLES.items()}
 
 
@@ -75,13 +70,7 @@ def test_largest_object_harms_no_other_team(sample):
     assert play(large_objects(sample)).violations == []
 
 
-def _with_known_growth(sample):
-    if reason := _QUADRATIC.get(sample):
-        return pytest.param(sample, marks=pytest.mark.xfail(reason=reason, strict=True))
-    return sample
-
-
-@pytest.mark.parametrize("sample", [_with_known_growth(each) for each in SAMPLES])
+@pytest.mark.parametrize("sample", SAMPLES)
 def test_many_objects_cost_only_linear_work(sample):
     violations = growth_violations(sample)
     assert not violations, "\n".join(violations)

@@ -9,6 +9,7 @@ import logging
 import random
 import traceback
 from contextlib import ExitStack, contextmanager, nullcontext, redirect_stderr, redirect_stdout
+from datetime import timedelta
 from functools import partial
 from types import SimpleNamespace
 from typing import NamedTuple
@@ -26,6 +27,8 @@ from cli.settings.model import Options
 from cluster.client import Cluster
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
+from controller.node_health.planning.plan import EvictionTiming
+from controller.node_health.reconciler import NodeHealthSettings
 from controller.surge import responder as surge_responder
 from controller.surge.reconciler import SurgeSettings
 from controller.wait import _http_probe
@@ -37,16 +40,18 @@ from tests.sweep import processes
 from tests.sweep.messages import parse_request
 from tests.sweep.users import ADMINISTRATOR, CONTROLLER
 from tests.tenant_sweep import samples
-from tests.tenant_sweep.samples import NODE, new_object, resource_of
+from tests.tenant_sweep.samples import FAILED_NODE, NODE, new_object, on_failed_node, resource_of
 from tests.tenant_sweep.server import Server
 from tests.tenant_sweep.session import Session
-from tests.tenant_sweep.storage import Storage
+from tests.tenant_sweep.storage import Storage, timestamp
 
 TEAM = "team"
 """The namespace that must not suffer. It sorts after the tenant's."""
 _HELD = "job-0"
 _LIMIT_SECONDS = 60
 _POLL_SECONDS = 0.25
+_CALL_INTERVAL_SECONDS = 0.02
+_NODE_HEALTH = NodeHealthSettings(timing=EvictionTiming(timedelta(seconds=2), timedelta(seconds=5)))
 
 
 class Command(NamedTuple):
@@ -130,13 +135,23 @@ class Trial:
     async def _drain_and_request(self, name):
         await asyncio.sleep(_POLL_SECONDS)
         pods = [each["metadata"] for each in self.storage.listed("pods")]
-        for pod in (each for each in pods if self._is_drained and each["namespace"] != TEAM):
-            await self._evict(pod["namespace"], pod["name"])
+        async with asyncio.TaskGroup() as calls:  # like kubectl, which has a goroutine for each pod
+            for pod in (each for each in pods if self._is_drained and each["namespace"] != TEAM):
+                calls.create_task(self._evict(pod["namespace"], pod["name"]))
+                await asyncio.sleep(_CALL_INTERVAL_SECONDS)
         await self._evict(TEAM, _HELD)
         self._store([samples.request(TEAM, name)])
         await self._wait_for("the request never ended", partial(self._has_ended, name))
         if (TEAM, name) not in self._prepared:
             raise ViolationError("a pod went without its responder")
+        if self.storage.lookup("nodes", "", FAILED_NODE):
+            await self._strand(f"stranded-{name}")
+
+    async def _strand(self, name):
+        self._store([on_failed_node(samples.pod(TEAM, name, "stranded"))])
+        await self._wait_for(
+            "a pod stayed on the failed node", lambda: not self.storage.lookup("pods", TEAM, name)
+        )
 
     async def _evict(self, namespace, name):
         metadata = {"name": name, "namespace": namespace}
@@ -224,9 +239,18 @@ def _installation():
     yield samples.pod_with_responder(TEAM, "db-1")
 
 
+def failed_node(*, is_tainted):
+    """Node health limits the rate of evictions from an unready node, but not from a tainted one."""
+    taint = {"key": "k", "value": "v", "effect": "NoExecute", "timeAdded": timestamp(900)}
+    ready = {"type": "Ready", "status": str(is_tainted), "lastTransitionTime": timestamp()}
+    spec = {"taints": [taint] if is_tainted else []}
+    return new_object("v1", "Node", "", FAILED_NODE, spec=spec, status={"conditions": [ready]})
+
+
 async def _run_controller(identity):
     surges = SurgeSettings(SURGE_STATE, surge_responder.run)
-    settings = Settings(None, identity, LEASE, surges=surges, annotate_held_nodes=True)
+    add_ons = {"surges": surges, "node_health": _NODE_HEALTH, "annotate_held_nodes": True}
+    settings = Settings(None, identity, LEASE, **add_ons)
     async with Cluster(None, CONTROLLER) as cluster:
         await Controller(cluster, settings, Metrics()).watch_and_reconcile()
 
@@ -257,7 +281,10 @@ def _connected_to(server, loop):
 
 
 def play(objects, commands=_COMMANDS, *, is_drained=True):
-    """Return the finished trial. With ``is_drained``, a drain calls for the tenant's pods."""
+    """Return the finished trial. With ``is_drained``, a drain calls for the tenant's pods.
+
+    If ``objects`` has a :func:`failed_node`, node health must evict the other team's pods from it.
+    """
 
     async def connect():
         await asyncio.sleep(BEGIN - loop.time())
