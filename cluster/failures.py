@@ -114,10 +114,16 @@ class ServerFailure(ClusterFailure):
 
     retry_after: float | None = None
     """The Retry-After value in seconds, if any."""
+    code: int = field(default=0, compare=False, repr=False, kw_only=True)
+    """The HTTP status, or 0 without one."""
 
 
+@dataclass
 class Unreachable(ClusterFailure):
     """The request got no response: the connection failed or timed out."""
+
+    is_slow: bool = field(default=False, compare=False, repr=False, kw_only=True)
+    """Whether the request ran out of time, although its connection did not fail."""
 
 
 class UntrustedCertificate(Unreachable):

@@ -122,7 +122,7 @@ def failure_from_status(
         return TooManyRequests(message, retry_after, reasons, _classify_429(message, causes))
     is_starting = code == HTTPStatus.FORBIDDEN and message.endswith(ADMISSION_NOT_READY)
     if code >= HTTPStatus.INTERNAL_SERVER_ERROR or code == 0 or is_starting:
-        return ServerFailure(message, retry_after)
+        return ServerFailure(message, retry_after, code=code)
     return _BY_CODE.get(code, Rejected)(message)
 
 
