@@ -15,8 +15,23 @@ _names_other_rule: Final = re.compile(
     r'admission webhook "[^"]*(?<!\.usher\.dev)" denied the request'
     r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"
 ).search
+_find_cause: Final = re.compile(
+    r'(?P<denial>admission webhook "[^"]*" denied the request'
+    r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"
+    r"(?!: failed to configure .* not yet synced))"
+    f'|Internal error|failed calling webhook "|forbidden: User "|{ADMISSION_NOT_READY}'
+).search
+"""Finds the API server's own words, which precede those of a webhook or a policy. Unless they are a
+denial, a webhook is unavailable, or a starting API server lacks its RBAC or its admission rules."""
+_names_built_in_denial: Final = re.compile("forbidden|is invalid|exceeded quota").search
 _SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
 """The only 500 that is known to come after admission (pkg/registry/core/pod/storage)."""
+
+
+def reports_denial(message: str) -> bool:
+    """Whether an error of which only the message is left, as in ``ReplicaFailure``, is a denial."""
+    cause = _find_cause(message)
+    return bool(cause["denial"] if cause else _names_built_in_denial(message))
 
 
 def is_from_gate(failure: ClusterFailure) -> bool:

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from cluster._denials import reports_denial
 from controller.surge._handover import STARTING
 from controller.surge.model import (
     Deployment,
@@ -184,12 +185,13 @@ def find_failures(
     ages = {each.pod: (each.held_since or now) - each.since for each in limited}
     late = [uid for uid, age in ages.items() if age >= timeout]
     causes = dict.fromkeys(late, _timeout_cause(staying, deployment, timeout))
-    costly = next(iter(causes.values()), None)
+    # If surge could not even add a pod, the timeout says nothing about the next replacement.
+    costly = next(iter(causes.values()), None) if _problems(staying, deployment) else None
 
     # Each new pod that cannot be placed or created ends one replacement, the latest first.
     repeats = deployment.last_failure.reason if deployment.last_failure else None
     failures = list(_unschedulable_pods(staying, is_repeat=repeats is FailureReason.UNSCHEDULABLE))
-    if limited and (trouble := deployment.trouble):
+    if limited and (trouble := deployment.trouble) and reports_denial(trouble.message):
         if deployment.is_trouble_final or repeats is FailureReason.NOT_CREATED:
             failures += [trouble] * missing
         elif min(ages.values()) >= _TERMINATION_TIME:
@@ -199,11 +201,19 @@ def find_failures(
     return Failures(causes, costly)
 
 
-def find_expired_limit(turn: PodToReplace, decision: WaitDecision) -> ReplacementProblem | None:
+def find_expired_limit(
+    turn: PodToReplace, decision: WaitDecision, last_reason: str = ""
+) -> ReplacementProblem | None:
     """Return a problem if ``keepAvailable`` has asked for the turn, and no longer waits for it."""
     if turn.keeps_turn or decision.holds or decision.surge_until or not decision.reason:
         return None
-    return ReplacementProblem(FailureReason.NOT_READY, decision.message)
+    message = "; ".join(filter(None, (decision.message, last_reason)))
+    return ReplacementProblem(FailureReason.NOT_READY, message)
+
+
+def describe_problems(staying: Sequence[Replica], deployment: Deployment) -> str:
+    """Say why the pods that are to stay are missing or unready, or return ""."""
+    return "; ".join(each.message for each in _problems(staying, deployment))
 
 
 def time_to_limit(turn: PodToReplace, decision: WaitDecision, now: datetime) -> timedelta | None:
@@ -262,16 +272,20 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProble
     return None
 
 
-def _timeout_cause(
-    staying: Sequence[Replica], deployment: Deployment, timeout: timedelta
-) -> ReplacementProblem:
+def _problems(staying: Sequence[Replica], deployment: Deployment) -> list[ReplacementProblem]:
     problems = [deployment.trouble] if deployment.trouble else []
-    problems += [
+    return problems + [
         replace(pod.trouble, message=f"{pod.name}: {pod.trouble.message}")
         for pod in staying
         if pod.trouble
     ]
-    details = "; ".join(each.message for each in problems) or "no pod was created"
+
+
+def _timeout_cause(
+    staying: Sequence[Replica], deployment: Deployment, timeout: timedelta
+) -> ReplacementProblem:
+    problems = _problems(staying, deployment)
+    details = describe_problems(staying, deployment) or "no pod was created"
     is_starting = any(pod.trouble == STARTING for pod in staying)
     reason = problems[0].reason if problems and not is_starting else FailureReason.NOT_READY
     return ReplacementProblem(reason, f"timed out after {format_duration(timeout)}: {details}")

@@ -32,6 +32,8 @@ class WaitingTurn:
     item: WorkItem | None = None
     """The Deployment's work queue item, once it is known."""
     last_message: str = ""
+    last_error: str = ""
+    """Why surge's last request failed, until it reports a planned wait again."""
     last_heartbeat: datetime | None = None
     refused_since: datetime | None = None
     """Since when a PDB would refuse the pod's eviction."""
@@ -49,6 +51,7 @@ class WaitingTurn:
 
     async def report_progress(self, message: str) -> None:
         """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
+        self.last_error = message
         if message != self.last_message:
             self.last_message = message
             await self.send_report(message)
@@ -56,6 +59,7 @@ class WaitingTurn:
     async def send_heartbeat(self, message: str, now: datetime) -> None:
         """Report a planned wait, and repeat it often enough to keep the turn."""
         message += self.limit_text
+        self.last_error = ""
         is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
         if is_due or message != self.last_message:
             self.last_message, self.last_heartbeat = message, now

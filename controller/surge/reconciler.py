@@ -29,7 +29,7 @@ from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge._awaited_evictions import AwaitedEvictions
-from controller.surge._causes import find_expired_limit, time_to_limit
+from controller.surge._causes import describe_problems, find_expired_limit, time_to_limit
 from controller.surge._denials import is_denial, reports_denial
 from controller.surge._field_owners import field_owners
 from controller.surge._karpenter.marker import KarpenterMarker
@@ -427,7 +427,7 @@ class SurgeReconciler:
         needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
         if seen.basis is Basis.NEW_READ and not needs_own_reads:
             self._observer.allow_reuse(item)
-        turns = [each for each in turns if not await self._stop_at_limit(item, each, observed)]
+        turns = [t for t in turns if not await self._stop_at_limit(item, t, surge, observed)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         replicas = await self._protection.read_replicas(surge, observed)
         deployment = (
@@ -477,7 +477,7 @@ class SurgeReconciler:
                 waiter.finish(problem)
 
     async def _stop_at_limit(
-        self, item: WorkItem, turn: PodToReplace, observed: ObservedDeployment
+        self, item: WorkItem, turn: PodToReplace, surge: Surge | None, observed: ObservedDeployment
     ) -> bool:
         """End a turn that ``keepAvailable`` has asked for, once that policy no longer waits."""
         metadata, waiter = observed.pods[turn.pod].metadata, self._waiters.get(turn.pod)
@@ -488,7 +488,9 @@ class SurgeReconciler:
         waiter.limit_text = "" if turn.keeps_turn else decision.surge_limit_text
         if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
             self._enqueue(item, delay.total_seconds())
-        if problem := find_expired_limit(turn, decision):
+        staying = surge.pods_to_keep(observed.deployment) if surge else []
+        last_reason = describe_problems(staying, observed.deployment) or waiter.last_error
+        if problem := find_expired_limit(turn, decision, last_reason):
             waiter.finish(problem)
         return problem is not None
 

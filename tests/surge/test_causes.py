@@ -103,6 +103,26 @@ def test_surge_gives_up_at_once_if_the_replacement_is_rejected_permanently():
     assert converge(world).given_up == {"web-1": QUOTA}
 
 
+@pytest.mark.parametrize("last_failure", [None, QUOTA])
+@pytest.mark.parametrize(
+    "error",
+    [
+        'Internal error occurred: failed calling webhook "a.acme.io": connection refused',
+        'Internal error occurred: failed calling webhook "a.acme.io": forbidden: access denied',
+        "etcdserver: request timed out",
+    ],
+)
+def test_error_that_keeps_the_replacement_from_being_created_is_waited_out(error, last_failure):
+    world = World(1, facts={"last_failure": last_failure})
+    world.trouble = ReplacementProblem(FailureReason.NOT_CREATED, error)
+    world.ask("web-1")
+    converge(world)
+    world.now += PATIENCE - timedelta(seconds=1)
+    assert not converge(world).given_up
+    world.now += timedelta(seconds=1)
+    assert converge(world).given_up["web-1"].message.endswith(error)
+
+
 def test_min_ready_seconds_may_exceed_the_timeout():
     world = surging(1, "web-1")
     break_pod(world, "web-2", None)

@@ -3,12 +3,15 @@
 import asyncio
 import random
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 
+from cluster.failures import ServerFailure
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
 from controller.surge.model import Autoscaler, SetReplicas
+from rules._drain.hold.limits import WaitDecision
 from tests.fakes import surge_cluster as api
 from tests.fakes.surge_deployment import PATIENCE, World
 from tests.surge.planner_scenes import break_pod, converge, surging
@@ -260,3 +263,24 @@ async def test_no_replacement_starts_after_the_autoscaler_gave_up(then):
         states.autoscaler_call = world.now + timedelta(seconds=1)
     await work(leader)
     assert (world.made, world.replicas("web"), world.left()) == (4, 2, [])
+
+
+@pytest.mark.parametrize(
+    ("dry_run_failure", "wanted"),
+    [(None, "web-rs-2: 0/3 nodes are available"), (ServerFailure("no endpoints"), "no endpoints")],
+)
+async def test_surge_that_a_policys_limit_ends_names_its_last_reason(dry_run_failure, wanted):
+    world = api.World(web=1)
+    world.is_ready, world.eviction_failure = bool(dry_run_failure), dry_run_failure
+    leader = api.Leader(world)
+    states = States(leader)
+    turn = await start_turn(leader)
+    world.tick()
+    if not world.is_ready:
+        pending = {"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"}
+        pod(world, "web-rs-2")["status"]["conditions"] = [pending]
+    await leader.work()
+    expired = WaitDecision("stopped waiting", limit=world.now, reason="keepAvailable")
+    states.policy_limit = AsyncMock(return_value=expired)
+    await leader.work()
+    assert (await turn).message == f"stopped waiting; {wanted}"
