@@ -18,6 +18,7 @@ from controller.eviction.planning._policy_responders import (
     missing_responders,
     with_responders,
 )
+from controller.eviction.planning._request_outcomes import without_earlier_outcome
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.assumptions import assumptions_to_verify
 from controller.eviction.planning.deferral import defer_interim_status
@@ -146,6 +147,8 @@ class Reconciler:
         options = self._options()
         planned = plan(sync, key, snapshot, now, counts_silence=options.counts_silence)
         planned = apply_deadline_and_retry_delay(sync, planned, key, snapshot, now, options)
+        if sync == ReconcileKind.REQUEST:
+            planned = without_earlier_outcome(planned, key, snapshot, now)
         if sync == ReconcileKind.METADATA:
             planned = cap_owner_references_in_plan(planned, key, snapshot)
         return defer_interim_status(sync, planned, key, snapshot, now)

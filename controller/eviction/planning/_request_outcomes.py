@@ -9,7 +9,7 @@ from typing import Final
 from cluster.key import Key
 from controller.eviction.planning import conditions
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from controller.eviction.planning._request_deadlines import requests_with_time_left
+from controller.eviction.planning._request_deadlines import is_overdue, requests_with_time_left
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
@@ -39,8 +39,12 @@ def without_earlier_outcome(plan: Plan, key: Key, snapshot: Snapshot, now: datet
         return plan
     if not snapshot.evictions_of(key.namespace, pod):
         return plan
-    target = ResolvedTarget.find(snapshot, key.namespace, pod)
-    if _final_reason(plan) == EVICTION_INVALID and target.responders_error(now):
+    target, reason = ResolvedTarget.find(snapshot, key.namespace, pod), _final_reason(plan)
+    is_for_others = requests_with_time_left(snapshot.requests_of(key.namespace, pod), now)
+    has_own_failure = reason == conditions.DEADLINE_EXCEEDED or has_missed_deadline(request)
+    if is_for_others and has_own_failure and is_overdue(request, now):
+        return plan  # see fail_overdue_request
+    if reason == EVICTION_INVALID and target.responders_error(now):
         return plan  # every successor is invalid too, and only this outcome ends the request
     return _with_outcome(plan, key, request, conditions.AWAITING_EVICTION, now)
 

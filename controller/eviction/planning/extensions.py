@@ -10,10 +10,7 @@ from typing import Final
 
 from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning._request_outcomes import (
-    fail_overdue_request,
-    without_earlier_outcome,
-)
+from controller.eviction.planning._request_outcomes import fail_overdue_request
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
 from controller.eviction.planning.snapshot import Snapshot
@@ -71,7 +68,6 @@ def apply_deadline_and_retry_delay(
         plan = skip_retry_after_deadline(plan, key, snapshot)
         if extras.damping > _OFF:
             plan = apply_retry_delay(plan, key, snapshot, now, extras.damping)
-        plan = without_earlier_outcome(plan, key, snapshot, now)
         plan = fail_overdue_request(plan, key, snapshot, now, trusts_clock=trusts)
     return plan
 
