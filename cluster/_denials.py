@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from cluster.failures import ClusterFailure, ServerFailure, TooManyRequests, TooManyRequestsCause
+from cluster.failures import ClusterFailure
 
 ADMISSION_NOT_READY: Final = "not yet ready to handle request"
 """A starting API server's admission plugins reject writes until their caches are filled."""
@@ -11,12 +11,8 @@ _names_gate: Final = re.compile(r'admission webhook "(\w+\.)?gate\.usher\.dev"')
 _names_webhook: Final = re.compile(r'(admission|failed calling) webhook "').search
 _GATE_UNAVAILABLE: Final = "is still held, and Usher did not answer"
 """The message of the chart's admission policy."""
-_names_other_rule: Final = re.compile(
-    r'admission webhook "[^"]*(?<!\.usher\.dev)" denied the request'
-    r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"
-).search
 _find_cause: Final = re.compile(
-    r'(?P<denial>admission webhook "[^"]*" denied the request'
+    r'(?P<denial>admission webhook "(?P<webhook>[^"]*)" denied the request'
     r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"
     r"(?!: failed to configure .* not yet synced))"
     f'|Internal error|failed calling webhook "|forbidden: User "|{ADMISSION_NOT_READY}'
@@ -24,8 +20,17 @@ _find_cause: Final = re.compile(
 """Finds the API server's own words, which precede those of a webhook or a policy. Unless they are a
 denial, a webhook is unavailable, or a starting API server lacks its RBAC or its admission rules."""
 _names_built_in_denial: Final = re.compile("forbidden|is invalid|exceeded quota").search
-_SEVERAL_PDBS: Final = "more than one PodDisruptionBudget"
-"""The only 500 that is known to come after admission (pkg/registry/core/pod/storage)."""
+
+
+def is_admission_denial(message: str) -> bool:
+    """Whether a webhook or an admission policy has answered no."""
+    cause = _find_cause(message)
+    return bool(cause and cause["denial"])
+
+
+def names_passing_cause(message: str) -> bool:
+    cause = _find_cause(message)
+    return bool(cause and not cause["denial"])
 
 
 def reports_denial(message: str) -> bool:
@@ -45,15 +50,9 @@ def is_from_webhook(failure: ClusterFailure) -> bool:
 
 
 def is_from_other_rule(message: str) -> bool:
-    """Whether a webhook or admission policy of the cluster has denied a write of Usher's objects.
+    """Whether an admission policy, or a webhook that is not Usher's, has answered no.
 
-    The chart's own admission policies deny none of these writes.
+    The chart's own admission policies deny no write of Usher's objects.
     """
-    return bool(_names_other_rule(message))
-
-
-def is_from_pdb_check(failure: ClusterFailure) -> bool:
-    """Whether an eviction has failed at its PDBs, which the API server checks after admission."""
-    if isinstance(failure, TooManyRequests):
-        return failure.source is TooManyRequestsCause.BUDGET
-    return isinstance(failure, ServerFailure) and _SEVERAL_PDBS in failure.message
+    cause = _find_cause(message)
+    return bool(cause and cause["denial"] and not (cause["webhook"] or "").endswith(".usher.dev"))

@@ -104,7 +104,8 @@ class TooManyRequests(ClusterFailure):
 class Rejected(ClusterFailure):
     """Any other 4xx, for which a retry is unlikely to help.
 
-    This includes a 403 from a webhook, policy or quota, which no RBAC permission fixes.
+    This includes a 403 from a webhook, policy or quota, which no RBAC permission fixes, and a 401,
+    404, 409 or 410 from another webhook or a policy.
     """
 
 

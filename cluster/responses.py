@@ -11,7 +11,7 @@ import aiohttp
 import msgspec
 from msgspec import Raw
 
-from cluster._denials import ADMISSION_NOT_READY
+from cluster._denials import ADMISSION_NOT_READY, is_admission_denial, is_from_other_rule
 from cluster._nesting import without_deep_values
 from cluster.failures import (
     ClusterFailure,
@@ -31,11 +31,6 @@ from rules.decode import DecodeError, read
 _TERMINATING: Final = "NamespaceTerminating"
 _DISRUPTION_BUDGET: Final = "DisruptionBudget"
 """The cause of an eviction that a PDB denied (``policyv1.DisruptionBudgetCause``)."""
-_is_admission_denial: Final = re.compile(
-    r"admission webhook \".*\" denied the request|ValidatingAdmissionPolicy '.*' denied request: ",
-    re.DOTALL,
-).search
-"""Matches the API server's prefix for denials by webhooks (``ToStatusErr``) and policies."""
 _is_authorizer_denial: Final = re.compile(r'(\S+( "[^"]*")? is )?forbidden: User "').match
 """Matches the authorizer's ``forbiddenMessage``. Admission also uses 403, with any message."""
 _lacks_create: Final = re.compile(r'User ".*" cannot create resource "').search
@@ -112,6 +107,8 @@ def failure_from_status(
     causes = details.get("causes") or []
     retry_after = retry_after or details.get("retryAfterSeconds") or retry_after
     is_terminating = any(cause.get("reason") == _TERMINATING for cause in causes)
+    if (code == HTTPStatus.UNAUTHORIZED or code in _BY_CODE) and is_from_other_rule(message):
+        return Rejected(message)  # the code says nothing about the credentials or the object
     if code == HTTPStatus.UNAUTHORIZED:
         return Unauthenticated(message, str(call))
     if is_terminating or (code == HTTPStatus.FORBIDDEN and _is_authorizer_denial(message)):
@@ -132,7 +129,7 @@ def _one_line(message: object) -> str:
 
 
 def _classify_429(message: str, causes: Sequence[Mapping[str, Any]]) -> TooManyRequestsCause:
-    if _is_admission_denial(message):
+    if is_admission_denial(message):
         return TooManyRequestsCause.ADMISSION
     if any(cause.get("reason") == _DISRUPTION_BUDGET for cause in causes):
         return TooManyRequestsCause.BUDGET

@@ -10,10 +10,11 @@ from typing import Any
 import click
 
 from cli._forecast.objects.pods import DrainedPod
-from cluster._denials import is_from_gate, is_from_pdb_check
+from cluster._denials import is_from_gate
 from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
+from cluster._verdict import Verdict, verdict_of
 from cluster.client import Cluster
-from cluster.failures import ServerFailure, TooManyRequests, TooManyRequestsCause
+from cluster.failures import ClusterFailure, TooManyRequests
 from rules._text.texts import printable
 
 
@@ -21,20 +22,16 @@ async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping
     """Return if the eviction passes authorization and admission. Otherwise raise ClusterFailure."""
     try:
         await _dry_run_past_gate(cluster, pod, options)
-    except ServerFailure as failure:
-        if not is_from_pdb_check(failure):
-            raise
-    except TooManyRequests as denial:
-        if denial.source is TooManyRequestsCause.SERVER or is_from_gate(denial):
-            raise
-        if denial.source is TooManyRequestsCause.ADMISSION:
-            # An operator that moves the pod itself starts only at a real call, so waiting for a
-            # better answer would never end.
+    except ClusterFailure as failure:
+        verdict = verdict_of(failure)
+        if verdict is Verdict.DEFERRED:  # waiting for a better answer to a dry run would never end
             warning = (
                 f"Warning: {'/'.join(pod.key)}: another webhook delays your eviction, and the "
-                f"controller retries it under its own identity: {denial}"
+                f"controller retries it under its own identity: {failure}"
             )
             click.echo(printable(warning), err=True)
+        elif verdict is not Verdict.BLOCKED_BY_PDB:
+            raise
 
 
 async def _dry_run_past_gate(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypeVar
 from cluster._credential_failure import CredentialsUnavailable
 from cluster._denials import ADMISSION_NOT_READY
 from cluster._permissions import is_refusal_final, is_refusal_new
+from cluster._verdict import is_denial
 from cluster.backoff import TRANSIENT
 from cluster.failures import ClusterFailure, NotFound, Rejected, Unauthenticated
 
@@ -110,9 +111,9 @@ def _patience(failure: ClusterFailure) -> float:
     """Return the seconds after which such failures are final. A drain outlasts any outage."""
     if isinstance(failure, INVALID_CREDENTIALS):
         return _CREDENTIALS_SECONDS
-    if isinstance(failure, TRANSIENT):
-        return inf
-    return _STARTUP_SECONDS if isinstance(failure, Rejected) else _REFUSAL_SECONDS
+    if isinstance(failure, Rejected):
+        return _STARTUP_SECONDS if is_denial(failure) else inf
+    return inf if isinstance(failure, TRANSIENT) else _REFUSAL_SECONDS
 
 
 def _now() -> float:

@@ -8,6 +8,7 @@ from functools import partial
 import msgspec
 import structlog
 
+from cluster._verdict import Verdict, verdict_of
 from cluster.backoff import jittered, retry_after
 from cluster.failures import (
     ClusterFailure,
@@ -17,7 +18,6 @@ from cluster.failures import (
     Rejected,
     ServerFailure,
     TooManyRequests,
-    TooManyRequestsCause,
     Unauthenticated,
 )
 from cluster.key import Key
@@ -251,11 +251,13 @@ class Evictor:
 
 
 def _classify_failure(failure: ClusterFailure) -> AttemptResult:
-    match failure:
-        case TooManyRequests(source=TooManyRequestsCause.ADMISSION):
-            return AttemptResult.NOT_YET
-        case TooManyRequests(source=TooManyRequestsCause.SERVER) | Conflict() | NotFound():
-            return AttemptResult.NONE
+    """A server error counts as a refusal, so that users see it. Every result is retried."""
+    verdict = verdict_of(failure)
+    is_throttled = isinstance(failure, TooManyRequests) and verdict is Verdict.UNANSWERED
+    if is_throttled or isinstance(failure, Conflict | NotFound):
+        return AttemptResult.NONE
+    if verdict in (Verdict.DEFERRED, Verdict.HELD_BY_GATE):
+        return AttemptResult.NOT_YET
     return AttemptResult.REFUSED
 
 

@@ -41,7 +41,7 @@ FIRST_BACKOFF: Final = timedelta(seconds=5)
 LONGEST_BACKOFF: Final = timedelta(minutes=10)
 """The backoff between calls doubles up to this limit. A longer Retry-After wins."""
 NOT_YET_PAUSE: Final = timedelta(seconds=30)
-"""The longest backoff after a 429 from a webhook that moves the pod itself."""
+"""The longest backoff after a denial by a webhook that moves the pod itself."""
 HEARTBEAT_INTERVAL: Final = timedelta(minutes=3)
 FIRST_REPORT_DELAY: Final = timedelta(seconds=5)
 """The first status report waits this long, which saves a write for each pod that stops quickly."""
@@ -64,9 +64,9 @@ class AttemptResult(Enum):
 
     ACCEPTED = auto()
     REFUSED = auto()
-    """A PDB, RBAC or admission denied it."""
+    """A PDB, RBAC or admission denied it, or the API server reported an error."""
     NOT_YET = auto()
-    """A webhook answered 429, as operators do that migrate virtual machines."""
+    """A webhook denied it with 429 or 5xx, as operators do that move the pod themselves."""
     NONE = auto()
     """Inconclusive: throttled, not found, or a conflict."""
 

@@ -9,13 +9,13 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from cluster._denials import is_from_pdb_check
+from cluster._denials import reports_denial
 from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
+from cluster._verdict import Verdict, is_denial, verdict_of
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from controller.eviction.routing import WorkItem
-from controller.surge._denials import denies_eviction, reports_denial
 from controller.surge._turn import WaitingTurn
 from controller.surge.model import (
     Deployment,
@@ -81,7 +81,7 @@ class RemovalChecker:
             await self._cluster.evict(pod, turn.pod, dry_run=True, annotations=annotations)
         except ClusterFailure as failure:
             # The planner judges PDBs itself, because their status includes the extra replicas.
-            if not is_from_pdb_check(failure):
+            if verdict_of(failure) is not Verdict.BLOCKED_BY_PDB:
                 self._handle_failed_dry_run(turn, failure)
                 return
         turn.admitted_time, turn.unanswered_since = self._cluster.time.now(), None
@@ -89,7 +89,7 @@ class RemovalChecker:
     def _handle_failed_dry_run(self, turn: WaitingTurn, failure: ClusterFailure) -> None:
         now = self._cluster.time.now()
         turn.unanswered_since = turn.unanswered_since or now
-        if not denies_eviction(failure) and now - turn.unanswered_since < self._timeout:
+        if not is_denial(failure) and now - turn.unanswered_since < self._timeout:
             raise failure
         turn.refusal = _refusal(f"a dry run of the eviction failed: {failure.explanation}")
 

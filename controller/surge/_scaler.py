@@ -4,13 +4,13 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
+from cluster._verdict import Verdict, is_denial, verdict_of
 from cluster.client import Cluster
 from cluster.event import ObjectReference
-from cluster.failures import ClusterFailure, Rejected
+from cluster.failures import ClusterFailure, Forbidden
 from cluster.recorder import Record
 from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import WorkItem
-from controller.surge._denials import is_denial
 from controller.surge._interference import Interference
 from controller.surge._keda import SetMinReplicaCount, minimum_not_restored_event
 from controller.surge._observer import Basis, DeploymentObserver, Observation
@@ -51,11 +51,11 @@ class Scaler:
     ) -> None:
         try:
             await self._write(item, surge, write, seen.observed)
-        except Rejected as failure:
+        except ClusterFailure as failure:
             minimum = surge and minimum_restored_by(
                 write, surge, seen.observed.deployment.autoscaler, seen.owner.scaled_object
             )
-            if not minimum:
+            if not minimum or not is_denial(failure) or isinstance(failure, Forbidden):
                 raise
             await self._keep_raised_minimum(item, minimum, failure)
 
@@ -90,8 +90,8 @@ class Scaler:
         try:
             await self._writer.write(item.key, write, observed, surge)
         except ClusterFailure as failure:
-            if not is_denial(failure):
-                raise
+            if verdict_of(failure) is not Verdict.DENIED:
+                raise  # giving up on a write that may yet succeed would take the workload down
             if isinstance(write, SetMinReplicaCount) and write.replicas < 1:
                 await self._keep_one_replica(item, write, observed, failure.explanation)
                 return
@@ -119,7 +119,7 @@ class Scaler:
         self._record(minimum_not_restored_event(write.name, error), [deployment_reference(item)])
 
     async def _keep_raised_minimum(
-        self, item: WorkItem, minimum: RaisedMinimum, failure: Rejected
+        self, item: WorkItem, minimum: RaisedMinimum, failure: ClusterFailure
     ) -> None:
         """Stop restoring ``minimum`` if the rejection has lasted. Until then, raise ``failure``."""
         interference = self.interference[item]

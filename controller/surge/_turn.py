@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, TypeAlias
 
+from msgspec.structs import replace
+
 from controller.eviction.routing import WorkItem
-from controller.surge.model import ReplacementProblem
+from controller.surge.model import FailureReason, ReplacementProblem
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 
 REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
@@ -66,5 +68,8 @@ class WaitingTurn:
             await self.send_report(message)
 
     def finish(self, problem: ReplacementProblem | None = None) -> None:
+        """End the turn. If time has run out while surge's requests failed, say why they did."""
+        if problem and problem.reason is FailureReason.NOT_READY and self.last_error:
+            problem = replace(problem, message=f"{problem.message}; last error: {self.last_error}")
         if not self.result.done():
             self.result.set_result(problem)

@@ -15,8 +15,10 @@ from cachetools import LRUCache, TTLCache
 from msgspec.structs import replace
 from prometheus_client import CollectorRegistry, Counter
 
+from cluster._denials import reports_denial
 from cluster._permissions import is_refusal_final, retry_until_decided
 from cluster._policy_cache import PolicyCache
+from cluster._verdict import is_denial
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
@@ -30,7 +32,6 @@ from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge._awaited_evictions import AwaitedEvictions
 from controller.surge._causes import describe_problems, find_expired_limit, time_to_limit
-from controller.surge._denials import is_denial, reports_denial
 from controller.surge._field_owners import field_owners
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
@@ -306,7 +307,8 @@ class SurgeReconciler:
             if self._leader.leads():
                 await self._store.restore_if_deleted()
         except ClusterFailure as failure:
-            if any(self._waiting_turns(item)) and not isinstance(failure, TooManyRequests):
+            is_throttled = isinstance(failure, TooManyRequests) and not is_denial(failure)
+            if any(self._waiting_turns(item)) and not is_throttled:
                 self._enqueue(item, RESYNC_INTERVAL.total_seconds())  # a backoff outlasts timeouts
             if not isinstance(failure, Conflict):
                 for waiter in self._waiting_turns(item):
@@ -489,7 +491,7 @@ class SurgeReconciler:
         if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
             self._enqueue(item, delay.total_seconds())
         staying = surge.pods_to_keep(observed.deployment) if surge else []
-        last_reason = describe_problems(staying, observed.deployment) or waiter.last_error
+        last_reason = describe_problems(staying, observed.deployment)
         if problem := find_expired_limit(turn, decision, last_reason):
             waiter.finish(problem)
         return problem is not None

@@ -5,11 +5,11 @@ from typing import Final
 
 import structlog
 
+from cluster._verdict import is_denial
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS, PODS
-from controller.surge._denials import is_denial
 from controller.surge._field_owners import FieldOwner, with_field_owners
 from controller.surge._keda import MINIMUM_FIELD, SCALED_OBJECTS, UNSET, SetMinReplicaCount
 from controller.surge._scale_up_delay import scale_up_delay

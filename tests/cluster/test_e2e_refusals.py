@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import socket
 import ssl
 from base64 import b64encode
 from collections.abc import Iterator
@@ -15,11 +16,14 @@ from typing import Final
 import pytest
 import yaml
 
+from cluster._denials import reports_denial
+from cluster._verdict import Verdict, verdict_of
 from cluster.client import Cluster as Client
 from cluster.failures import (
     ClusterFailure,
     Forbidden,
     Rejected,
+    ServerFailure,
     TooManyRequests,
     TooManyRequestsCause,
     Unauthenticated,
@@ -254,12 +258,19 @@ async def first_failure(client: Client, namespace: str) -> ClusterFailure:
 @pytest.mark.parametrize(
     ("code", "message", "kind"),
     [
+        (400, 'Internal error: failed calling webhook "a"', Rejected),
+        (401, "who are you?", Rejected),
         (403, "this pod cannot be evicted now, the operator will move it", Rejected),
+        (404, 'pods "web-0" not found', Rejected),
+        (409, "another pod is being moved", Rejected),
+        (410, "it is too late", Rejected),
         (429, "the migration has begun", TooManyRequests),
         (429, "", TooManyRequests),
+        (500, "the operator will restart the pod", ServerFailure),
+        (503, "", ServerFailure),
     ],
 )
-async def test_webhook_denial_is_classified_by_its_status_code(
+async def test_webhook_that_says_no_has_denied_whatever_its_code(
     cluster: Cluster,
     namespace: str,
     tmp_path: Path,
@@ -278,6 +289,27 @@ async def test_webhook_denial_is_classified_by_its_status_code(
     assert message in str(failure)
     if isinstance(failure, TooManyRequests):
         assert failure.source is TooManyRequestsCause.ADMISSION
+    assert verdict_of(failure) is (Verdict.DENIED if kind is Rejected else Verdict.DEFERRED)
+
+
+@pytest.mark.parametrize("fault", ["connection refused", "unknown authority", "timeout"])
+async def test_webhook_that_cannot_be_reached_has_not_answered(
+    cluster: Cluster, namespace: str, tmp_path: Path, fault: str
+) -> None:
+    context = server_context(tmp_path, Signed.make("webhook", Signed.make("a", is_authority=True)))
+    with answering(context, {}) as untrusted, socket.socket() as silent:
+        silent.bind((HOST, 0))
+        if fault == "timeout":
+            silent.listen()
+        port = untrusted if fault == "unknown authority" else silent.getsockname()[1]
+        authority = Signed.make("b", is_authority=True)
+        configuration = webhook(namespace, f"https://{HOST}:{port}/", authority)
+        configuration["webhooks"][0]["timeoutSeconds"] = 1
+        put(cluster, f"{ADMISSION}/validatingwebhookconfigurations", configuration)
+        async with client_of(cluster.plane.kubeconfig(USER)) as client:
+            failure = await first_failure(client, namespace)
+    assert "failed calling webhook" in str(failure)
+    assert (verdict_of(failure), reports_denial(str(failure))) == (Verdict.UNANSWERED, False)
 
 
 @contextmanager

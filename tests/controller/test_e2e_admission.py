@@ -36,9 +36,12 @@ def test_slow_evictions_do_not_block_other_namespaces(users: Users, tmp_path: Pa
             slow.wait_for_reason("evictionrequests", f"drain-{name}", "PodDeleted")
 
 
-def test_evictor_waits_for_an_operator_that_evacuates_the_pod(users: Users, tmp_path: Path) -> None:
-    """As KubeVirt does while a virtual machine migrates: 429 means that it has begun."""
-    begun = {"code": 429, "message": "Eviction triggered evacuation of VMI vms/fedora"}
+@pytest.mark.parametrize("code", [429, 500])
+def test_evictor_waits_for_an_operator_that_evacuates_the_pod(
+    users: Users, tmp_path: Path, code: int
+) -> None:
+    """KubeVirt answers 429 once it has begun, and Strimzi's Drain Cleaner answers 500."""
+    begun = {"code": code, "message": "Eviction triggered evacuation of VMI vms/fedora"}
     with eviction_admission(users, tmp_path, refusal=begun) as admission:
         users.request(users.create_pod("virt-launcher-0"), "drain-vm")
         found = users.wait_for("evictions", "pod-1-virt-launcher-0", _has_message)

@@ -12,7 +12,8 @@ from cluster.failures import (
     TooManyRequests,
     TooManyRequestsCause,
 )
-from tests.fakes.surge_cluster import Leader, World
+from cluster.resources import CONFIG_MAPS
+from tests.fakes.surge_cluster import STATE_CONFIG_MAP, Leader, World
 from tools import ROOT
 
 OLD, NEW = "web-rs-1", "web-rs-2"
@@ -47,6 +48,8 @@ async def take_turn(world):
     [
         (Rejected("evictions are frozen"), False),
         (denial_by("virt-launcher-eviction-interceptor.kubevirt.io"), False),
+        (ServerFailure('admission webhook "a.strimzi.io" denied the request: rolling'), False),
+        (Rejected('admission webhook "a" denied the request: Internal error'), False),
         (Forbidden("forbidden", "create pods/eviction", refused_seconds=10), False),
         (denial_by("start.gate.usher.dev"), True),
         (Rejected(f"pod {OLD} {BACKSTOP}."), True),
@@ -92,6 +95,39 @@ async def test_denied_scale_down_is_handed_over_at_once():
     message, is_late = await take_turn(FrozenWorld(web=1))
     assert message.endswith("the scale-down was denied: changes are frozen")
     assert not is_late
+
+
+@pytest.mark.parametrize("write", ["replace", "apply"], ids=["scale", "pod patch"])
+@pytest.mark.parametrize(
+    "failure",
+    [
+        ServerFailure('Internal error occurred: failed calling webhook "a": access denied'),
+        ServerFailure('admission webhook "a" denied the request: try again'),
+        denial_by("a"),
+    ],
+    ids=["unreachable", "500", "429"],
+)
+@pytest.mark.parametrize("is_passing", [True, False])
+async def test_write_that_may_yet_succeed_is_retried_until_the_timeout(write, failure, is_passing):
+    world = World(web=1)
+    send, end = getattr(world, write), world.now + (0.9 if is_passing else 10) * TIMEOUT
+
+    async def failing(*arguments, **options):
+        if options.get("subresource") and world.now < end:
+            raise failure
+        return await send(*arguments, **options)
+
+    setattr(world, write, failing)
+    if is_passing:
+        await Leader(world, TIMEOUT).lead([OLD])
+        assert (names(world), world.least) == ([NEW], {"web": 1})
+        return
+    message, is_late = await take_turn(world)
+    assert is_late
+    assert message == f"timed out after 2m: no pod was created; last error: {failure}"
+    # The next pod gets its own chance.
+    state = world.stored[CONFIG_MAPS, STATE_CONFIG_MAP]
+    assert "usher.dev/surge-failures" not in state["metadata"]["annotations"]
 
 
 async def test_failed_surge_is_handed_over_although_it_cannot_be_undone():

@@ -267,7 +267,10 @@ async def test_no_replacement_starts_after_the_autoscaler_gave_up(then):
 
 @pytest.mark.parametrize(
     ("dry_run_failure", "wanted"),
-    [(None, "web-rs-2: 0/3 nodes are available"), (ServerFailure("no endpoints"), "no endpoints")],
+    [
+        (None, "web-rs-2: 0/3 nodes are available"),
+        (ServerFailure("no endpoints"), "last error: no endpoints"),
+    ],
 )
 async def test_surge_that_a_policys_limit_ends_names_its_last_reason(dry_run_failure, wanted):
     world = api.World(web=1)

@@ -10,6 +10,7 @@ from cachetools import TTLCache
 
 from cluster._permissions import is_refusal_final
 from cluster._reads import get_or_none
+from cluster._verdict import is_denial
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
 from cluster.failures import ClusterFailure, Forbidden, NotFound
@@ -17,7 +18,6 @@ from cluster.key import Key
 from cluster.resources import NODES, PODS
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError
-from controller.surge._denials import is_denial
 from controller.surge._karpenter.plan import Need, need_of, plan_mark
 from controller.surge._pod_states import PodStates
 from controller.surge.deployments import MetadataOnlyObject, ReplicaPod

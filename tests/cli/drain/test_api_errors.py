@@ -63,10 +63,18 @@ def test_only_an_old_gate_gets_a_dry_run_that_looks_real_to_webhooks(is_old):
     assert [each.body["deleteOptions"]["dryRun"] for each in calls] == ([["All"]] if is_old else [])
 
 
-def test_another_webhooks_delay_is_left_to_the_controller_with_a_warning(capsys):
-    delay = Error(429, 'admission webhook "vm.example.com" denied the request: migrating')
+@pytest.mark.parametrize("code", [429, 500, 503])
+def test_another_webhooks_delay_is_left_to_the_controller_with_a_warning(capsys, code):
+    delay = Error(code, 'admission webhook "vm.example.com" denied the request: migrating')
     assert ScriptedCluster(Fault(EVICT, delay)).drain() == 0
     assert capsys.readouterr().err.count("another webhook delays your eviction") == 1
+
+
+@pytest.mark.parametrize("code", [400, 401, 403, 404, 409, 410, 422])
+def test_another_webhooks_denial_ends_the_drain_whatever_its_code(capsys, code):
+    ban = Error(code, 'admission webhook "ban.example.com" denied the request: not today')
+    assert ScriptedCluster(Fault(EVICT, ban)).drain() == 1
+    assert "cannot be evicted: admission webhook" in "".join(capsys.readouterr())
 
 
 @pytest.mark.slow
