@@ -61,9 +61,14 @@ def writes_own_object(request: HttpRequest) -> bool:
 
 
 def _with_labels(request: HttpRequest, labels: Mapping[str, str]) -> HttpRequest:
-    """Label updates and patches too, so that an object from before the labels stays writable."""
+    """Label updates and patches too, so that an object from before the labels stays writable.
+
+    An apply names ``labels`` even if it has none. Otherwise, the API server would remove the whole
+    field with Usher's last label, including the labels that a mutating webhook has added.
+    """
     common = {key: value for key, value in labels.items() if not _is_reserved(key, value, request)}
-    if not common or request.body is None:
+    is_apply = "fieldManager" in (request.query or {})
+    if not (common or is_apply) or request.body is None:
         return request
     metadata = request.body.get("metadata") or {}
     given = metadata.get("labels") or {}

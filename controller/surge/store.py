@@ -62,10 +62,8 @@ class SurgeStore:
         """Store surges in the ConfigMap ``key``, which the first write creates."""
         self._cluster = cluster
         self._key = key
-        self._version = ""
-        """Resource version of the ConfigMap; "" for none."""
-        self._owners: list[Document] = []
-        """Its owner references. Usher sets none, and may lack the permission to remove them."""
+        self._metadata: Document = {}
+        """The stored metadata, to which others may have added. Empty without a ConfigMap."""
         self._last_check: datetime | None = None
         """When the ConfigMap was last checked. None while it has no entries."""
         self._entries: dict[str, StoredSurge] = {}
@@ -93,12 +91,10 @@ class SurgeStore:
 
     async def load(self) -> None:
         """Read the ConfigMap. Raises ClusterFailure."""
-        found = await get_or_none(self._cluster, CONFIG_MAPS, self._key)
-        config_map = found or {"metadata": {"resourceVersion": ""}}
-        self._version = config_map["metadata"]["resourceVersion"]
-        self._owners = config_map["metadata"].get("ownerReferences", [])
+        config_map = await get_or_none(self._cluster, CONFIG_MAPS, self._key) or {}
+        self._metadata = config_map.get("metadata", {})
         self._entries = dict(self._decode_entries(config_map.get("data") or {}))
-        text = config_map["metadata"].get("annotations", {}).get(_FAILURES_ANNOTATION, "{}")
+        text = self._metadata.get("annotations", {}).get(_FAILURES_ANNOTATION, "{}")
         try:
             self._failures = read(dict[str, _StoredFailure], text.encode())
         except DecodeError as error:
@@ -125,7 +121,7 @@ class SurgeStore:
         async with self._write_lock:
             if await get_or_none(self._cluster, CONFIG_MAPS, self._key) is None:
                 _log.warning("surge's ConfigMap was deleted; recreating it", name=self._key.name)
-                self._version = ""
+                self._metadata = {}
                 await self._store(self._entries, self._failures)
 
     async def save(self, uid: str, deployment: Key, surge: Surge | None) -> None:
@@ -185,17 +181,17 @@ class SurgeStore:
             await self.load()
             raise
         except NotFound:
-            self._version = ""  # the ConfigMap was deleted; the retry creates it
+            self._metadata = {}  # the ConfigMap was deleted; the retry creates it
             raise
-        self._version = written["metadata"]["resourceVersion"]
-        self._owners = written["metadata"].get("ownerReferences", [])
+        self._metadata = written["metadata"]
         self._entries, self._failures = entries, failures
 
     async def _write(
         self, entries: dict[str, StoredSurge], failures: dict[str, _StoredFailure]
     ) -> Document:
-        metadata = {"name": self._key.name, "namespace": self._key.namespace}
-        annotations = {"kubernetes.io/description": _DESCRIPTION}
+        metadata = self._metadata or self._key._asdict()
+        annotations = metadata.get("annotations", {}) | {"kubernetes.io/description": _DESCRIPTION}
+        annotations.pop(_FAILURES_ANNOTATION, None)
         if failures:
             annotations[_FAILURES_ANNOTATION] = msgspec.json.encode(failures).decode()
         document: Document = {
@@ -204,11 +200,8 @@ class SurgeStore:
             "metadata": metadata | {"annotations": annotations},
             "data": {uid: msgspec.json.encode(each).decode() for uid, each in entries.items()},
         }
-        if not self._version:
+        if not self._metadata:
             return await self._cluster.create(CONFIG_MAPS, self._key.namespace, document)
-        document["metadata"]["resourceVersion"] = self._version
-        if self._owners:
-            document["metadata"]["ownerReferences"] = self._owners
         return await self._cluster.replace(CONFIG_MAPS, self._key, document)
 
 
