@@ -32,10 +32,11 @@ def decode_partially(
 
     Raises DecodeError if ``document`` is not a JSON object that an API server could send.
     """
-    if isinstance(document, bytes | msgspec.Raw):
-        with suppress(DecodeError):
+    if isinstance(document, (bytes, msgspec.Raw)):
+        try:
             return read(model, document), []
-        document = load(_without_managed_fields(document))
+        except DecodeError:
+            document = load(_without_managed_fields(document))
     with suppress(DecodeError):
         return decode_model(model, document), []
     left_out: list[UndecodableField] = []

@@ -18,7 +18,7 @@ import jiter
 import msgspec
 
 from rules._model_parts.field_validation import fields_of
-from rules._text.times import TIME_HELP, parse_time
+from rules._text.times import TIME_HELP, cached_time
 from rules.api import (
     GROUP,
     UNREAD_METADATA,
@@ -183,7 +183,7 @@ def _decoder(model: Any) -> msgspec.json.Decoder[Any]:
 def _read_time(_: type[Any], value: object) -> datetime:
     """The msgspec decode hook for :data:`rules.api.Time`."""
     if type(value) is str:
-        return parse_time(value)
+        return cached_time(value)
     if isinstance(value, datetime) and value.tzinfo is not None:
         return value
     raise ValueError(TIME_HELP)

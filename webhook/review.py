@@ -6,7 +6,7 @@ Source: ``k8s.io/api/admission/v1``, Kubernetes 1.37.2.
 from collections.abc import Sequence
 from datetime import datetime
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec import Raw, Struct
 
@@ -84,7 +84,7 @@ class _AnyObject(ApiType):
     metadata: ObjectMeta = ObjectMeta()
 
 
-class _DecodedObject(NamedTuple):
+class _DecodedObject(Struct, frozen=True, gc=False):
     readable: ValidatedObject | None = None
     undecodable: Sequence[UndecodableField] = ()
 

@@ -13,7 +13,7 @@ ResultT = TypeVar("ResultT")
 
 
 class _Cache(dict[str, ResultT]):
-    """A dict that computes missing values with ``function``."""
+    """A dict that computes missing values with ``function``, so a hit runs no Python code."""
 
     def __init__(self, function: Callable[[str], ResultT]) -> None:
         super().__init__()
@@ -30,10 +30,15 @@ class _Cache(dict[str, ResultT]):
 
 def memoized(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
     """Cache the results of ``function`` for short strings, using less than 2 MB of memory."""
-    cache = _Cache(function)
+    return _Cache(function).__getitem__  # called about 25 times per heartbeat review
+
+
+def memoized_with_keyword(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
+    """Like :func:`memoized`, for a public function: callers may pass ``text`` by name."""
+    cached = memoized(function)
 
     @wraps(function)
-    def cached(text: str) -> ResultT:
-        return cache[text]
+    def with_keyword(text: str) -> ResultT:
+        return cached(text)
 
-    return cached
+    return with_keyword

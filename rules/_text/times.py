@@ -29,9 +29,14 @@ _LATEST: Final = datetime.max.replace(tzinfo=UTC, microsecond=0)
 _LEAP_YEAR: Final = 2000
 
 
-@memoized
 def parse_time(text: str) -> datetime:
     """Parse an RFC 3339 timestamp with a time zone into UTC. Raises ValueError."""
+    return cached_time(text)
+
+
+@memoized
+def cached_time(text: str) -> datetime:
+    """:func:`parse_time` for the decoder, which saves a call for each timestamp."""
     found = _match_timestamp(text)
     if found is None:
         raise ValueError(TIME_HELP)

@@ -1,6 +1,6 @@
 """Memoized results are correct, and the cache is bounded."""
 
-from rules._text.memoize import memoized
+from rules._text.memoize import memoized, memoized_with_keyword
 
 calls: list[str] = []
 
@@ -39,4 +39,4 @@ def test_cache_size_is_bounded() -> None:
 
 
 def test_text_can_be_passed_by_keyword() -> None:
-    assert memoized_upper(text="a/x") == "A/X"
+    assert memoized_with_keyword(memoized_upper)(text="a/x") == "A/X"
