@@ -7,6 +7,7 @@ from typing import Final
 from weakref import WeakSet
 
 import aiohttp
+from aiohttp.client_proto import ResponseHandler
 
 from cluster._socks import SocksConnector
 
@@ -52,15 +53,20 @@ class ConnectionPool(SocksConnector):
 
     async def close(self, *, abort_ssl: bool = False) -> None:
         await super().close(abort_ssl=abort_ssl)
-        self.shut_down_sockets()
-        for _ in range(_CLOSING_ITERATIONS):
-            await asyncio.sleep(0)
-
-    def shut_down_sockets(self) -> None:
-        """End every connection. Requests in flight fail, and later ones connect again."""
         for sock in self._sockets:
             with suppress(OSError):  # it is closed already
                 sock.shutdown(socket.SHUT_RDWR)
+        for _ in range(_CLOSING_ITERATIONS):
+            await asyncio.sleep(0)
+
+    def retire_connections(self) -> None:
+        """Close the idle connections now, and each other one when its request has ended."""
+        for idle in self._conns.values():
+            for connection, _ in idle:
+                connection.close()
+        for connection in self._acquired:
+            if isinstance(connection, ResponseHandler):  # else it is still connecting
+                connection.force_close()
 
 
 def _enable_keepalive(sock: socket.socket) -> None:

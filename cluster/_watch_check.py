@@ -7,18 +7,22 @@ reaches the same API server as the watch. So each watch has a connection of its 
 A program's own replacement for :class:`Cluster` has no connections, and is not checked.
 """
 
-import asyncio
+from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, nullcontext
+from http import HTTPStatus
 from typing import Final
 
-from cluster.client import Cluster
-from cluster.failures import ServerFailure, WatchStalled
-from cluster.resources import Resource
+from cluster.client import PROBE, Cluster
+from cluster.failures import ClusterFailure, ServerFailure, Unreachable, WatchStalled
+from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS, Resource
 from cluster.responses import RequestAttributes, decode
 from cluster.store import parse_resource_version
 from cluster.transport import HttpRequest, Transport
 
-_CHECK_SECONDS: Final = 10.0
+_NUMEROUS: Final = frozenset({PODS, DISRUPTION_BUDGETS, EVICTIONS, EVICTION_REQUESTS})
+"""The namespaced resources that grow with the number of pods."""
+_OUTAGE_CODES: Final = (HTTPStatus.BAD_GATEWAY, HTTPStatus.SERVICE_UNAVAILABLE)
+"""What a proxy answers while no API server runs."""
 
 
 class WatchOutdated(WatchStalled):
@@ -27,6 +31,36 @@ class WatchOutdated(WatchStalled):
     @property
     def metric_label(self) -> str:
         return WatchStalled(self.message).metric_label
+
+
+class EtcdUnavailable(WatchOutdated):
+    """The API server has lost etcd, or is overloaded. The watch is only behind, and can resume."""
+
+
+class WatchGroup:
+    """The watches of one resource that share a check. The first one runs it."""
+
+    def __init__(self) -> None:
+        self._versions: list[Callable[[], str]] = []
+        self._list_requests: list[Callable[[], None]] = []
+
+    def join(self, version: Callable[[], str], request_list: Callable[[], None]) -> bool:
+        """Add a watch that resumes after ``version()``. Return whether it runs the check."""
+        self._versions.append(version)
+        self._list_requests.append(request_list)
+        return len(self._versions) == 1
+
+    async def check(self, cluster: Cluster, resource: Resource, namespace: str) -> None:
+        """Like :func:`check_watch`. If etcd may have been restored, every watch must list again."""
+        seen = max(parse_resource_version(version()) for version in self._versions)
+        try:
+            await check_watch(cluster, resource, namespace, seen)
+        except Unreachable as failure:
+            # etcd may be restored during an outage, and pass that version before the next check.
+            if not isinstance(failure, EtcdUnavailable):
+                for request_list in self._list_requests:
+                    request_list()
+            raise
 
 
 def watch_connection(cluster: Cluster) -> AbstractAsyncContextManager[None]:
@@ -46,14 +80,32 @@ async def check_watch(cluster: Cluster, resource: Resource, namespace: str, seen
 
 
 async def _read_current_version(cluster: Cluster, resource: Resource, namespace: str) -> int:
-    call = RequestAttributes("list", resource, namespace)
-    request = HttpRequest("GET", call, resource.path(namespace), {"limit": "1"})
     try:
-        async with asyncio.timeout(_CHECK_SECONDS):
-            response = decode(dict, await cluster.response_body(request))
-    except (TimeoutError, ServerFailure) as error:
+        response = decode(dict, await cluster.response_body(_smallest_list(resource, namespace)))
+    except (Unreachable, ServerFailure) as failure:
+        if isinstance(failure, Unreachable) and not failure.is_slow:
+            raise
         # A load balancer moves only new connections to another API server.
         cluster.close_shared_connections()
-        cause = str(error) or f"no response within {_CHECK_SECONDS:.0f} s"
-        raise WatchOutdated(f"the API server may have lost etcd: {call}: {cause}") from None
+        kind = WatchOutdated if _is_outage(failure) else EtcdUnavailable
+        raise kind(f"the API server may have lost etcd: {failure}") from None
     return parse_resource_version((response.get("metadata") or {}).get("resourceVersion", ""))
+
+
+def _is_outage(failure: ClusterFailure) -> bool:
+    return isinstance(failure, ServerFailure) and failure.code in _OUTAGE_CODES
+
+
+def _smallest_list(resource: Resource, namespace: str) -> HttpRequest:
+    """Return a list that has etcd's current revision, and costs as little as possible.
+
+    etcd counts every key in a list's range, whatever the limit. With a namespace and a name, that
+    range is one key. Neither has to exist.
+    """
+    call = RequestAttributes("list", resource, namespace)  # errors name the watch's permission
+    if not namespace and resource in _NUMEROUS:
+        namespace = PROBE
+    query = {"limit": "1"}
+    if namespace:
+        query["fieldSelector"] = f"metadata.name={PROBE}"
+    return HttpRequest("GET", call, resource.path(namespace), query)

@@ -13,7 +13,7 @@ from prometheus_client import Counter
 
 from cluster._containment import FailureLog
 from cluster._hidden_crds import HIDDEN_CRDS
-from cluster._watch_check import WatchOutdated, check_watch, watch_connection
+from cluster._watch_check import EtcdUnavailable, WatchGroup, WatchOutdated, watch_connection
 from cluster.backoff import jittered, retry_after
 from cluster.client import Cluster
 from cluster.failures import (
@@ -23,7 +23,6 @@ from cluster.failures import (
     NotFound,
     ServerFailure,
     TooManyRequests,
-    Unreachable,
     WatchStalled,
 )
 from cluster.key import Key
@@ -81,12 +80,13 @@ class Informer(Generic[ValueT]):
         selector: str = "",
         namespace: str = "",
         fields: str = "",
+        _group: WatchGroup | None = None,
     ) -> None:
         """Set up an informer that calls ``changed`` for every change, in order.
 
         ``saw`` receives the raw form of every object written by another client. ``failures`` counts
         errors by resource and type. ``selector`` is a label selector and ``fields`` a field
-        selector.
+        selector. Informers that differ only in their selectors can share a ``_group``.
         """
         self._cluster = cluster
         self.resource = resource
@@ -98,6 +98,8 @@ class Informer(Generic[ValueT]):
         self._namespace = namespace
         self._fields = fields
         self._version = ""
+        self._group = _group or WatchGroup()
+        self._runs_check = self._group.join(lambda: self._version, self._request_list)
         self._failures = failures
         self._errors = FailureLog()
         self._undecodable: LRUCache[tuple[Key, str], None] = LRUCache(_MAX_UNDECODABLE)
@@ -163,10 +165,13 @@ class Informer(Generic[ValueT]):
                 async with asyncio.timeout(_CATCH_UP_SECONDS):
                     await self._wait_for_version(current)
         if self.store.synced_version < current:
-            self._version = ""
-            if self._watch_timeout is not None and not self._watch_timeout.expired():
-                self._watch_timeout.reschedule(0)
+            self._request_list()
             await self._wait_for_version(current)
+
+    def _request_list(self) -> None:
+        self._version = ""
+        if self._watch_timeout is not None and not self._watch_timeout.expired():
+            self._watch_timeout.reschedule(0)
 
     async def _current_version(self) -> int:
         while True:
@@ -178,7 +183,7 @@ class Informer(Generic[ValueT]):
                     resource=str(self.resource),
                     error=str(failure),
                 )
-                await sleep(jittered(_FIRST_BACKOFF))
+                await sleep(jittered(max(_FIRST_BACKOFF, retry_after(failure))))
 
     async def _wait_for_version(self, version: int) -> None:
         while self.store.synced_version < version:
@@ -199,23 +204,15 @@ class Informer(Generic[ValueT]):
             self._notify(self.store.reload(entry))
 
     async def _follow(self) -> None:
-        """List if necessary, and renew the watch until a request fails."""
+        """List if necessary, and renew the watch until it needs a new connection."""
         while True:
-            if self.is_watching:
-                await self._check_watch()
+            if self.is_watching and self._runs_check:
+                await self._group.check(self._cluster, self.resource, self._namespace)
             if not self._version:
                 await self._list()
             await self._watch_until_interrupted()
-
-    async def _check_watch(self) -> None:
-        """Check the API server, and that etcd has reached the version to resume from, if any."""
-        seen = parse_resource_version(self._version)
-        try:
-            await check_watch(self._cluster, self.resource, self._namespace, seen)
-        except Unreachable:
-            # etcd may be restored during an outage, and pass that version before the next check.
-            self._version = ""
-            raise
+            if not self._runs_check:
+                return  # no check uses this connection, so its API server may have lost etcd
 
     async def _list(self) -> None:
         # A list is at least as new as every response that arrived before it began.
@@ -240,7 +237,7 @@ class Informer(Generic[ValueT]):
         self.synced.set()
 
     async def _watch_until_interrupted(self) -> None:
-        """Watch until the stream ends or :meth:`catch_up` interrupts it."""
+        """Watch until the stream ends or :meth:`_request_list` interrupts it."""
         try:
             async with asyncio.timeout(None) as self._watch_timeout:
                 await self._watch()
@@ -352,7 +349,8 @@ class Informer(Generic[ValueT]):
 
     async def _back_off(self, failure: ClusterFailure) -> None:
         self._report(failure)
-        if isinstance(failure, (NotFound, ServerFailure, WatchStalled)):
+        can_resume = isinstance(failure, EtcdUnavailable)
+        if isinstance(failure, (NotFound, ServerFailure, WatchStalled)) and not can_resume:
             # The API may have changed, so relist. Keep the cache: an API server that has just
             # started briefly serves no custom resources.
             self._version = ""

@@ -113,10 +113,10 @@ class Transport:
             await session.close()
 
     def close_shared_connections(self) -> None:
-        """Make all other requests connect again. Those in flight fail."""
+        """Make later requests connect again. Those in flight finish first."""
         for session in (self._session, self._reserved_session):
             if isinstance(pool := session.connector, ConnectionPool):
-                pool.shut_down_sockets()
+                pool.retire_connections()
 
     async def response_body(self, request: HttpRequest) -> bytes:
         """Return the body of a successful response, retrying as ``Retry-After`` asks."""
@@ -142,7 +142,7 @@ class Transport:
                 return await read_page(response)
             return await response.read()
         except (aiohttp.ClientError, OSError) as error:
-            raise Unreachable(describe_error(error)) from None
+            raise Unreachable(describe_error(error), is_slow=_is_slow(error)) from None
         finally:
             response.release()
 
@@ -197,7 +197,8 @@ class Transport:
             is_trusted = not isinstance(error, aiohttp.ClientConnectorCertificateError)
             kind = Unreachable if is_trusted else UntrustedCertificate
             route = f" (through {proxy})" if proxy else ""
-            raise kind(f"{request.call}: {describe_error(error)}{route}") from None
+            message = f"{request.call}: {describe_error(error)}{route}"
+            raise kind(message, is_slow=_is_slow(error)) from None
         self._record_response(request.call, str(response.status), sent_at)
         self._compare_clocks(response.headers.get("Date", ""), sent_at)
         return response
@@ -252,6 +253,11 @@ class Transport:
                 "the machine's clock differs from the API server's, whose time is used instead",
                 seconds_ahead=ahead,
             )
+
+
+def _is_slow(error: Exception) -> bool:
+    """Whether the request's own time ran out. A failed connection has a subclass or an errno."""
+    return type(error) is TimeoutError and error.errno is None
 
 
 def _open_session() -> aiohttp.ClientSession:

@@ -17,6 +17,7 @@ from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._hold.store import HOLDS
 from cluster._permissions import is_permission_missing
+from cluster._watch_check import WatchGroup
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
 from cluster.informer import Informer
@@ -76,8 +77,9 @@ class StatusCache(Generic[PodT]):
         self._failures = Counter(
             "usher_status_reading_failures", "Failed reads.", ["resource", "kind"], registry=None
         )
+        group = WatchGroup()
         self._pods = [
-            self._new_informer(PODS, read_pod, fields=fields, selector=pod_selector)
+            self._new_informer(PODS, read_pod, fields=fields, selector=pod_selector, _group=group)
             for fields in pod_fields
         ]
         self._evictions = self._new_informer(EVICTIONS, partial(decode, Eviction))
@@ -88,7 +90,7 @@ class StatusCache(Generic[PodT]):
         )
 
     def _new_informer(
-        self, resource: Resource, read: Callable[[Encoded], ValueT], **selectors: str
+        self, resource: Resource, read: Callable[[Encoded], ValueT], **options: Any
     ) -> Informer[ValueT | UnreadableObject]:
         return Informer(
             self.cluster,
@@ -99,7 +101,7 @@ class StatusCache(Generic[PodT]):
             self._failures,
             lambda _: None,
             namespace=self._namespace,
-            **selectors,
+            **options,
         )
 
     @property

@@ -13,11 +13,12 @@ from usher_responder.evictions import ClusterError
 
 from cluster import client as client_module
 from cluster import watch as watch_module
+from cluster._watch_check import WatchOutdated, check_watch
 from cluster.client import Cluster as Client
 from cluster.informer import Informer
 from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
-from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, PODS, Resource
+from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NAMESPACES, PODS, Resource
 from cluster.store import Change, Store
 from controller.app import AGENT
 from controller.eviction.caches import PodCacheEntry, read_pod
@@ -295,6 +296,19 @@ async def test_quiet_watch_is_resumed_and_not_reported(
     assert [each.samples for each in failed.collect()] == [[]]
     first_list, *checks = (each.limit for each in proxy.seen if not each.is_watch)
     assert (first_list, set(checks)) == (client_module.PAGE_SIZE, {1})
+
+
+@pytest.mark.parametrize("resource", [PODS, EVICTIONS, NAMESPACES], ids=str)
+async def test_check_sees_the_current_revision_with_the_controllers_role(
+    users: Users, proxy: Proxy, tmp_path: Path, resource: Resource
+) -> None:
+    users.create_pod("web-0")
+    kubeconfig = find_kubeconfig(proxy.kubeconfig(tmp_path, CONTROLLER), "", {})
+    async with Client(kubeconfig, AGENT, retries=10) as client:
+        seen = int(await client.version(resource))
+        await check_watch(client, resource, "", seen)
+        with pytest.raises(WatchOutdated, match="etcd was restored"):
+            await check_watch(client, resource, "", seen + 1_000_000)
 
 
 async def test_surge_counts_a_stall_of_its_own_watch(

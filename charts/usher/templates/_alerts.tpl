@@ -181,7 +181,7 @@ or increase({{ $counter }}[{{ $range }}])
   above: 0
   severity: warning
   summary: A watch of Usher has stalled ({{ "{{" }} $labels.pod }}, {{ "{{" }} $labels.resource }}).
-  description: Usher has relisted, but drains are slower while this recurs. Check the API servers and any proxy in front of them.
+  description: Usher has reconnected, but drains are slower while this recurs. Check the API servers and any proxy in front of them.
 {{- end }}
 {{- $certificates := .values.certificates }}
 {{- $caLife := include "usher.seconds" $certificates.own.caLife }}
