@@ -53,6 +53,8 @@ class Exchange:
 class Network:
     def __init__(self, server, fault):
         self.server, self.exchanges = server, []
+        self.read_delay = 0
+        """How many seconds each list and watch waits in the server's queue."""
         self._fault = fault
         self._loop = asyncio.get_running_loop()
         if fault and fault.breaks_watches:
@@ -65,7 +67,8 @@ class Network:
     async def send(self, request, *, can_fail=True):
         exchange, fault = Exchange(round(self.elapsed, 3), request), self._fault
         self.exchanges.append(exchange)
-        await asyncio.sleep(LATENCY_SECONDS)
+        delay = self.read_delay if request.verb in ("list", "watch") else 0
+        await asyncio.sleep(LATENCY_SECONDS + delay)
         exchange.has_arrived = True
         if can_fail and fault and fault.hits(request, exchange.time):
             exchange.is_failed = True
