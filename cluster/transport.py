@@ -19,12 +19,12 @@ from cluster._credential_failure import CredentialsUnavailable
 from cluster._paging import is_divisible, read_page
 from cluster._permissions import PermissionHistory
 from cluster._renewal_priority import USES_RESERVED_CONNECTION
+from cluster._verdict import Verdict, verdict_of
 from cluster.configuration import Configuration, ConnectionSettings
 from cluster.connections import make_connector
 from cluster.failures import (
     ServerFailure,
     TooManyRequests,
-    TooManyRequestsCause,
     Unreachable,
     UntrustedCertificate,
 )
@@ -124,12 +124,8 @@ class Transport:
             try:
                 return await self._request_once(request)
             except (TooManyRequests, ServerFailure) as failure:
-                # A 429 from a PDB or from admission is a decision, which the caller must see.
-                is_decision = (
-                    isinstance(failure, TooManyRequests)
-                    and failure.source != TooManyRequestsCause.SERVER
-                )
-                if is_decision or failure.retry_after is None:
+                # The caller must see a decision, such as that of a PDB or a webhook.
+                if verdict_of(failure) is not Verdict.UNANSWERED or failure.retry_after is None:
                     raise
                 await asyncio.sleep(failure.retry_after)
         return await self._request_once(request)

@@ -437,6 +437,7 @@ async def test_forbidden_apply_names_the_missing_create_or_patch_permission(
         (429, {}, {}, 1),
         (429, {"details": {"causes": [{"reason": "DisruptionBudget"}]}}, {"Retry-After": "0"}, 1),
         (429, {"message": 'admission webhook "a" denied the request'}, {"Retry-After": "0"}, 1),
+        (503, {"message": 'admission webhook "a" denied the request'}, {"Retry-After": "0"}, 1),
     ],
 )
 async def test_commands_honor_retry_after(server: Server, code, body, headers, requests) -> None:
