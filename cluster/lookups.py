@@ -186,7 +186,7 @@ class LookupClient:
         }
 
     async def is_cordoned(self, node: str) -> bool:
-        """Whether the node exists and is unschedulable."""
+        """Whether the node exists and is unschedulable. Usher itself asks its ``NodeReader``."""
         document = await get_or_none(self.cluster, NODES, Key("", node))
         return document is not None and document["spec"].get("unschedulable", False) is True
 

@@ -16,21 +16,28 @@ from cachetools import TTLCache
 from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HoldStore
 from rules._drain.disruption.pdbs import READY
+from rules._drain.disruption.tolerations import Toleration
 from rules._drain.disruption.workload_protection import EVICTION_TIME
 from rules._drain.hold.record import Phase, is_recent
-from rules._drain.node import NodeDrainState
 from rules._lifecycle.states import condition_of
-from rules._model_parts.pod_parts import SpecWithNodeName, StatusWithConditions
+from rules._model_parts.pod_parts import StatusWithConditions
 from rules.api import ConditionStatus, ObjectMeta
 
 _MAX_PODS: Final = 10_000
+
+
+class _Spec(Protocol):
+    @property
+    def node_name(self) -> str: ...
+    @property
+    def tolerations(self) -> tuple[Toleration, ...]: ...
 
 
 class _Pod(Protocol):
     @property
     def metadata(self) -> ObjectMeta: ...
     @property
-    def spec(self) -> SpecWithNodeName: ...
+    def spec(self) -> _Spec: ...
     @property
     def status(self) -> StatusWithConditions: ...
 
@@ -58,7 +65,8 @@ class NewlyReadyPods:
             return False
         if self._staying.get(uid) == since or self._is_accounted_for(pod, now):
             return False
-        if await self._nodes.drain_state(pod.spec.node_name) is not NodeDrainState.NONE:
+        node = await self._nodes.get_for_drain(pod.spec.node_name, pod.spec.tolerations)
+        if not node.is_known or node.is_drained_for(pod.spec.tolerations):
             return True
         self._staying[uid] = since
         return False

@@ -157,7 +157,7 @@ class Controller:
             metrics,
             record,
             now,
-            partial(termination_cause, cluster),
+            partial(termination_cause, cluster, nodes=core.waits.nodes),
             core.waits.goes_last,
             uncached=UncachedCheck(cluster, caches, updaters[EVICTION_REQUESTS.name]),
         )

@@ -75,7 +75,9 @@ class NodeStatusCache(StatusCache[PartialPod]):
         context = PreflightContext(cluster.time.now(), settings=settings, holds=holds)
         unread: list[Forbidden] = []
         try:
-            nodes = [name for name in sorted(self._selection.nodes) if await self._is_drained(name)]
+            nodes = [
+                name for name in sorted(self._selection.nodes) if await self._is_cordoned(name)
+            ]
             if pods := await list_pods(cluster, nodes, "", namespace):
                 pdbs = await list_readable(cluster, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
                 context = replace(context, budgets=pdbs)
@@ -96,7 +98,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
         except Forbidden as denied:
             return (), [f"whether a quota rejects EvictionHolds: {denied.explanation}"]
 
-    async def _is_drained(self, name: str) -> bool:
+    async def _is_cordoned(self, name: str) -> bool:
         node = await get_or_none(self.cluster, NODES, Key("", name))
         return node is not None and node_drain_state(node) is not NodeDrainState.NONE
 

@@ -1,4 +1,4 @@
-"""Reads the nodes of held pods. A watch would cache every node for the sake of a few."""
+"""A server's one reader of nodes. A watch would cache every node for the sake of a few."""
 
 from collections.abc import Callable, Collection
 from datetime import datetime
@@ -9,14 +9,18 @@ from cachetools import TTLCache
 
 from cluster._keyed_locks import KeyedLocks
 from cluster._permissions import is_refusal_final
-from cluster.client import Cluster
+from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
-from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
+from rules._drain.disruption.tolerations import Toleration
+from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, TOLERATE_ALL, NodeState, node_state
 from rules._drain.node import Node, NodeDrainState
+from rules._text.times import ZERO, parse_time
 from rules.decode import DecodeError, decode_model
 
+LABEL_SECONDS: Final = 300.0
+"""For how long a node's labels are used. No read is kept for longer."""
 _CACHE_SECONDS: Final = 4.0
 """Less than kubectl's retry interval, because a reclaimed node may have only 30 seconds left."""
 _DRAIN_CACHE_SECONDS: Final = 2.0
@@ -25,65 +29,110 @@ _MAX_NODES: Final = 5000
 
 class _Read(NamedTuple):
     began: float
+    ended: float
     state: NodeState
+    failure: ClusterFailure | DecodeError | None
+
+    @property
+    def age(self) -> float:
+        return monotonic() - self.ended
 
 
 class NodeReader:
+    """Keeps the last read of each node. Each method says how old a read it accepts.
+
+    Only :meth:`require` raises. The others return an unknown state if the read fails.
+    """
+
     def __init__(self, cluster: Cluster, reclaim_taints: Collection[str] = RECLAIM_TAINTS) -> None:
         self._cluster = cluster
         self._reclaim_taints = reclaim_taints
-        self._last_reads: TTLCache[str, _Read] = TTLCache(_MAX_NODES, _CACHE_SECONDS, monotonic)
+        self._last_reads: TTLCache[str, _Read] = TTLCache(_MAX_NODES, LABEL_SECONDS, monotonic)
         self._locks = KeyedLocks()
 
     async def get(self, name: str, now: datetime) -> NodeState:
         """Return a recent state of the node. One that releases its pods is never a cached one."""
+
+        def is_reusable(read: _Read) -> bool:
+            return read.age < _CACHE_SECONDS and not read.state.release_cause(now)
+
         last = self._last_reads.get(name)
-        if last and last.state.release_cause(now):
+        if last and last.age < _CACHE_SECONDS and last.state.release_cause(now):
             return await self.read(name)  # a read in flight could not answer, so do not wait for it
-        return await self._get(name, lambda read: not read.state.release_cause(now))
+        return (await self._get(name, is_reusable)).state
 
     async def drain_state(self, name: str) -> NodeDrainState | None:
-        """Return who drains the node, or None if it cannot be read."""
+        """Return who has cordoned the node, or None if it cannot be read."""
         return (await self.get_for_drain(name)).drain
 
-    async def get_for_drain(self, name: str) -> NodeState:
+    async def get_for_drain(
+        self, name: str, tolerations: Collection[Toleration] = TOLERATE_ALL
+    ) -> NodeState:
         """Return a state of the node that is recent enough to tell whether it is being drained.
 
         "Not drained" is never a cached answer: it would miss a drain that has just begun.
         """
-        return await self._get(name, _shows_current_drain)
+
+        def is_reusable(read: _Read) -> bool:
+            is_recent = monotonic() - read.began < _DRAIN_CACHE_SECONDS
+            return is_recent and read.state.is_drained_for(tolerations)
+
+        return (await self._get(name, is_reusable)).state
 
     async def read(self, name: str) -> NodeState:
         """Return the node's state by a read that begins after this call."""
-        if not name:
-            return NodeState()
-        began = monotonic()
-        state = await self._request(name)
-        last = self._last_reads.get(name)
-        if last is None or last.began <= began:
-            self._last_reads[name] = _Read(began, state)
-        return state
+        return (await self._read(name)).state
 
-    async def _get(self, name: str, is_reusable: Callable[[_Read], bool]) -> NodeState:
+    async def require(self, name: str, max_age: float = 0) -> NodeState:
+        """Return a state that is at most ``max_age`` seconds old, by default an uncached one.
+
+        Raises ClusterFailure and DecodeError. Of the failures, only a final refusal is reused.
+        """
+
+        def is_reusable(read: _Read) -> bool:
+            if read.failure is None:
+                return read.age < max_age
+            return is_refusal_final(read.failure) and read.age < min(max_age, _CACHE_SECONDS)
+
+        read = await (self._get(name, is_reusable) if max_age else self._read(name))
+        if read.failure is not None:
+            raise read.failure.with_traceback(None)  # or each caller would add to it
+        return read.state
+
+    async def _get(self, name: str, is_reusable: Callable[[_Read], bool]) -> _Read:
         asked = monotonic()
         if (last := self._last_reads.get(name)) and is_reusable(last):
-            return last.state
+            return last
         async with self._locks[name]:  # a drain asks for all pods of a node at once
             if (last := self._last_reads.get(name)) and (last.began > asked or is_reusable(last)):
-                return last.state
-            return await self.read(name)
+                return last
+            return await self._read(name)
+
+    async def _read(self, name: str) -> _Read:
+        began, failure = monotonic(), None
+        try:
+            state = await self._request(name) if name else NodeState()
+        except (ClusterFailure, DecodeError) as error:
+            state = NodeState(read_error="" if is_refusal_final(error) else str(error))
+            failure = error.with_traceback(None)  # the cache must not keep the request's frames
+        read, last = _Read(began, monotonic(), state, failure), self._last_reads.get(name)
+        if last is None or last.began <= began:
+            self._last_reads[name] = read
+        return read
 
     async def _request(self, name: str) -> NodeState:
         try:
-            node = decode_model(Node, await self._cluster.get(NODES, Key("", name)))
+            document = await self._cluster.get(NODES, Key("", name))
         except NotFound:
             return DELETED_NODE
-        except ClusterFailure as failure:
-            return NodeState() if is_refusal_final(failure) else NodeState(read_error=str(failure))
-        except DecodeError as error:
-            return NodeState(read_error=str(error))
-        return node_state(node, self._reclaim_taints)
+        state = node_state(decode_model(Node, document), self._reclaim_taints)
+        return state._replace(cordon_time=_cordon_time(document))
 
 
-def _shows_current_drain(read: _Read) -> bool:
-    return read.state.is_drained and monotonic() - read.began < _DRAIN_CACHE_SECONDS
+def _cordon_time(node: Document) -> datetime:
+    times = (
+        parse_time(each["time"])
+        for each in node.get("metadata", {}).get("managedFields", ())
+        if "time" in each and "f:unschedulable" in each.get("fieldsV1", {}).get("f:spec", ())
+    )
+    return min(times, default=ZERO)

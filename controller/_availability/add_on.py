@@ -90,7 +90,7 @@ class AvailabilityAddOn(AddOn):
         self._records: defaultdict[Key, set[str]] = defaultdict(set)
         """The names of the records that concern each workload."""
         self._turns: dict[Key, WorkloadTurn] = {}
-        self._tied = TiedPods(core.cluster, core.view.pods)
+        self._tied = TiedPods(core.cluster, core.waits.nodes, core.view.pods)
         self._neighbors = Neighbors(core, self._tied)
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)

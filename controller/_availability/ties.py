@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 import structlog
 from cachetools import LRUCache
 
+from cluster._hold.nodes import NodeReader
 from cluster._permissions import is_refusal_final
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
@@ -33,10 +34,10 @@ class _Constraints(NamedTuple):
 
 
 class TiedPods:
-    def __init__(self, cluster: Cluster, pods: Store[PodCacheEntry]) -> None:
+    def __init__(self, cluster: Cluster, nodes: NodeReader, pods: Store[PodCacheEntry]) -> None:
         self._cluster = cluster
         self._is_tied: LRUCache[str, bool] = LRUCache(_MAX_PODS)
-        self._other_nodes = OtherNodes(cluster, pods)
+        self._other_nodes = OtherNodes(nodes, pods)
         self._constraints: LRUCache[str, _Constraints] = LRUCache(_MAX_PODS)
         """By UID. Neither a running pod's constraints nor its volumes change."""
         self._has_warned = False

@@ -28,6 +28,7 @@ from controller.eviction.caches import InformerCaches
 from controller.eviction.planning._policy_responders import policy_responders
 from controller.eviction.planning.deadline import has_request_expired
 from controller.eviction.planning.events import involved_objects
+from rules._drain.disruption.tolerations import Toleration
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
@@ -216,17 +217,18 @@ class WaitChecker:
         now = self._cluster.time.now
         if policies:
             node = node or await self.nodes.get(pod.node, now())
-            is_repelled = await self.is_repelled(key, pod.pod.uid, node)
-            inputs = inputs._replace(node=node, is_repelled=is_repelled)
+            tolerations = await self.tolerations_on(node, key, pod.pod.uid)
+            inputs = inputs._replace(node=node, tolerations=tolerations)
         if known.failure is not None:
             if not policies and is_permission_missing(known.failure):
                 raise known.failure  # the gate's role may show it the policy that holds the pod
             known.require_current(decide_hold(self.hold_of(key, pod.pod.uid), inputs, now()))
         return inputs
 
-    async def is_repelled(self, key: Key, uid: str, node: NodeState) -> bool:
-        """Whether the pod's node has a ``NoSchedule`` taint that the pod does not tolerate."""
-        return bool(node.taints) and node.repels(await self.pods.tolerations(key, uid))
+    async def tolerations_on(self, node: NodeState, key: Key, uid: str) -> tuple[Toleration, ...]:
+        """Read the pod's tolerations, but only if they decide whether its node is being drained."""
+        do_matter = node.is_drained_for(()) and not node.is_cordoned
+        return await self.pods.tolerations(key, uid) if do_matter else ()
 
     def open_requests(self, namespace: str, uid: str) -> Iterator[EvictionRequest]:
         """Yield the pod's open requests, queued ones first. There can be thousands."""

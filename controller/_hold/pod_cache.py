@@ -14,7 +14,7 @@ from cluster.lookups import LookupClient
 from cluster.resources import PODS
 from cluster.store import Store, decode_metadata, parse_resource_version
 from controller.eviction.caches import PodCacheEntry
-from rules._drain.disruption.tolerations import Toleration
+from rules._drain.disruption.tolerations import SpecWithTolerations, Toleration
 from rules.api import ApiType, ObjectMeta, OwnerReference
 from rules.decode import DecodeError, Encoded, decode
 from rules.facts import PodToEvict
@@ -23,15 +23,11 @@ _MAX_PODS: Final = 20_000
 _POD_SECONDS: Final = 900.0
 
 
-class _Spec(ApiType):
-    tolerations: tuple[Toleration, ...] = ()
-
-
 class _Details(ApiType):
     """What the controller needs of a pod, and the gate does not."""
 
     metadata: ObjectMeta = ObjectMeta()
-    spec: _Spec = _Spec()
+    spec: SpecWithTolerations = SpecWithTolerations()
 
 
 class _Known(NamedTuple):

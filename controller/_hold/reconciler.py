@@ -154,7 +154,7 @@ class HoldReconciler:
         node = await nodes.get(hold.spec.node, now)
         if _ends_with_uncordon(hold) and node.drain is NodeDrainState.NONE:
             return await nodes.read(hold.spec.node)  # the cached node may predate the cordon
-        if may_have_missed_cordon(hold, now) and node.is_drained:
+        if may_have_missed_cordon(hold, now) and node.is_cordoned:
             return await nodes.read(hold.spec.node)  # or an uncordon
         return node
 

@@ -1,20 +1,23 @@
 """Find out why a deleted pod still exists after its grace period."""
 
-from cluster._reads import get_or_none
+from typing import Final
+
+from cluster._hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.resources import NODES, PODS
-from rules._drain.node import Node
-from rules.decode import DecodeError, decode_model
+from cluster.resources import PODS
+from rules.decode import DecodeError
+
+_NODE_SECONDS: Final = 4.0
 
 
-async def termination_cause(cluster: Cluster, key: Key) -> str:
+async def termination_cause(cluster: Cluster, key: Key, nodes: NodeReader | None = None) -> str:
     """Return why the pod is stuck terminating, or "" if it is gone or cannot be read."""
     try:
         pod = await cluster.get(PODS, key, is_cache_enough=True)
         node = pod["spec"].get("nodeName", "")
-        causes = await _node_problems(cluster, node) if node else []
+        causes = await _node_problems(nodes or NodeReader(cluster), node) if node else []
     except (ClusterFailure, DecodeError):
         return ""  # the evictor's heartbeat must not depend on this diagnosis
     if finalizers := pod["metadata"].get("finalizers"):
@@ -22,9 +25,10 @@ async def termination_cause(cluster: Cluster, key: Key) -> str:
     return "; ".join(causes) or f"the kubelet of node {node} has not confirmed that it stopped"
 
 
-async def _node_problems(cluster: Cluster, name: str) -> list[str]:
-    if (node := await get_or_none(cluster, NODES, Key("", name), is_cache_enough=True)) is None:
+async def _node_problems(nodes: NodeReader, name: str) -> list[str]:
+    node = await nodes.require(name, _NODE_SECONDS)
+    if not node.exists:
         return [f"node {name} no longer exists"]
-    if (condition := decode_model(Node, node).not_ready) is None:
+    if node.not_ready_since is None:
         return []
-    return [f"node {name} is {'not ready' if condition.status == 'False' else 'unreachable'}"]
+    return [f"node {name} is {'unreachable' if node.is_unreachable else 'not ready'}"]

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from contextlib import suppress
 from datetime import datetime, timedelta
 from time import monotonic
 from typing import Final, NamedTuple
@@ -30,7 +31,7 @@ from rules._drain.disruption.pdb_outlook import is_healthy, is_primary
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.slots import EvictionCandidate
 from rules._drain.hold.limits import NOT_HELD, WaitDecision
-from rules._drain.node import NodeDrainState
+from rules._drain.hold.node import NodeState
 from rules._lifecycle.request_metadata import (
     GATE_REQUESTER,
     is_queued,
@@ -40,6 +41,7 @@ from rules._lifecycle.request_metadata import (
 from rules._lifecycle.slot_requests import refusal_count
 from rules._lifecycle.turns import ActiveResponder, find_active_responder
 from rules.api import EvictionRequest
+from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 _WAIT_CACHE_SECONDS: Final = 4.0
@@ -56,8 +58,8 @@ class FreshFacts(NamedTuple):
     pods: Mapping[str, Entry[PodCacheEntry]]
     """By UID."""
     pdbs: Sequence[DisruptionBudget]
-    drains: Mapping[str, NodeDrainState | None]
-    """By node. None if Usher may not read it."""
+    nodes: Mapping[str, NodeState]
+    """By name. A state is unknown if Usher may not read the node."""
 
 
 class QueueReader:
@@ -73,14 +75,13 @@ class QueueReader:
         cluster, mode = self._core.cluster, self._core.mode
         found = [await get_or_none(cluster, PODS, Key(namespace, name)) for name in names]
         pods = [build_cache_entry(each, read_pod(each, mode)) for each in found if each]
-        drains = {}
+        nodes = {}
         for name in sorted({pod.value.health.node for pod in pods}):
-            node = await self._core.waits.nodes.read(name)
+            node = nodes[name] = await self._core.waits.nodes.read(name)
             if node.read_error:
                 raise ClusterFailure(f"cannot read node {name}: {node.read_error}")
-            drains[name] = node.drain
         pdbs = await read_pdbs(cluster, namespace)
-        return FreshFacts({pod.uid: pod for pod in pods}, pdbs, drains)
+        return FreshFacts({pod.uid: pod for pod in pods}, pdbs, nodes)
 
     async def read(
         self,
@@ -90,9 +91,10 @@ class QueueReader:
         fresh: FreshFacts | None = None,
     ) -> QueueSnapshot:
         """Describe the pods of ``requests``. Those of ``unconfirmed`` may have been granted."""
-        drains, replicas = await self._read_uncached(namespace, requests)
+        nodes, replicas = await self._read_uncached(namespace, requests)
         if fresh:
-            drains |= fresh.drains
+            nodes |= fresh.nodes
+        drained = {each.metadata.name for each in requests if await self._is_drained(each, nodes)}
         checked: dict[str, WaitDecision] = {}
         waits = {each.metadata.name: await self._check_wait(each, checked) for each in requests}
         # Nothing is awaited from here on, so pods and PDBs are counted at the same moment.
@@ -101,7 +103,7 @@ class QueueReader:
         for request in requests:
             if cached := cached_target_pod(self._core.view, request):
                 entry = fresh.pods.get(cached.uid, cached) if fresh else cached
-                pod = self._gated_pod(request, entry, drains, now)
+                pod = self._gated_pod(request, entry, nodes, drained, now)
                 held.append(pod._replace(wait=waits[request.metadata.name]))
         undecided = [
             each.pod.pod
@@ -117,8 +119,8 @@ class QueueReader:
 
     async def _read_uncached(
         self, namespace: str, requests: Sequence[EvictionRequest]
-    ) -> tuple[dict[str, NodeDrainState | None], dict[str, int | None]]:
-        """Return the drain state of each node, and the replicas of each workload that may surge."""
+    ) -> tuple[dict[str, NodeState], dict[str, int | None]]:
+        """Return the state of each node, and the replicas of each workload that may surge."""
         now = self._core.cluster.time.now()
         nodes, workloads = set(), set()
         for request in requests:
@@ -129,9 +131,9 @@ class QueueReader:
             pod = to_eviction_candidate(entry, now)
             if is_queued(request) and pod.needs_slot and SURGE_RESPONDER in pod.responders:
                 workloads.add(pod.workload)
-        drains = {node: await self._read_drain_state(node) for node in nodes if node}
+        states = {node: await self._read_node(node) for node in nodes if node}
         cluster = self._core.cluster
-        return drains, {each: await read_replicas(cluster, namespace, each) for each in workloads}
+        return states, {each: await read_replicas(cluster, namespace, each) for each in workloads}
 
     async def _check_wait(
         self, request: EvictionRequest, checked: dict[str, WaitDecision]
@@ -159,22 +161,34 @@ class QueueReader:
         takes_turns = hold is not None and hold.status.workload.takes_turns
         return NOT_HELD if decision.awaits_workload and not takes_turns else decision
 
-    async def _read_drain_state(self, node: str) -> NodeDrainState | None:
-        if (drain := await self._core.waits.nodes.drain_state(node)) is None:
-            _log.warning("cannot read the node of a held pod", node=node)
-        return drain
+    async def _read_node(self, name: str) -> NodeState:
+        if not (node := await self._core.waits.nodes.get_for_drain(name)).is_known:
+            _log.warning("cannot read the node of a held pod", node=name)
+        return node
+
+    async def _is_drained(self, request: EvictionRequest, nodes: Mapping[str, NodeState]) -> bool:
+        """Whether the pod of the gate's request is on a node that is known to be drained."""
+        pod = cached_target_pod(self._core.view, request)
+        if pod is None or request.spec.requester != GATE_REQUESTER:
+            return False
+        node = nodes.get(pod.value.health.node, NodeState())
+        with suppress(DecodeError):  # one pod must not stop the namespace's queue
+            tolerations = await self._core.waits.tolerations_on(node, pod.key, pod.uid)
+            return node.is_drained_for(tolerations)
+        return False
 
     def _gated_pod(
         self,
         request: EvictionRequest,
         entry: Entry[PodCacheEntry],
-        drains: Mapping[str, NodeDrainState | None],
+        nodes: Mapping[str, NodeState],
+        drained: AbstractSet[str],
         now: datetime,
     ) -> GatedPod:
         node, is_gate = entry.value.health.node, request.spec.requester == GATE_REQUESTER
-        drain = drains.get(node) if is_gate else None
+        drain = nodes[node].drain if is_gate and node in nodes else None
         # The user of `usher evict` has named every pod, so only PDBs limit it.
-        is_draining = not is_gate or drain not in (None, NodeDrainState.NONE)
+        is_draining = not is_gate or request.metadata.name in drained
         pod = to_eviction_candidate(entry, now, is_node_draining=is_draining)
         pod = pod._replace(was_refused=refusal_count(request) > 0)
         turn = self._active_turn(entry)

@@ -29,25 +29,9 @@ class SurgeLimiter:
     def __init__(self, core: AddOnContext) -> None:
         self._core = core
 
-    async def find_repelled(self, requests: Iterable[EvictionRequest]) -> set[str]:
-        """Name the queued surges whose node has a taint that counts as a cordon.
-
-        Raises ClusterFailure and DecodeError.
-        """
-        waits, names = self._core.waits, set()
-        for request in filter(is_queued, requests):
-            pod = cached_target_pod(self._core.view, request)
-            if pod is None or not self._is_uncounted_surge(request):
-                continue
-            node = await waits.nodes.get(pod.value.health.node, self._core.cluster.time.now())
-            if await waits.is_repelled(pod.key, pod.uid, node):
-                names.add(request.metadata.name)
-        return names
-
     def line(
         self,
         state: QueueSnapshot,
-        repelled: Collection[str],
         granted: Iterable[EvictionRequest],
         blocked: Iterable[EvictionRequest],
     ) -> SurgeLine:
@@ -59,7 +43,6 @@ class SurgeLimiter:
             each.request.metadata.name
             for each in state.held
             if is_queued(each.request) and self._is_uncounted_surge(each.request)
-            if each.request.metadata.name not in repelled
             if not (each.pod.is_node_draining or each.pod.name in state.requested)
         )
         if not waiting:

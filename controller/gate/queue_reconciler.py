@@ -164,12 +164,9 @@ class GateQueueReconciler:
     async def _plan(
         self, namespace: str, requests: Sequence[EvictionRequest], fresh: FreshFacts | None = None
     ) -> _Plan:
-        repelled = await self._surges.find_repelled(requests)
         state = await self._reader.read(namespace, requests, self._unconfirmed, fresh)
         now = self._core.cluster.time.now()
-        line = self._surges.line(
-            state, repelled, self._granted_requests(), self._blocked_requests()
-        )
+        line = self._surges.line(state, self._granted_requests(), self._blocked_requests())
         updates = plan_queue_updates(state, now, self._idle_timeout, line=line)
         return _Plan(state, line, list(updates))
 

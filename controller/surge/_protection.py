@@ -71,7 +71,8 @@ class ProtectionReader:
         """Whether cluster-autoscaler has given up on the node, and nobody has called since."""
         states = self._states
         called = states and states.last_autoscaler_call(pod.metadata.namespace, waiter.pod)
-        if not called or await self._reader.is_node_draining(pod.spec.node_name):
+        node, tolerations = pod.spec.node_name, pod.spec.tolerations
+        if not called or await self._reader.is_node_draining(node, tolerations):
             waiter.abandoned_since = None
             return False
         waiter.abandoned_since = waiter.abandoned_since or self._cluster.time.now()

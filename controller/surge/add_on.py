@@ -25,6 +25,7 @@ class SurgeAddOn(AddOn):
             states,
             has_watch=True,
             policies=core.policies,
+            nodes=core.waits.nodes,
             reading_failures=core.metrics.reading_failures,
         )
         self.handlers = self._reconciler.handlers

@@ -17,6 +17,7 @@ from rules._admission.responders import responders_of
 from rules._drain.disruption.pdbs import PodForPdbCheck
 from rules._drain.disruption.slots import NON_DISRUPTIVE_RESPONDERS
 from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
+from rules._drain.disruption.tolerations import Toleration
 from rules._lifecycle.states import condition_of
 from rules._model_parts.pod_parts import SpecWithNodeName, StatusWithConditions
 from rules.api import (
@@ -145,6 +146,7 @@ class ReplicaPodSpec(SpecWithNodeName):
     topology_spread_constraints: tuple[SpreadConstraint, ...] = ()
     volumes: tuple[_Volume, ...] = ()
     eviction_responders: tuple[EvictionResponder, ...] = ()
+    tolerations: tuple[Toleration, ...] = ()
 
     @property
     def claim_names(self) -> set[str]:
@@ -156,7 +158,7 @@ class TopologyNodeSpec(ApiType):
 
 
 class TopologyNode(ApiType):
-    """The fields of a node that the topology spread check reads."""
+    """A released model of a node. Usher itself does not use it."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: TopologyNodeSpec = TopologyNodeSpec()

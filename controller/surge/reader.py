@@ -1,6 +1,6 @@
 """Reads the surge planner's input directly from the API server."""
 
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import structlog
 from cachetools import LRUCache, TTLCache
 
+from cluster._hold.nodes import NodeReader
 from cluster._permissions import is_refusal_final
 from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster, Document
@@ -17,7 +18,6 @@ from cluster.resources import (
     AUTOSCALERS,
     DEPLOYMENTS,
     DISRUPTION_BUDGETS,
-    NODES,
     PODS,
     REPLICA_SETS,
     Resource,
@@ -31,7 +31,6 @@ from controller.surge.deployments import (
     DeploymentSpec,
     MetadataOnlyObject,
     ReplicaPod,
-    TopologyNode,
     controller_of,
     summarize_deployment,
     unsupported_owner_problem,
@@ -39,7 +38,8 @@ from controller.surge.deployments import (
 from controller.surge.model import ReplacementProblem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.surge import Claim, is_exclusive
-from rules._drain.node import NodeDrainState, node_drain_state
+from rules._drain.disruption.tolerations import Toleration
+from rules._drain.hold.node import TOLERATE_ALL, NodeState
 from rules._text.times import ZERO
 from rules.api import OwnerReference
 from rules.decode import decode
@@ -79,11 +79,14 @@ class _AutoscalerTargets(NamedTuple):
 class Reader:
     """Reads Deployments with their pods and autoscalers. Every method raises ClusterFailure."""
 
-    def __init__(self, cluster: Cluster, *, has_autoscalers: bool) -> None:
+    def __init__(
+        self, cluster: Cluster, *, has_autoscalers: bool, nodes: NodeReader | None = None
+    ) -> None:
         """Create a reader that looks for HorizontalPodAutoscalers only if ``has_autoscalers``."""
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
-        self._nodes: TTLCache[str, TopologyNode] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
+        self._nodes = nodes or NodeReader(cluster)
+        self._has_warned = False
         self._claims: TTLCache[Key, bool] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
         """Whether only one node can mount the PersistentVolumeClaim."""
         self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
@@ -203,9 +206,10 @@ class Reader:
         others = sum(each.kind != "Deployment" for each in owners)
         return original + (others and max(others, pdb.status.expected_pods - live))
 
-    async def is_node_draining(self, name: str) -> bool:
-        node = await get_or_none(self._cluster, NODES, Key("", name))
-        return node is None or node_drain_state(node) is not NodeDrainState.NONE
+    async def is_node_draining(
+        self, name: str, tolerations: Collection[Toleration] = TOLERATE_ALL
+    ) -> bool:
+        return (await self._nodes.require(name)).is_drained_for(tolerations)
 
     async def _list_selected_pods(self, pdb: DisruptionBudget) -> Sequence[ReplicaPod]:
         query = format_selector(pdb.spec.selector) if pdb.spec.selector else ""
@@ -263,24 +267,24 @@ class Reader:
             counted = await self._list_pods(newest.metadata.namespace, selector)
             for pod in (each for each in counted if each.is_active):
                 node = await self._get_node(pod.spec.node_name)
-                is_ignored = constraint.node_taints_policy == "Honor" and node.spec.unschedulable
-                if key in node.metadata.labels and not is_ignored:
-                    domains[pod.metadata.uid] = node.metadata.labels[key]
+                # The scheduler leaves a node out for any taint, even one that is no drain.
+                is_closed = node.is_cordoned or node.repelling_taints(newest.spec.tolerations)
+                is_ignored = constraint.node_taints_policy == "Honor" and is_closed
+                if key in node.labels and not is_ignored:
+                    domains[pod.metadata.uid] = node.labels[key]
             yield model.TopologySpread(key, constraint.max_skew, domains, has_unscheduled)
 
-    async def _get_node(self, name: str) -> TopologyNode:
-        """Return the named node, or an empty one if it does not exist or may not be read."""
-        node = self._nodes.get(name) if name else TopologyNode()
-        if node is None:
-            found = None
-            try:
-                found = await get_or_none(self._cluster, NODES, Key("", name))
-            except Forbidden as failure:
-                if not is_refusal_final(failure):
-                    raise
+    async def _get_node(self, name: str) -> NodeState:
+        """Return the named node, which has no labels if it does not exist or may not be read."""
+        try:
+            return await self._nodes.require(name, _CACHE_SECONDS)
+        except Forbidden as failure:
+            if not is_refusal_final(failure):
+                raise
+            if not self._has_warned:
                 _log.warning("cannot check the topology spread", error=failure.explanation)
-            node = self._nodes[name] = decode(TopologyNode, found) if found else TopologyNode()
-        return node
+            self._has_warned = True
+            return NodeState()
 
     async def _replica_set_owner(
         self, namespace: str, replica_set: OwnerReference

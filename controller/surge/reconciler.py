@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster._denials import reports_denial
+from cluster._hold.nodes import NodeReader
 from cluster._permissions import is_refusal_final, retry_until_decided
 from cluster._policy_cache import PolicyCache
 from cluster._verdict import is_denial
@@ -108,6 +109,7 @@ class SurgeReconciler:
         has_watch: bool = False,
         reading_failures: Counter | None = None,
         policies: PolicyCache | None = None,
+        nodes: NodeReader | None = None,
     ) -> None:
         """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay.
 
@@ -125,7 +127,8 @@ class SurgeReconciler:
         self._metrics = SurgeMetrics(registry)
         self._enqueue = add
         self._store = SurgeStore(cluster, settings.memory)
-        self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers)
+        nodes = nodes or NodeReader(cluster)
+        self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers, nodes=nodes)
         self._observer = DeploymentObserver(
             cluster, self._reader, has_autoscalers=settings.has_autoscalers
         )
@@ -133,7 +136,7 @@ class SurgeReconciler:
             cluster, self._reader, self._observer, self._store, record, settings.releases_replicas
         )
         self._karpenter = KarpenterMarker(
-            cluster, lead, states, add, self._observer.note_written_pod
+            cluster, nodes, lead, states, add, self._observer.note_written_pod
         )
         self._registration = SurgePolicyManager(
             cluster, settings.memory.name, settings.pods, policies

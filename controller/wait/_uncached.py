@@ -9,7 +9,8 @@ from cluster.store import build_cache_entry
 from controller.add_on import AddOnContext
 from controller.eviction.caches import read_pod
 from controller.wait._workloads import CachedPod, template_of, workload_key
-from rules._model_parts.pod_parts import SpecWithNodeName, StatusWithConditions
+from rules._drain.disruption.tolerations import SpecWithTolerations
+from rules._model_parts.pod_parts import StatusWithConditions
 from rules.api import ApiType, ObjectMeta
 from rules.decode import decode
 
@@ -17,10 +18,10 @@ _INDEX_LABEL: Final = "apps.kubernetes.io/pod-index"
 
 
 class PodDetails(ApiType):
-    """What the cache leaves out to save memory: the timestamps of a pod's conditions."""
+    """What the cache leaves out to save memory: a pod's tolerations, and its conditions' times."""
 
     metadata: ObjectMeta = ObjectMeta()
-    spec: SpecWithNodeName = SpecWithNodeName()
+    spec: SpecWithTolerations = SpecWithTolerations()
     status: StatusWithConditions = StatusWithConditions()
 
 

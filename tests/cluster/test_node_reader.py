@@ -2,7 +2,10 @@
 
 import asyncio
 
-from cluster._hold.nodes import NodeReader
+import pytest
+
+from cluster._hold.nodes import LABEL_SECONDS, NodeReader
+from cluster.failures import Forbidden, ServerFailure
 from rules._drain.node import NodeDrainState
 from tests.builders.reviews import NOW
 from tests.fakes import virtual_time
@@ -18,11 +21,14 @@ class Nodes:
         self.specs = specs
         self.latency = dict.fromkeys(specs, 0.1)
         self.reads = 0
+        self.failure = None
 
     async def get(self, _resource, key):
         self.reads += 1
         spec = self.specs[key.name]
         await asyncio.sleep(self.latency[key.name])
+        if self.failure:
+            raise self.failure
         return {"metadata": {"name": key.name}, "spec": spec}
 
 
@@ -102,5 +108,51 @@ def test_slow_read_of_one_node_delays_no_other():
         await asyncio.sleep(0.05)
         await reader.get("b", NOW)
         assert not slow.done()
+
+    run(nodes, scene)
+
+
+def test_each_caller_gets_the_last_read_only_while_it_is_recent_enough():
+    nodes = Nodes(a={})
+
+    async def scene(reader):
+        await reader.get("a", NOW)
+        nodes.specs["a"] = CORDONED
+        await asyncio.sleep(60)
+        assert not (await reader.require("a", LABEL_SECONDS)).is_cordoned
+        assert (await reader.get("a", NOW)).is_cordoned
+        nodes.specs["a"] = {}
+        assert not (await reader.require("a")).is_cordoned
+        assert nodes.reads == 3
+
+    run(nodes, scene)
+
+
+def test_failed_read_is_no_answer_for_a_caller_that_requires_one():
+    nodes = Nodes(a=CORDONED)
+
+    async def scene(reader):
+        nodes.failure = ServerFailure("etcdserver: leader changed")
+        with pytest.raises(ServerFailure):
+            await reader.require("a", LABEL_SECONDS)
+        assert (await reader.get("a", NOW)).read_error
+        nodes.failure = None
+        assert (await reader.require("a", LABEL_SECONDS)).is_cordoned
+
+    run(nodes, scene)
+
+
+def test_missing_permission_is_reused_only_for_a_moment():
+    nodes = Nodes(a=CORDONED)
+
+    async def scene(reader):
+        nodes.failure = Forbidden("forbidden", "get nodes", refused_seconds=10)
+        node = await reader.get("a", NOW)
+        assert (node.is_known, node.read_error) == (False, "")
+        nodes.failure = None
+        with pytest.raises(Forbidden):
+            await reader.require("a", LABEL_SECONDS)
+        await asyncio.sleep(5)
+        assert (await reader.require("a", LABEL_SECONDS)).is_cordoned
 
     run(nodes, scene)

@@ -148,7 +148,7 @@ def test_model_check_fails_if_the_wait_for_another_surge_counts_toward_the_limit
 
 
 def test_model_check_fails_if_a_taint_does_not_count_as_a_cordon(monkeypatch):
-    monkeypatch.setattr(NodeState, "repels", lambda *_: False)
+    monkeypatch.setattr(NodeState, "repelling_taints", lambda *_: [])
     assert availability_model_reports(availability_judges.NOT_LAST, "taints")
 
 

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
+from cluster._hold.nodes import NodeReader
 from controller.surge.reconciler import SurgeSettings
 from tests.fakes import stateful_set_cluster
 from tests.fakes.hold_cluster import BEGIN
@@ -102,6 +103,18 @@ def test_surge_records_each_event_once_for_the_pod_and_its_deployment():
         ("Deployment", "ReplacementReady"),
         ("Pod", "ReplacementReady"),
     ]
+
+
+def test_each_process_has_one_reader_of_nodes(monkeypatch):
+    readers, create = Counter(), NodeReader.__init__
+
+    def count(reader, link, *arguments):
+        readers[link] += 1
+        create(reader, link, *arguments)
+
+    monkeypatch.setattr(NodeReader, "__init__", count)
+    drain(single("web"))
+    assert list(readers.values()) == [1, 1, 1]  # two gates and the controller
 
 
 @pytest.mark.slow

@@ -261,11 +261,12 @@ def test_pod_goes_last_if_its_node_cannot_be_read():
         ({}, Toleration(operator="Exists"), False),
         ({"effect": "PreferNoSchedule"}, Toleration("other"), False),
         ({"key": "node.kubernetes.io/unschedulable"}, Toleration("other"), False),
+        ({"key": "node.kubernetes.io/disk-pressure"}, Toleration("other"), False),
     ],
 )
 def test_pod_goes_last_under_a_taint_that_it_does_not_tolerate(taint, toleration, is_repelled):
     taint = {"key": "pool", "value": "old", "effect": "NoSchedule"} | taint
     node = node_state(decode_model(Node, {"spec": {"taints": [taint]}}), ())
-    seen = serving(node=node, is_repelled=node.repels([toleration]))
+    seen = serving(node=node, tolerations=(toleration,))
     assert plan(ALONE, job(), seen=seen) == (AFTER_JOB if is_repelled else None)
     assert not called(seen).status.cordoned

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster._hold.nodes import NodeReader
 from cluster.controller_lease import UnelectedLeader
 from cluster.failures import Conflict, Rejected
 from cluster.key import Key
@@ -170,7 +171,7 @@ async def wait_without_calls(world, minutes):
     """Let a surge wait for its replacement. Return the longest silence on the pod's request."""
     leader, request = Leader(world, patience=timedelta(hours=1)), GateRequest(world.now)
     leader.reconciler._karpenter = KarpenterMarker(
-        world, UnelectedLeader(), request, lambda *_: None
+        world, NodeReader(world), UnelectedLeader(), request, lambda *_: None
     )
     world.is_ready = False
     turn, longest, writes = await start_turn(leader), timedelta(), world.writes

@@ -7,6 +7,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from cluster import _permissions
+from cluster._hold.nodes import NodeReader
 from cluster.failures import (
     Forbidden,
     Rejected,
@@ -21,6 +22,7 @@ from controller._availability.ties import TiedPods
 from controller.surge import reconciler
 from controller.surge._autoscaler_owner import read_autoscaler_owner
 from controller.surge._pod_states import PodStates
+from controller.surge.deployments import ReplicaPod, ReplicaPodSpec
 from controller.surge.reader import Reader
 from controller.surge.registration import SurgePolicyManager
 from rules._drain.hold.record import EvictionHold, WorkloadStatus
@@ -37,11 +39,14 @@ ERRORS = {
     "timeout": Unreachable("timed out"),
 }
 KEDA = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web", "controller": True}
+ON_NODE = ReplicaPod(spec=ReplicaPodSpec(node_name="node-1"))
 OPTIONAL_READS = {
-    "tie": lambda world: TiedPods(world, Store()).read(SimpleNamespace(uid=POD.name, key=POD)),
+    "tie": lambda world: TiedPods(world, NodeReader(world), Store()).read(
+        SimpleNamespace(uid=POD.name, key=POD)
+    ),
     "claim": lambda world: Reader(world, has_autoscalers=False)._is_exclusive(POD),
     "topology": lambda world: Reader(world, has_autoscalers=False)._get_node("node-1"),
-    "node pool": lambda world: Leader(world).reconciler._karpenter._read_node("node-1"),
+    "node pool": lambda world: Leader(world).reconciler._karpenter._is_on_karpenter_node(ON_NODE),
     "policy": lambda world: SurgePolicyManager(world, "surge", None).reconcile_policy(),
     "ScaledObject": lambda world: read_autoscaler_owner(
         world, NAMESPACE, {"metadata": {"ownerReferences": [KEDA]}}, None

@@ -248,7 +248,10 @@ async def test_no_replacement_starts_after_the_autoscaler_gave_up(then):
     states = States(leader)
     states.autoscaler_call = world.now
     tainted = {"metadata": {}, "spec": {"taints": [{"key": "ToBeDeletedByClusterAutoscaler"}]}}
-    node = Key("", "")
+    node = Key("", "node-1")
+    for pod in world.pods("web"):
+        key = Key(api.NAMESPACE, pod["metadata"]["name"])
+        world._store(PODS, key, pod | {"spec": {"nodeName": node.name}})
     world._store(NODES, node, tainted)
     leader._wanted = ("web-rs-1", "web-rs-2")
     await leader.reconciler.run_responder()

@@ -20,7 +20,9 @@ OWNER = {"kind": "StatefulSet", "name": "web", "controller": True}
 class Pair:
     """A drain calls for the pod ``old`` every second. Each pod has a node of its own name."""
 
-    def __init__(self, *, is_drained=True, ready_seconds=0, earlier_calls=()):
+    def __init__(self, *, is_drained=True, taint="", ready_seconds=0, earlier_calls=()):
+        """With a ``taint``, the new pod's node has that instead of a cordon."""
+        self._taint = taint
         self._is_drained, self._ready_seconds = is_drained, ready_seconds
         self._earlier_calls = earlier_calls
         self._world = HoldWorld(random.Random(0))
@@ -35,7 +37,12 @@ class Pair:
             world.add_node(name)
             world.run_pod(name, name, "web", is_ready=False, ownerReferences=[OWNER])
         world.cordon("old")
-        world.cordon("new", is_cordoned=self._is_drained)
+        world.cordon("new", is_cordoned=self._is_drained and not self._taint)
+        world.set_taint(
+            "new", {"key": self._taint, "effect": "NoSchedule"}, is_set=bool(self._taint)
+        )
+        with world.change(PODS, "new") as store:
+            store.pods["new"]["spec"]["tolerations"] = [{"key": "dedicated", "operator": "Exists"}]
         async with asyncio.TaskGroup() as group:
             gates = group.create_task(usher.run_gates())
             controller = group.create_task(usher.run_controller())
@@ -67,9 +74,10 @@ class Pair:
             store.pods[name]["status"]["conditions"] = [ready]
 
 
+@pytest.mark.parametrize("taint", ["", "example.com/draining"], ids=["cordon", "taint"])
 @pytest.mark.parametrize("earlier_calls", [(False,), (True, False)], ids=["never held", "held"])
-def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(earlier_calls):
-    pair = Pair(earlier_calls=earlier_calls)
+def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(earlier_calls, taint):
+    pair = Pair(taint=taint, earlier_calls=earlier_calls)
     assert 14 <= play(0, pair) <= 20
     assert any("pod new has only just become ready" in each for each in pair.denials)
 
@@ -78,6 +86,10 @@ def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(ea
     "options",
     [
         pytest.param({"is_drained": False}, id="its node stays"),
+        pytest.param({"taint": "dedicated"}, id="it tolerates its node's taint"),
+        pytest.param(
+            {"taint": "node.kubernetes.io/disk-pressure"}, id="its node is under pressure"
+        ),
         pytest.param({"ready_seconds": 15}, id="it has been ready for long enough"),
         pytest.param({"ready_seconds": -3600}, id="its node's clock is far ahead"),
     ],

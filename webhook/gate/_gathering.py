@@ -28,6 +28,7 @@ from cluster.client import Cluster
 from cluster.facts import ClusterLookupError
 from cluster.failures import ClusterFailure
 from cluster.key import Key
+from rules._drain.disruption.tolerations import Toleration
 from rules._drain.disruption.workload_protection import SURGE
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.node import NodeState
@@ -84,7 +85,7 @@ class Gatherer:
         self._cluster = cluster
         self._cache = cache
         self._policies = policies
-        self._uncached = UncachedReader(cluster, settings.leases)
+        self._uncached = UncachedReader(cluster, settings.leases, nodes)
         self.find_lease = self._uncached.find_lease
         self._nodes = nodes
         self._pdbs = pdbs
@@ -221,12 +222,13 @@ class Gatherer:
                 self._read_pdb_problem(call, reads, cached.target)
         node = cached.target.node if cached.target else ""
         if node and predecessor(call, self._earlier_calls(call), cached.target):
-            self._read_cordon_time(reads, node)
+            self._read_uncached_node(reads, node)
         eviction = self._refresh_eviction(call, reads, cached)
-        target = await self._uncached.get_pod(PodToEvictLookup(call.namespace, call.name))
+        lookup = PodToEvictLookup(call.namespace, call.name)
+        target, tolerations = await self._uncached.get_pod_and_tolerations(lookup)
         if eviction:
             await eviction
-        if await self._is_retry_for_replaced_pod(call, reads, target):
+        if await self._is_retry_for_replaced_pod(call, reads, target, tolerations):
             return Findings(ClassifiedPod(PodState.REPLACED))
         findings = await self._assess(call, reads, target, is_final=True)
         pause = await self._read_pause(reads) if _is_held_by_pause(call, findings) else None
@@ -239,14 +241,18 @@ class Gatherer:
         return findings
 
     async def _is_retry_for_replaced_pod(
-        self, call: EvictionCall, reads: CallReads, target: PodToEvict | None
+        self,
+        call: EvictionCall,
+        reads: CallReads,
+        target: PodToEvict | None,
+        tolerations: tuple[Toleration, ...],
     ) -> bool:
         """A missing pod counts too: by the time the API server looks, it may have a successor."""
         earlier = predecessor(call, self._earlier_calls(call), target)
         if earlier is None or target is None or not target.node:
             return earlier is not None
-        drained_since = await self._read_cordon_time(reads, target.node)
-        if drained_since is None:
+        node = await self._read_uncached_node(reads, target.node)
+        if (drained_since := node.drained_since(tolerations)) is None:
             return True
         # On a node that is being drained, only the drain that removed the predecessor skips it.
         return target.node == earlier.node and drained_since - earlier.time <= CLOCK_ERROR
@@ -330,8 +336,8 @@ class Gatherer:
     ) -> asyncio.Task[NodeState]:
         return reads.once(("node", node), self._nodes.get, node, call.now)
 
-    def _read_cordon_time(self, reads: CallReads, node: str) -> asyncio.Task[datetime | None]:
-        return reads.once(("cordon", node), self._uncached.draining_since, node)
+    def _read_uncached_node(self, reads: CallReads, node: str) -> asyncio.Task[NodeState]:
+        return reads.once(("uncached node", node), self._nodes.require, node)
 
     async def _with_hold(
         self,

@@ -141,7 +141,7 @@ class Gate:
         nodes = NodeReader(cluster, settings.reclaim_taints)
         self._gatherer = Gatherer(settings, cluster, cache, self._policies, nodes, self._pdbs)
         self._request_writer = RequestWriter(
-            cluster, finder, cache, self._tracker, use_slots=settings.gate_slots
+            cluster, finder, cache, nodes, self._tracker, use_slots=settings.gate_slots
         )
         self._hold_writer = HoldWriter(cache.holds, nodes, recorder.record, own)
         own.waiting.set_function(cache.count_waiting_pods)

@@ -3,28 +3,47 @@
 from collections.abc import Sequence
 from datetime import datetime
 
+from cluster._hold.nodes import NodeReader
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.lookups import LookupClient
-from cluster.resources import NODES
-from rules._drain.node import NodeDrainState, node_drain_state
-from rules._text.times import ZERO, parse_time
+from cluster.resources import PODS
+from rules._drain.disruption.tolerations import SpecWithTolerations, Toleration
+from rules._drain.hold.node import TOLERATE_ALL
+from rules.api import ApiType
+from rules.decode import decode
 from rules.facts import PodToEvict, PodToEvictLookup
 from webhook.gate._pause import PauseReader
+
+
+class _Pod(ApiType):
+    spec: SpecWithTolerations = SpecWithTolerations()
 
 
 class UncachedReader:
     """Reads pods, nodes and the controller's Lease, uncached. Methods may raise ClusterFailure."""
 
-    def __init__(self, cluster: Cluster, leases: Sequence[Key]) -> None:
+    def __init__(
+        self, cluster: Cluster, leases: Sequence[Key], nodes: NodeReader | None = None
+    ) -> None:
         """``leases`` lists the possible locations of the controller's Lease, likeliest first."""
         self._cluster = cluster
+        self._nodes = nodes or NodeReader(cluster)
         self._pause = PauseReader(cluster, leases)
         self.find_lease = self._pause.find_lease
 
     async def get_pod(self, lookup: PodToEvictLookup) -> PodToEvict | None:
-        return await LookupClient(self._cluster).get_pod_to_evict(lookup, is_cache_enough=False)
+        pod, _ = await self.get_pod_and_tolerations(lookup)
+        return pod
+
+    async def get_pod_and_tolerations(
+        self, lookup: PodToEvictLookup
+    ) -> tuple[PodToEvict | None, tuple[Toleration, ...]]:
+        pod = await get_or_none(self._cluster, PODS, Key(lookup.namespace, lookup.name))
+        if pod is None:
+            return None, ()
+        return LookupClient.decode_pod_to_evict(pod), decode(_Pod, pod).spec.tolerations
 
     async def is_draining(self, node: str) -> bool:
         return await self.draining_since(node) is not None
@@ -34,15 +53,7 @@ class UncachedReader:
 
         The time is Go's zero time if it is unknown.
         """
-        document = await get_or_none(self._cluster, NODES, Key("", node))
-        if document is None or node_drain_state(document) is NodeDrainState.NONE:
-            return None
-        times = (
-            parse_time(each["time"])
-            for each in document["metadata"].get("managedFields", ())
-            if "time" in each and "f:unschedulable" in each.get("fieldsV1", {}).get("f:spec", ())
-        )
-        return min(times, default=ZERO)
+        return (await self._nodes.require(node)).drained_since(TOLERATE_ALL)
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""

@@ -8,25 +8,25 @@ from typing import Final
 import structlog
 from cachetools import TTLCache
 
+from cluster._hold.nodes import LABEL_SECONDS, NodeReader
 from cluster._permissions import is_refusal_final
-from cluster._reads import get_or_none
 from cluster._verdict import is_denial
 from cluster.client import Cluster
 from cluster.controller_lease import LeaderRole
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
-from cluster.resources import NODES, PODS
+from cluster.resources import PODS
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge._karpenter.plan import Need, need_of, plan_mark
 from controller.surge._pod_states import PodStates
-from controller.surge.deployments import MetadataOnlyObject, ReplicaPod
+from controller.surge.deployments import ReplicaPod
 from controller.surge.model import SaveSurgeState, SetDeletionCost, Surge, Write
 from rules._drain.hold.annotations import has_karpenter_mark
+from rules._drain.hold.node import NodeState
 from rules._lifecycle.request_metadata import last_eviction_call_time
 from rules._text.times import ZERO
-from rules.api import ObjectMeta
-from rules.decode import Encoded, decode
+from rules.decode import Encoded
 
 _MANAGER: Final = "usher-karpenter-mark"
 _NODE_POOL_LABEL: Final = "karpenter.sh/nodepool"
@@ -42,6 +42,7 @@ class KarpenterMarker:
     def __init__(
         self,
         cluster: Cluster,
+        nodes: NodeReader,
         lead: LeaderRole,
         states: PodStates | None,
         enqueue: Callable[[WorkItem, float], None],
@@ -52,7 +53,7 @@ class KarpenterMarker:
         self._states = states
         self._enqueue = enqueue
         self._learn_pod = learn_pod
-        self._nodes: TTLCache[str, ObjectMeta] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
+        self._nodes = nodes
         self._rejected: TTLCache[str, bool] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
         """The UIDs of the pods whose mark admission has rejected."""
 
@@ -129,23 +130,17 @@ class KarpenterMarker:
         return _CALL_INTERVAL
 
     async def _is_on_karpenter_node(self, pod: ReplicaPod) -> bool:
-        name = pod.spec.node_name
-        node = self._nodes.get(name) or await self._read_node(name)
-        return _NODE_POOL_LABEL in node.labels
+        return _NODE_POOL_LABEL in (await self._get_node(pod, LABEL_SECONDS)).labels
 
     async def _is_node_deleted(self, pod: ReplicaPod) -> bool:
-        node = self._nodes.get(pod.spec.node_name)
-        if node is None or node.deletion_timestamp is None:
-            node = await self._read_node(pod.spec.node_name)
-        return node.deletion_timestamp is not None
+        cached = await self._get_node(pod, LABEL_SECONDS)
+        return cached.is_deleting or (await self._get_node(pod, max_age=0)).is_deleting
 
-    async def _read_node(self, name: str) -> ObjectMeta:
-        """Return the node's metadata, which is empty if it does not exist or may not be read."""
+    async def _get_node(self, pod: ReplicaPod, max_age: float) -> NodeState:
+        """Return the pod's node, which has no labels if it does not exist or may not be read."""
         try:
-            found = await get_or_none(self._cluster, NODES, Key("", name)) if name else None
+            return await self._nodes.require(pod.spec.node_name, max_age)
         except Forbidden as failure:
             if not is_refusal_final(failure):
                 raise
-            found = None
-        node = self._nodes[name] = decode(MetadataOnlyObject, found or {}).metadata
-        return node
+            return NodeState()

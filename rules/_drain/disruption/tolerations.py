@@ -5,6 +5,7 @@ Source: ``ToleratesTaint`` in core/v1/toleration.go of Kubernetes 1.37.2.
 
 from typing import Protocol
 
+from rules._model_parts.pod_parts import SpecWithNodeName
 from rules.api import ApiType
 
 
@@ -26,6 +27,10 @@ class Toleration(ApiType):
     operator: str = ""
     value: str = ""
     effect: str = ""
+
+
+class SpecWithTolerations(SpecWithNodeName):
+    tolerations: tuple[Toleration, ...] = ()
 
 
 def tolerates(toleration: KeyedToleration, key: str, value: str) -> bool:

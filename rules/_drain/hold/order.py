@@ -140,9 +140,9 @@ def is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
 
     cluster-autoscaler removes its taint between two attempts, and while it is paused.
     """
-    if inputs.is_repelled or not inputs.node.is_known:
+    if inputs.node.is_drained_for(inputs.tolerations) or not inputs.node.is_known:
         return True
-    return inputs.node.is_drained or hold.status.cordoned or hold.status.deferred
+    return hold.status.cordoned or hold.status.deferred
 
 
 def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> LastPlace:

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
+from rules._drain.disruption.tolerations import Toleration
 from rules._drain.hold.clock import (
     met_policies,
     note_conditions,
@@ -18,7 +19,7 @@ from rules._drain.hold.clock import (
 )
 from rules._drain.hold.conditions import unmet_conditions
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT, WaitDecision, decide_wait
-from rules._drain.hold.node import NodeState
+from rules._drain.hold.node import TOLERATE_ALL, NodeState
 from rules._drain.hold.record import (
     MAX_TEXT,
     OPEN_PHASES,
@@ -114,9 +115,8 @@ class HoldInputs(NamedTuple):
     has_surge_ended: bool = False
     pdb_problem: str = ""
     """Why the record's "left to the PDB" does not hold. See :func:`rests_on_pdb`."""
-    is_repelled: bool = False
-    """Whether its node has a ``NoSchedule`` taint that it does not tolerate. Only the controller
-    knows this. No clock depends on it, because a passing taint must not use up ``atMost``."""
+    tolerations: tuple[Toleration, ...] = TOLERATE_ALL
+    """The pod's, if they decide whether its node is being drained. Only the controller has them."""
 
 
 def rests_on_pdb(hold: EvictionHold, inputs: HoldInputs) -> bool:
@@ -280,7 +280,7 @@ def _with_decision(hold: EvictionHold, attempt: Attempt, decision: WaitDecision)
 
 def with_drain(hold: EvictionHold, node: NodeState) -> EvictionHold:
     """Record who was draining the node at a call."""
-    if not node.is_drained:
+    if not node.is_cordoned:
         return hold
     return hold.with_status(cordoned=True, autoscaler=node.drain is NodeDrainState.AUTOSCALER)
 

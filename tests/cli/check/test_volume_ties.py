@@ -7,6 +7,7 @@ from msgspec import to_builtins
 
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
+from cluster._hold.nodes import NodeReader
 from controller._availability.ties import TiedPods
 from controller.eviction.caches import PodCacheEntry, PodHealth
 from tools.generate.check_scene import ZONE, cluster, node, pod, policy
@@ -65,7 +66,8 @@ async def test_controller_sees_the_predicted_ties_and_reads_each_object_once(opt
 
     health = (PodHealth(each.spec.node_name, each.workload) for each in state.pods)
     cached = [SimpleNamespace(value=PodCacheEntry(b"", health=each)) for each in health]
-    tied = TiedPods(SimpleNamespace(get=get), cached)
+    client = SimpleNamespace(get=get)
+    tied = TiedPods(client, NodeReader(client), cached)
     for _ in range(2):
         await tied.read(SimpleNamespace(uid="u", key=state.pods[0].key))
         assert ("u" in tied) is (wanted == "goes-last")

@@ -135,6 +135,26 @@ def test_first_call_creates_an_eviction_request_and_a_hold(world: World, site: R
     assert site.metric("usher_webhook_gate_held_pods") == 1
 
 
+@pytest.mark.parametrize(
+    ("taint", "is_recorded"),
+    [
+        ("karpenter.sh/disrupted", True),
+        ("ToBeDeletedByClusterAutoscaler", False),
+        ("example.com/draining", False),
+    ],
+)
+def test_request_names_its_node_only_if_the_taints_removal_ends_the_drain(
+    world, site, taint, is_recorded
+):
+    world.put_pod(FAILOVER)
+    taints = [{"key": taint, "effect": "NoSchedule"}]
+    world.put(NODES, {"metadata": {"name": "node-0"}, "spec": {"taints": taints}})
+    assert hold_message(call(site))
+    eventually(world.requests)
+    (request,) = world.requests()
+    assert ("usher.dev/cordoned-node" in request["metadata"]["annotations"]) is is_recorded
+
+
 def test_new_pod_missing_from_the_watch_cache_is_held(world: World, site: Running) -> None:
     world.put_pod(FAILOVER)
     world.is_behind = True
@@ -552,6 +572,18 @@ def test_eviction_call_aimed_at_a_recreated_pod_with_the_same_name_is_held(
         call(site, options, userInfo={"username": "joe" if case == "other user" else "jane"})
     )
     assert len(world.requests()) == 2
+
+
+@pytest.mark.parametrize(
+    ("taint", "code"),
+    [("example.com/draining", 429), ("dedicated", 404), ("node.kubernetes.io/pid-pressure", 404)],
+)
+def test_successor_on_another_node_is_held_only_if_a_taint_drains_it(world, site, taint, code):
+    spec = {"nodeName": "node-1", "tolerations": [{"key": "dedicated", "operator": "Exists"}]}
+    replace_pod(world, site, FAILOVER, spec=spec)
+    taints = [{"key": taint, "effect": "NoSchedule"}]
+    world.put(NODES, {"metadata": {"name": "node-1"}, "spec": {"taints": taints}})
+    assert call(site).response["status"]["code"] == code
 
 
 def test_pause_holds_a_pod_whose_responders_have_finished(world: World, tmp_path: Path) -> None:

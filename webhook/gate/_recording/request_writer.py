@@ -10,16 +10,18 @@ from typing import Any
 
 import structlog
 
+from cluster._hold.nodes import NodeReader
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.facts import ClusterStateFinder
+from cluster.facts import EVICTEE_SECONDS, WARNING_SECONDS, ClusterStateFinder
 from cluster.failures import ClusterFailure, Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import is_done
 from rules.api import EvictionRequest
-from rules.decode import Encoded, decode
-from rules.facts import NO_FACTS, CordonLookup, PodToEvictLookup
+from rules.decode import DecodeError, Encoded, decode
+from rules.facts import PodToEvictLookup
 from webhook.gate import messages
 from webhook.gate._findings import EvictionCall, Findings
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
@@ -42,6 +44,7 @@ class RequestWriter:
         cluster: Cluster,
         finder: ClusterStateFinder,
         cache: GateCache,
+        nodes: NodeReader,
         tracker: RequestTracker,
         *,
         use_slots: bool,
@@ -49,6 +52,7 @@ class RequestWriter:
         self._cluster = cluster
         self._finder = finder
         self._cache = cache
+        self._nodes = nodes
         self._tracker = tracker
         self._use_slots = use_slots
         self._writes = BackgroundWrites()
@@ -71,13 +75,11 @@ class RequestWriter:
         node = (
             findings.target.node if findings.target and not findings.progress.is_requested else ""
         )
-        cordon = CordonLookup(node)
-        facts = await self._finder.find(call.user, {cordon: False}) if node else NO_FACTS
         document, patch = build_write(
             kind,
             call,
             findings,
-            cordoned_node=node if facts.answers.get(cordon) is True else "",
+            cordoned_node=node if node and await self._is_cordoned(node) else "",
             use_slots=self._use_slots,
         )
         is_new = kind is RequestWrite.REQUEST and not findings.progress.is_requested
@@ -96,6 +98,16 @@ class RequestWriter:
             text = messages.held_event_message(names)
             self._tracker.start(call.namespace, findings.pod(call.name), text, names)
             _log.info("held", responders=names, **call.log_fields)
+
+    async def _is_cordoned(self, name: str) -> bool:
+        """The controller records cluster-autoscaler's drains, which an uncordon does not end."""
+        read = asyncio.shield(self._nodes.require(name, EVICTEE_SECONDS))  # other calls share it
+        try:
+            node = await asyncio.wait_for(read, WARNING_SECONDS)
+        except (ClusterFailure, DecodeError, TimeoutError) as error:
+            _log.warning("cannot read the node of a held pod", node=name, error=repr(error))
+            return False
+        return node.exists and node.drain is NodeDrainState.CORDONED
 
     async def _is_same_pod(self, call: EvictionCall, findings: Findings) -> bool:
         """Whether a retry that the caches held was for the pod that has this name now."""
