@@ -9,6 +9,7 @@ from controller.eviction.routing import target_uid
 from controller.gate._surge_line import NO_LINE, SurgeLine, without_time_in_line
 from controller.gate.queue_inputs import cached_target_pod, to_eviction_candidate
 from controller.gate.queue_planning import GateRequestUpdate, QueueAction, QueueSnapshot
+from rules._drain.disruption.pdbs import pdbs_for_pod
 from rules._drain.disruption.slots import find_blocker
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules._drain.hold.record import EvictionHold, is_recent
@@ -18,6 +19,7 @@ from rules._drain.hold.workload_answer import concerns_workload
 from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     GATE_REQUESTER,
+    OFFER_ANNOTATION,
     is_descheduler_request,
     is_queued,
 )
@@ -59,13 +61,15 @@ class SurgeLimiter:
     async def reset_clocks(
         self, state: QueueSnapshot, line: SurgeLine, updates: Collection[GateRequestUpdate]
     ) -> None:
-        """Keep the time in line from counting toward ``atMost``. Raises ClusterFailure."""
+        """Keep the wait for other surges or a call out of ``atMost``. Raises ClusterFailure."""
         holds, now = self._core.waits.holds, self._core.cluster.time.now()
         granted = {e.request.metadata.name for e in updates if e.action is QueueAction.GRANT}
         for each in state.held:
-            metadata = each.request.metadata
+            metadata, pdbs = each.request.metadata, state.budgets or ()
             # A PDB can refuse a slot forever, so that wait does count.
-            if metadata.name not in line.waiting or find_blocker(each.pod, (), state.budgets or ()):
+            is_in_line = metadata.name in line.waiting and not find_blocker(each.pod, (), pdbs)
+            is_offered = each.has_annotation(OFFER_ANNOTATION)
+            if not (is_in_line or (is_offered and not pdbs_for_pod(each.pod.pod, pdbs))):
                 continue
             hold = holds.get(metadata.namespace, target_uid(each.request))
             if hold and hold.status.workload.is_surged:

@@ -16,7 +16,7 @@ from rules._drain.disruption.workload_protection import (
     opts_out_of_surge,
 )
 from rules._drain.hold.node import DELETED_NODE
-from rules._drain.hold.phases import decide_hold, rests_on_pdb
+from rules._drain.hold.phases import Step, decide_hold, rests_on_pdb
 from rules._drain.hold.pod_view import ObservedPod, waiting_pod
 from rules._drain.hold.record import Phase, WorkloadStatus
 from rules._drain.hold.review import Observation, review_hold
@@ -41,7 +41,7 @@ from tests.builders.availability_holds import (
     called,
     serving,
 )
-from tests.builders.holds import NEW, OPEN, PATIENCE, SECOND, at, inputs
+from tests.builders.holds import NEW, OPEN, PATIENCE, SECOND, at, call, inputs, policy
 from tests.builders.wait_policies import MINUTE
 
 
@@ -175,7 +175,7 @@ def test_http_probe_runs_and_is_named_in_the_hold_reason_before_the_pod_awaits_a
 
 
 def test_single_replica_waits_for_its_surge_replacement_until_the_hold_time_limit():
-    hold = answered(SURGED)
+    hold = call(answered(SURGED), serving(), step=Step.AWAIT)
     decision = decide_hold(hold, serving(), at(9))
     assert (decision.holds, decision.surge_until) == (False, at(10))
     assert decision.surge_limit_text == "; waiting until 2026-07-01T12:10:00Z at most"
@@ -183,6 +183,42 @@ def test_single_replica_waits_for_its_surge_replacement_until_the_hold_time_limi
     decision = decide_hold(hold, serving(), at(10))
     assert (decision.is_expired, decision.surge_until) == (True, None)
     assert "to keep Deployment/web available (no replacement is ready)" in decision.message
+
+
+@pytest.mark.parametrize("before", [None, NO_ROOM], ids=["first answer", "it took turns"])
+def test_clock_of_a_surge_starts_with_the_call_that_starts_the_surge(before):
+    hold = answered(before) if before else called(serving())
+    hold = record_answer(hold, SURGED, serving(), at(1))
+    assert (hold.status.limit_time, "at the next attempt" in hold.status.reason) == (None, True)
+    assert record_answer(hold, SURGED, serving(), at(14)) is hold
+    surging = call(hold, serving(), 15, Step.AWAIT)
+    assert surging.status.limit_time == at(25)
+    assert record_answer(surging, SURGED, serving(), at(20)) is surging
+    assert decide_hold(surging, serving(), at(25)).is_expired
+
+
+def test_clock_of_a_surge_does_not_run_between_another_policys_limit_and_the_next_call():
+    seen = serving(policy("busy", atMost="5m"))
+    hold = answered(SURGED, seen)
+    assert record_answer(hold, SURGED, seen, at(4)) is hold
+    hold = record_answer(hold, SURGED, seen, at(5))
+    assert call(hold, seen, 30, Step.AWAIT).status.limit_time == at(40)
+
+
+@pytest.mark.parametrize(("minutes", "limit"), [(0.5, 10), (1, 11)])
+def test_surge_shares_the_limit_of_its_policys_other_conditions_while_calls_go_on(minutes, limit):
+    def seen(*, busy):
+        both = policy("busy", atMost="10m", keepAvailable=True)
+        plain = inputs(both, busy=busy)
+        return plain._replace(pod=plain.pod._replace(workload="its workload"))
+
+    hold = record_answer(answered(SURGED, seen(busy=True)), SURGED, seen(busy=False), at(minutes))
+    assert call(hold, seen(busy=False), minutes, Step.AWAIT).status.limit_time == at(limit)
+
+
+def test_answer_after_the_limit_does_not_start_the_clock_again():
+    hold = record_answer(called(serving()), SURGED, serving(), at(10))
+    assert decide_hold(hold, serving(), at(10)).is_expired
 
 
 def test_pod_does_not_wait_for_surge_if_its_node_is_deleted_or_another_policy_holds_it():

@@ -7,7 +7,7 @@ from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
 from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
 from rules._drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
-from rules._drain.hold.phases import decide_hold
+from rules._drain.hold.phases import Step, decide_hold
 from rules._drain.hold.record import LastPlace, new_hold
 from rules._drain.hold.responders import has_surge_ended
 from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
@@ -17,7 +17,7 @@ from rules.api import Eviction, EvictionRequest, PodReference
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from tests.builders.availability_holds import NO_ROOM, SURGED, TURN, answered, called, serving
-from tests.builders.holds import OPEN, SECOND, at, inputs
+from tests.builders.holds import OPEN, SECOND, at, call, inputs
 from tests.builders.wait_policies import MINUTE
 
 ALONE = WorkloadAnswer("StatefulSet/db", Protection.NONE)
@@ -44,7 +44,8 @@ def plan(answer, *neighbors, hold=None, seen=None, now=None, arriving=False):
 
 
 def last(answer, seen=None, place=AFTER_JOB):
-    return answered(answer._replace(last=place), seen)
+    hold = answered(answer._replace(last=place), seen)
+    return call(hold, serving(), step=Step.AWAIT) if answer is SURGED else hold  # start the surge
 
 
 @pytest.mark.parametrize("answer", [ALONE, SURGED, NO_ROOM])

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from rules._drain.disruption.workload_protection import Protection
-from rules._drain.hold.clock import note_conditions, reset_clocks, without_clocks
+from rules._drain.hold.clock import MET_TIME, note_conditions, reset_clocks, without_clocks
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.phases import HoldInputs, decide_hold, note_inputs
 from rules._drain.hold.record import (
@@ -31,6 +31,7 @@ _BRIEF_ROOM: Final = timedelta(seconds=15)
 """A running drain fills a free place sooner. Recording that would cost two writes per held pod."""
 _FREE_REASON: Final = "keepAvailable lets the pod go at the next attempt"
 """Only an attempt ends the phase Waiting, so commands show the pod as held until then."""
+_SURGE_REASON: Final = "keepAvailable asks surge for a replacement at the next attempt"
 
 
 def concerns_workload(hold: EvictionHold) -> bool:
@@ -104,8 +105,10 @@ def record_answer(
     stored, now = hold.status.workload, now.replace(microsecond=0)
     workload = _next_status(stored, answer, now)
     is_recorded = workload == stored and _note_room(hold, answer, now) == hold
-    if is_recorded or not hold.is_open:
+    if not hold.is_open:
         return hold
+    if is_recorded:
+        return _without_wait_for_call(hold, inputs, now)
     new = reset_clocks(hold, now).with_status(workload=workload)
     # The time in which a pod only waited to go last must not count against a turn or a replacement.
     has_gained_protection = stored.protection == Protection.NONE != workload.protection
@@ -117,7 +120,28 @@ def record_answer(
         return new
     is_free = not (decision.reason or decision.surge_until)
     reason = _FREE_REASON if is_free else truncate(decision.message, MAX_TEXT)
-    return new.with_status(reason=reason, limit_time=decision.recorded_limit)
+    new = new.with_status(reason=reason, limit_time=decision.recorded_limit)
+    return _without_wait_for_call(new, inputs, now)
+
+
+def _without_wait_for_call(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> EvictionHold:
+    """Reset the clock of a pod whose surge only awaits a call. That call starts both.
+
+    A policy's conditions share its ``atMost``, so one with others needs a minute without a call.
+    """
+    status = hold.status
+    if not (hold.is_waiting and status.workload.is_surged) or status.requested or status.deferred:
+        return hold
+    decision = decide_hold(hold, inputs, now)
+    if decision.holds or decision.goes_last or inputs.has_surge_ended or not decision.surge_until:
+        return hold
+    is_called = is_recent(MET_TIME, status.last_call_time, now)
+    shared = {each.policy for each in status.clocks.policies if not each.is_availability}
+    kept = shared if is_called else set()
+    new = without_clocks(hold, lambda clock: clock.is_availability and clock.policy not in kept)
+    if not _has_clock(new):
+        new = new.with_status(reason=_SURGE_REASON, limit_time=None)
+    return hold if new == hold else new
 
 
 def _note_room(hold: EvictionHold, answer: WorkloadAnswer, now: datetime) -> EvictionHold:
