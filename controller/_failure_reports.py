@@ -144,7 +144,7 @@ class FailureReporter(AddOn):
                 {
                     "type": FAILURE_CONDITION,
                     "status": "True",
-                    "lastTransitionTime": format_time(core.cluster.time.now()),
+                    "lastTransitionTime": format_time(core.cluster.time.reported_now()),
                     "reason": failing.reason,
                     "message": failing.message,
                 }

@@ -125,7 +125,7 @@ class AvailabilityAddOn(AddOn):
         if new and new.value.health.is_ready and not (old and old.value.health.is_ready):
             self._index.note_ready_pod(workload_key(new))
         if old and old.value.health.is_ready:
-            self._unready.forget(old)
+            self._unready.note_change(old, new)
         # Its record may have come first, or be followed under another workload.
         if new and (not old or workload_key(old) != workload_key(new)):
             self._hold_changed(Key(new.key.namespace, new.uid))

@@ -1,4 +1,8 @@
-"""Reads since when a pod has been unready. The pod cache has no timestamps, to save memory."""
+"""Knows since when a pod has been unready. The pod cache has no timestamps, to save memory.
+
+A kubelet's clock may be wrong, so its timestamp counts only for a change that Usher has not seen,
+and only within the pod's life so far.
+"""
 
 from contextlib import suppress
 from datetime import datetime
@@ -27,8 +31,12 @@ class UnreadyTimes:
         """Return None if the pod is ready or terminating, or could not be read."""
         return self._times.get(pod.uid) if _is_unready(pod) else None
 
-    def forget(self, pod: CachedPod) -> None:
-        self._times.pop(pod.uid, None)
+    def note_change(self, old: CachedPod, new: CachedPod | None) -> None:
+        """Follow a change of the ready pod ``old``."""
+        if new and new.uid == old.uid and _is_unready(new):
+            self._times[old.uid] = self._cluster.time.now()
+        else:
+            self._times.pop(old.uid, None)
 
     async def read(self, pod: CachedPod) -> None:
         """Read an unready pod once. After a failure, the next call tries again."""
@@ -37,8 +45,9 @@ class UnreadyTimes:
         with suppress(ClusterFailure, DecodeError):
             stored = decode(PodDetails, await self._cluster.get(PODS, pod.key))
             ready = condition_of(stored.status.conditions, READY)
-            changed = ready.last_transition_time if ready else None
-            self._times[pod.uid] = changed or stored.metadata.creation_timestamp
+            times = ready and ready.last_transition_time, stored.metadata.creation_timestamp
+            changed = max(filter(None, times), default=None)
+            self._times[pod.uid] = changed and min(changed, self._cluster.time.now())
 
 
 def _is_unready(pod: CachedPod) -> bool:

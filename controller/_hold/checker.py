@@ -211,6 +211,7 @@ class WaitChecker:
             waiting_pod(pod, policies),
             cap=self._settings.limit,
             has_probes=self._settings.probes,
+            trusted_since=self._cluster.time.last_correction,
             is_disrupted=self.has_disruption_started(key.namespace, pod.pod.uid),
             has_surge_ended=has_surge_ended(self.unfinished_eviction(key.namespace, pod.pod.uid)),
         )

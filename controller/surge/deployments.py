@@ -283,7 +283,8 @@ def _to_replica(pod: ReplicaPod, min_ready: timedelta, now: datetime) -> model.R
         uid=metadata.uid,
         name=metadata.name,
         created=metadata.creation_timestamp or now,
-        is_available=is_ready and now - since >= min_ready,
+        # As in Kubernetes' IsPodAvailable, the kubelet's clock matters only with minReadySeconds.
+        is_available=is_ready and (not min_ready or now - since >= min_ready),
         cost=metadata.annotations.get(DELETION_COST),
         trouble=None if is_ready else _unready_cause(pod),
     )

@@ -86,7 +86,9 @@ class WaitAddOn(AddOn):
             return None
         self._waiting.add(item)
         decision = await self._waits.attempt(Key(item.key.namespace, target.name), target.uid)
-        server_time = self._core.cluster.time.now().replace(microsecond=0)
+        time = self._core.cluster.time
+        decision = decision.shifted(timedelta(seconds=round(time.error.total_seconds())))
+        server_time = time.reported_now().replace(microsecond=0)
         now = max(stored.start_time, server_time)  # no status may predate its turn
         end = decision.until or decision.limit
         if end and end <= now and (decision.holds or now - end < CLOCK_ERROR):

@@ -11,6 +11,7 @@ from cluster.server_time import SETTLING, ServerTime
 
 START = datetime(2026, 7, 1, 12, tzinfo=UTC)
 SECOND = timedelta(seconds=1)
+LOCAL_ERROR = timedelta(hours=3)
 
 
 class Clocks:
@@ -39,14 +40,14 @@ class Clocks:
 
 @pytest.fixture
 def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
-    monkeypatch.setattr(clock, "now", lambda: START + timedelta(minutes=25))
+    monkeypatch.setattr(clock, "now", lambda: START + LOCAL_ERROR)
     return Clocks()
 
 
 def test_local_clock_is_used_until_a_date_header_arrives(clocks: Clocks) -> None:
     assert not clocks.time.is_known
     assert not clocks.time.is_settled
-    assert clocks.time.now() == START + timedelta(minutes=25)
+    assert clocks.time.now() == START + LOCAL_ERROR
     assert (
         clocks.time.record_date_header("", 0, 0)
         == clocks.time.record_date_header("yesterday", 0, 0)
@@ -89,7 +90,7 @@ def test_clock_is_untrusted_for_a_while_after_a_jump(clocks: Clocks, minutes: in
     clocks.go_on(100)
     clocks.server += timedelta(minutes=minutes)
     assert abs(clocks.ask() - timedelta(minutes=minutes)) <= SECOND
-    assert clocks.error() == pytest.approx(0, abs=1.0)
+    assert abs(clocks.time.reported_now() - clocks.server) <= SECOND
     assert clocks.time.is_known
     assert not clocks.time.is_settled
     clocks.go_on(SETTLING.total_seconds() - 1)
@@ -105,6 +106,32 @@ def test_few_seconds_of_skew_between_api_servers_are_not_a_jump(clocks: Clocks) 
         clocks.go_on(1)
         assert clocks.ask() == timedelta()
     assert clocks.time.is_settled
+
+
+@pytest.mark.parametrize("seconds", [35, -35, 900, -900, 86_400])
+@pytest.mark.parametrize("every", [1, 2, 50], ids=["for good", "one of two", "briefly"])
+def test_time_of_waits_ignores_a_wrong_date(clocks: Clocks, seconds: int, every: int) -> None:
+    clocks.ask()
+    for number in range(100):
+        error = seconds * SECOND if number % every == 0 else timedelta()
+        clocks.go_on(60)
+        clocks.server += error
+        clocks.ask()
+        clocks.server -= error
+        assert -1.0 <= clocks.error() <= 0
+        assert abs(clocks.time.error - error) <= SECOND
+    assert clocks.time.last_correction is None
+
+
+@pytest.mark.parametrize("minutes", [15, -15])
+def test_process_that_started_under_a_wrong_clock_follows_its_correction(
+    clocks: Clocks, minutes: int
+) -> None:
+    clocks.server = START + LOCAL_ERROR + timedelta(minutes=minutes)
+    clocks.ask()
+    clocks.server = START + LOCAL_ERROR
+    clocks.ask()
+    assert clocks.time.now() == clocks.time.last_correction == clocks.server
 
 
 # --- state from earlier processes ---------------------------------------------------------------
@@ -169,3 +196,17 @@ def test_observed_jump_is_not_replaced_by_an_older_recorded_one(clocks: Clocks) 
     now = _now(clocks)
     clocks.time.restore_last_clock_jump(now, now - timedelta(hours=1))
     assert not clocks.time.is_settled
+
+
+@pytest.mark.parametrize(
+    ("ahead", "recorded", "is_confirmed"),
+    [(900, 899, True), (-900, -899, True), (900, -900, False), (900, 60, False), (9, 9, False)],
+)
+def test_new_process_ignores_the_leaders_jump_if_the_local_clock_confirms_it(
+    clocks: Clocks, ahead: int, recorded: int, *, is_confirmed: bool
+) -> None:
+    clocks.server = START + LOCAL_ERROR + ahead * SECOND
+    clocks.ask()
+    clocks.time.restore_error(recorded * SECOND)
+    clocks.ask()
+    assert clocks.error() == pytest.approx(-ahead if is_confirmed else 0, abs=1)

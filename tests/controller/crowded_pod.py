@@ -81,7 +81,15 @@ class CrowdedCluster:
     """A held pod with the given requests and Evictions. Patches change nothing."""
 
     clock_ahead = timedelta()
-    time = SimpleNamespace(now=lambda: START, is_known=True, is_settled=True, jumps=0)
+    time = SimpleNamespace(
+        now=lambda: START,
+        reported_now=lambda: START,
+        error=timedelta(),
+        last_correction=None,
+        is_known=True,
+        is_settled=True,
+        jumps=0,
+    )
 
     def __init__(self, documents):
         self._objects = {PODS: [_POD], NODES: [_NODE], POLICIES: [_POLICY]}

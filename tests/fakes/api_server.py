@@ -293,7 +293,7 @@ class Link:
         is_lost = chance.random() < self._loss
         if is_lost and chance.random() < 0.5:
             raise Unreachable("the request was lost")
-        date = _date_header(int(world.seconds + world.jumped.total_seconds()))
+        date = _date_header(int(world.seconds + world.jumped.total_seconds() + self._error()))
         try:
             return work()
         finally:
@@ -301,6 +301,10 @@ class Link:
             if is_lost or world.seconds < self.cut_until:
                 raise Unreachable("the answer was lost")
             self.time.record_date_header(date, asked, world.seconds)
+
+    def _error(self) -> float:
+        """Return the seconds by which the next Date header is ahead."""
+        return 0
 
     async def _hang_while_cut(self, asked: float) -> None:
         left = self.cut_until - self._world.seconds

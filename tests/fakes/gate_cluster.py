@@ -51,12 +51,15 @@ class Time:
     """The API server's time, which only the test advances."""
 
     is_known = True
+    last_correction = None
 
     def __init__(self) -> None:
         self.moment = NOW
 
     def now(self) -> datetime:
         return self.moment
+
+    reported_now = now
 
 
 class World:

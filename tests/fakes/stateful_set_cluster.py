@@ -60,6 +60,7 @@ class StatefulWorld(World):
         self.recorded = []
         """The Events."""
         self.lag = None
+        self.wrong_date = None
         for resource in _OTHERS:
             self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
 
@@ -193,6 +194,13 @@ class GateLink(Link):
     def __init__(self, world, loss):
         super().__init__(world, loss)
         self.deaf_until |= dict.fromkeys(_OTHERS, 0.0)
+        self._responses = 0
+
+    def _error(self):
+        """Only the gate gets a wrong date: the API server would reject the controller's times."""
+        self._responses += 1
+        wrong = self._world.wrong_date if self.process == GATE else None
+        return wrong.error(self._world.seconds, self._responses) if wrong else 0
 
     async def encoded_pages(self, resource, _namespace="", selector="", *, fields="", **_):
         node = fields.partition("spec.nodeName=")[2]

@@ -44,7 +44,9 @@ class World:
         self.stored: dict[tuple[Resource, Key], Document] = {}
         self.version = 0
         self.now = datetime(2026, 7, 1, 12, tzinfo=UTC)
-        self.time = SimpleNamespace(now=lambda: self.now)
+        self.time = SimpleNamespace(
+            now=lambda: self.now, reported_now=lambda: self.now, error=timedelta()
+        )
         self.is_ready = True
         """Whether new pods become ready."""
         self.crash_at: tuple[int, bool] | None = None

@@ -12,6 +12,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from cluster.server_time import ServerTime
 from controller._availability import add_on as availability_add_on
 from controller._availability import plan as availability_plan
 from controller._availability import ties, workload_pass
@@ -26,6 +27,8 @@ from rules._drain.hold import clock as product_clock
 from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait
 from rules._drain.hold.node import NodeState
+from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.lagging_watch import CONTROLLER, Lag
 from tests.gate.model import (
     availability_consent,
     availability_costs,
@@ -94,6 +97,17 @@ def test_new_leader_does_not_hold_a_tied_pod_again_that_only_its_pdb_delays():
     assert not result.violations, result.report()
 
 
+@pytest.mark.parametrize("watch", ["evictionholds", "evictionrequests"])
+def test_slow_drain_surges_a_pod_whose_first_call_the_controller_saw_late(watch):
+    web = availability_schedules.WorkloadSpec("web", "Deployment", ("node-0",), at_most=240)
+    drain = availability_schedules.DrainSpec("node-0")
+    lag = Lag(CONTROLLER, watch, BEGIN - 5, BEGIN + 100)
+    scene = availability_schedules.Scene((web,), (drain,), period=300, lag=lag)
+    result = availability_model.run(1, scene)
+    assert not result.violations, result.report()
+    assert not result.cluster.workloads["web"].outages, result.report()
+
+
 def test_replacement_that_becomes_ready_at_the_time_limit_is_kept():
     result = availability_model.run(18, theme="rollouts")
     assert not result.violations, result.report()
@@ -145,6 +159,16 @@ def test_model_check_fails_if_surge_replaces_every_pod_that_a_caller_tries(monke
 def test_model_check_fails_if_the_wait_for_another_surge_counts_toward_the_limit(monkeypatch):
     monkeypatch.setattr(SurgeLimiter, "reset_clocks", AsyncMock())
     assert availability_model_reports(availability_consent.NEEDLESS_OUTAGE, "balancer")
+
+
+def test_model_check_fails_if_the_wait_for_the_next_call_counts_toward_the_limit(monkeypatch):
+    monkeypatch.setattr(product_availability, "_without_wait_for_call", lambda hold, *_: hold)
+    assert availability_model_reports(availability_consent.NEEDLESS_OUTAGE, "late")
+
+
+def test_model_check_fails_if_waits_follow_a_wrong_date(monkeypatch):
+    monkeypatch.setattr(ServerTime, "now", ServerTime.reported_now)
+    assert any("released early" in str(clock_model.violations(seed)) for seed in CLOCK_SEEDS)
 
 
 def test_model_check_fails_if_a_taint_does_not_count_as_a_cordon(monkeypatch):

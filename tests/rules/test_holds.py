@@ -346,6 +346,23 @@ def test_not_ready_timer_continues_when_the_condition_changes_to_unknown(
     assert limit(hold, unknown, silent_minutes + 5) == (None if is_released else 240)
 
 
+def test_not_ready_timer_does_not_wait_for_a_timestamp_in_the_future():
+    seen = inputs("busy", node=node(status="False", lastTransitionTime=600))
+    hold = call(NEW, seen)
+    assert (limit(hold, seen, 4.9), limit(hold, seen, 5)) == (240, None)
+
+
+def test_no_time_before_a_correction_of_the_clock_counts_toward_a_limit():
+    hold, seen = call(NEW, inputs("busy")), inputs("busy", trusted_since=at(100))
+    assert limit(hold, seen, 101) == 340
+    assert limit(call(hold, seen, 101), inputs("busy"), 102) == 340
+
+
+def test_end_of_a_hold_can_be_shown_by_a_clock_that_is_ahead():
+    decision = decide_hold(NEW, inputs("busy"), START).shifted(15 * MINUTE)
+    assert (decision.until, decision.is_limit) == (at(255), True)
+
+
 def test_manual_release_or_a_started_responder_ends_the_hold_and_the_message_says_why():
     assert RELEASE_ANNOTATION in decide_hold(overridden(NEW), inputs("job"), START).message
     disrupted = decide_hold(NEW, inputs("job", "probe", is_disrupted=True), START)

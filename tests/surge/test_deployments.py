@@ -47,6 +47,12 @@ def test_pod_is_available_after_min_ready_seconds(seconds: int, *, is_available:
     assert found.pods[0] == ("1", "web-1", CREATED, is_available, "7", None)
 
 
+@pytest.mark.parametrize("time", ["2031-01-01T00:00:00Z", "9999-12-31T23:59:59-01:00"])
+def test_kubelet_clock_does_not_matter_without_min_ready_seconds(time: str) -> None:
+    pods = [pod(READY | {"lastTransitionTime": time})]
+    assert summarize_deployment(deployment(), pods, None, NOW).pods[0].is_available
+
+
 @pytest.mark.parametrize(
     ("found", "reason", "words"),
     [

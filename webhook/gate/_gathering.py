@@ -360,6 +360,7 @@ class Gatherer:
             waiting_pod(target, policies),
             cap=settings.wait_limit,
             has_probes=settings.wait_probes,
+            trusted_since=self._cluster.time.last_correction,
             is_disrupted=may_be_out_of_service(findings.found, progress),
             has_surge_ended=has_surge_ended(progress.eviction),
         )

@@ -10,7 +10,7 @@ from typing import Final
 import structlog
 
 from cluster._lease_memory import LeaseMemory
-from cluster._lease_times import renew_time
+from cluster._lease_times import clock_error, renew_time
 from cluster._permissions import is_permission_missing
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
@@ -52,6 +52,8 @@ class PauseReader:
             self._missing_since = inf
             # An earlier installation may have left its Lease, which is no longer renewed.
             lease = self._memory.observe(max(leases, key=renew_time))
+            if error := clock_error(lease):
+                self._cluster.time.restore_error(error)
         elif self._memory.latest is None:
             return None
         else:

@@ -112,6 +112,22 @@ def without_clocks(hold: EvictionHold, is_reset: Callable[[PolicyClock], bool]) 
     return hold.with_status(clocks=clocks)
 
 
+def without_time_before(clocks: Clocks, time: datetime | None) -> Clocks:
+    """Return the clocks as if none had started before ``time``."""
+    if time is None:
+        return clocks
+
+    def trusted(start: datetime | None) -> datetime | None:
+        return start and max(start, time)
+
+    return replace(
+        clocks,
+        start_time=trusted(clocks.start_time),
+        attempt_time=trusted(clocks.attempt_time),
+        policies=tuple(replace(c, start_time=trusted(c.start_time)) for c in clocks.policies),
+    )
+
+
 def without_history(hold: EvictionHold) -> EvictionHold:
     """Forget the clocks, the override and the drain. Only the phase and the calls stay."""
     old = hold.status

@@ -16,6 +16,7 @@ from rules._drain.hold.clock import (
     reset_clocks,
     start_clocks,
     without_clocks,
+    without_time_before,
 )
 from rules._drain.hold.conditions import unmet_conditions
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT, WaitDecision, decide_wait
@@ -117,6 +118,8 @@ class HoldInputs(NamedTuple):
     """Why the record's "left to the PDB" does not hold. See :func:`rests_on_pdb`."""
     tolerations: tuple[Toleration, ...] = TOLERATE_ALL
     """The pod's, if they decide whether its node is being drained. Only the controller has them."""
+    trusted_since: datetime | None = None
+    """When this process last had to correct its time. No earlier time counts toward a limit."""
 
 
 def rests_on_pdb(hold: EvictionHold, inputs: HoldInputs) -> bool:
@@ -132,11 +135,12 @@ def decide_hold(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDe
     now = now.replace(microsecond=0)
     hold = reset_clocks(hold, now)
     pod = _with_answers(inputs.pod, hold.status, inputs, now)
-    decision = decide_wait(pod, hold.status.clocks, inputs.cap, now)
+    clocks = without_time_before(hold.status.clocks, inputs.trusted_since)
+    decision = decide_wait(pod, clocks, inputs.cap, now)
     cause = _release_cause(hold, inputs.node, now)
     if decision.awaits_workload and hold.status.workload.is_surged and not cause:
         # Surge is a responder, which can start only when no policy holds the pod.
-        others = decide_wait(pod._replace(turn_problem=""), hold.status.clocks, inputs.cap, now)
+        others = decide_wait(pod._replace(turn_problem=""), clocks, inputs.cap, now)
         message = others.message if others.reason else "keepAvailable asks surge for a replacement"
         return others._replace(
             message=message,
@@ -188,11 +192,14 @@ def _release_cause(hold: EvictionHold, node: NodeState, now: datetime) -> str:
 
 
 def _not_ready_since(status: HoldStatus, node: NodeState, now: datetime) -> datetime | None:
-    """A node's own timestamp starts again when its ``Ready`` goes from False to Unknown."""
+    """A node's own timestamp starts again when its ``Ready`` goes from False to Unknown.
+
+    One in the future comes from a wrong clock, so the time counts from when Usher first saw it.
+    """
     is_followed = is_recent(WAIT_RETRY_WINDOW, status.last_call_time, now)
     if node.not_ready_since and status.node_not_ready_time and is_followed:
         return min(node.not_ready_since, status.node_not_ready_time)
-    return node.not_ready_since
+    return node.not_ready_since and min(node.not_ready_since, now)
 
 
 class Source(Enum):

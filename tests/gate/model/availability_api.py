@@ -1,6 +1,8 @@
 """Shows the availability model's cluster to Usher as API objects, and applies surge's writes."""
 
 import asyncio
+from datetime import timedelta
+from functools import partial
 
 from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, Rejected
@@ -9,7 +11,7 @@ from rules._text.times import format_time
 from tests.builders import served_objects
 from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
-from tests.fakes.hold_cluster import HoldWorld, NodeLink, instant
+from tests.fakes.hold_cluster import BEGIN, HoldWorld, NodeLink, instant
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS
 from tests.gate.model.availability_schedules import NEVER, Ban
 
@@ -28,6 +30,11 @@ class ClusterApi(HoldWorld):
         super().__init__(chance)
         self.cluster, self.read_seconds = cluster, cluster.scene.read_seconds
         self.lag = cluster.scene.lag
+        self._kubelets_ahead = 0
+        if clocks := cluster.scene.clocks:
+            self.wrong_date, self._kubelets_ahead = clocks.date, clocks.kubelets
+            jump = partial(setattr, self, "jumped", timedelta(seconds=clocks.api_server))
+            asyncio.get_running_loop().call_at(BEGIN - 5, jump)
         self._pods, self._annotations, self._published = {}, {}, {}
         for name in (CONFIG_MAPS.name, DEPLOYMENTS.name, REPLICA_SETS.name):
             self._known[name], self._events[name], self.store.stored[name] = {}, [], {}
@@ -92,7 +99,7 @@ class ClusterApi(HoldWorld):
             if self.seconds >= pod.gone:
                 del store.pods[pod.name]
                 return
-            document = store.pods[pod.name] = _pod_document(pod, self.seconds)
+            document = store.pods[pod.name] = _pod_document(pod, self.seconds, self._kubelets_ahead)
             document["metadata"] |= {"uid": uid, "annotations": self._annotations_of(uid)}
 
     def _annotations_of(self, uid):
@@ -249,10 +256,10 @@ def _owned_by(kind, name):
     return {"ownerReferences": [owner]}
 
 
-def _pod_document(pod, now):
+def _pod_document(pod, now, kubelet_ahead):
     spec = pod.spec
     responders = [(FAILOVER, 9000)] if spec.has_responder else []
-    document = served_objects.pod(pod.name, 0, responders, **_pod_status(pod))
+    document = served_objects.pod(pod.name, 0, responders, **_pod_status(pod, kubelet_ahead))
     document["spec"]["nodeName"] = pod.node.name if pod.node else ""
     document["spec"]["restartPolicy"] = "Always" if spec.is_service else "Never"
     if pod.is_tied:
@@ -274,7 +281,7 @@ def _pod_document(pod, now):
     return document
 
 
-def _pod_status(pod):
+def _pod_status(pod, kubelet_ahead):
     if not pod.node:
         condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
         return {"phase": "Pending", "conditions": [condition]}
@@ -284,10 +291,11 @@ def _pod_status(pod):
     condition = {
         "type": "Ready",
         "status": str(pod.ready.is_open),
-        "lastTransitionTime": _timestamp(since),
+        "lastTransitionTime": _timestamp(since + kubelet_ahead),
     }
     phase = "Running" if pod.started < NEVER else "Pending"
-    return {"phase": phase, "conditions": [condition], "startTime": _timestamp(pod.scheduled)}
+    start = _timestamp(pod.scheduled + kubelet_ahead)
+    return {"phase": phase, "conditions": [condition], "startTime": start}
 
 
 def _deployment_parts(workload):

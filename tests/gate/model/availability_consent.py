@@ -16,29 +16,20 @@ class ConsentJudge(Judge):
         self._cluster, self._plain, self._end = cluster, plain, cluster.seconds
 
     def compare(self):
-        cluster = self._cluster
+        cluster, scene = self._cluster, self._cluster.scene
         for pod in _moved_pods(cluster):
             self.check(pod.spec.ban is not Ban.EVICTION, pod.deleted, f"{pod.name} {BANNED}")
-            if pod.spec.ban not in (None, Ban.SCALING):
+            if scene.clocks or pod.spec.ban not in (None, Ban.SCALING):
                 limit = pod.calls[0].began + pod.spec.at_most
                 self.check(pod.deleted < limit, limit, f"{pod.name} {STUCK}")
-        if cluster.scene.balancer:
+        if scene.balancer:
             # The caller cannot count the one pod that surge is replacing during its last cycle.
             moved, wanted = len(_moved_pods(cluster)), len(_moved_pods(self._plain))
             self.check(moved <= wanted + 1, self._end, f"{UNWANTED}: {moved} against {wanted}")
         for workload in cluster.workloads.values():
             spec = workload.spec
-            if _was_called_again_only_after_its_limit(workload.pods[0]):
-                continue
-            if cluster.scene.balancer or spec.ban not in (None, Ban.SCALING):
+            if scene.balancer or scene.clocks or spec.ban not in (None, Ban.SCALING):
                 self.check(not workload.outages, self._end, f"{spec.name} {NEEDLESS_OUTAGE}")
-
-
-def _was_called_again_only_after_its_limit(pod):
-    """If the controller misses the first call, only the second one can start a surge."""
-    if len(pod.calls) < 2 or "has not given the pod a turn" not in pod.calls[0].denial:
-        return False
-    return pod.calls[1].began - pod.calls[0].began >= pod.spec.at_most
 
 
 def _moved_pods(cluster):

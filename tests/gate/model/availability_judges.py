@@ -20,6 +20,7 @@ SURGE_HANDOVER = 15
 """How long surge may take to notice its limit and undo its changes."""
 _LAST_READ = 0.5
 """How long before an eviction the gate's last read may have been answered."""
+_NO_ANSWER = "has not given the pod a turn"
 
 EARLY = "was released early"
 SKIPPED_TURN = "skipped its turn after a pause in which its workload had room"
@@ -116,7 +117,14 @@ class PodJudge(Judge):
             start = max(start, min(BEGIN + pdb.deleted, time))  # no clock runs under a PDB
         if self.scene.balancer and self._is_surged:
             start = max((start, *self._ends_of_other_surges(time)))
+        if self._is_surged:
+            start = max(start, self._first_answered_call(time))
         return next((call.began for call in self.pod.calls if call.began >= start), start)
+
+    def _first_answered_call(self, time):
+        """If the controller answers late, the next call starts both the surge and its clock."""
+        calls = (call for call in self.pod.calls if call.began <= time)
+        return next((call.began for call in calls if _NO_ANSWER not in call.denial), 0)
 
     def _ends_of_other_surges(self, time):
         """On a node that is not being drained, no clock runs while a neighbor is replaced."""

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
+from tests.fakes.wrong_clock import WrongDate
 from tests.gate.model.callers import STYLES
 
 PER_CLUSTER = 12
@@ -155,6 +156,15 @@ class BalancerSpec(NamedTuple):
     per_cycle: float = math.inf
 
 
+class WrongClocks(NamedTuple):
+    """By how many seconds other machines' clocks are ahead."""
+
+    kubelets: float
+    api_server: float
+    """It jumps just before the first drain."""
+    date: WrongDate | None
+
+
 @dataclass(frozen=True)
 class Scene:
     workloads: tuple[WorkloadSpec, ...]
@@ -177,6 +187,7 @@ class Scene:
     """If set, it takes the place of the drain tool, with one cycle in each ``period``."""
     taints: bool = False
     """Whether the tools use a ``NoSchedule`` taint of their own instead of a cordon."""
+    clocks: WrongClocks | None = None
 
     def is_controller_late(self, time):
         return bool(self.lag) and self.lag.process == CONTROLLER and self.lag.is_active(time)
@@ -377,6 +388,25 @@ def _balanced(chance):
     )
 
 
+def _late_answers(chance):
+    """The controller answers a periodic caller late, whose next round may come after ``atMost``."""
+    lag = Lag(CONTROLLER, "evictionholds", BEGIN - 5, BEGIN + chance.pick(5, 20, 60))
+    return replace(_balanced(chance), period=chance.pick(45, 120, 300, 300), lag=lag)
+
+
+def _wrong_clocks(chance):
+    """Every replacement starts in time, whatever other machines' clocks say."""
+    kubelets, api_server = chance.pick(900, 900, -900, 10**9), chance.pick(0, 0, 900, -900)
+    date = None if api_server else WrongDate.draw(chance, BEGIN)
+    return Scene(
+        tuple(_healthy_deployments(chance, 2, 2, *[1] * (PER_CLUSTER - 4))),
+        (DrainSpec("node-0"),),
+        period=chance.pick(5, 10, 20),
+        order=chance.randrange(1000),
+        clocks=WrongClocks(kubelets, api_server, date),
+    )
+
+
 def _banned(chance):
     """Each admission rule applies to one single replica, and a pair may not be evicted.
 
@@ -398,6 +428,8 @@ SURGE_THEMES = {
     "rollouts": _bad_rollouts,
     "balancer": _balanced,
     "bans": _banned,
+    "late": _late_answers,
+    "clocks": _wrong_clocks,
 }
 
 

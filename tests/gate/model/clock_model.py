@@ -2,7 +2,7 @@
 
 A schedule is one pod with up to three policies, its conditions over time, and one tool that may
 give up and return after seconds or days. Several schedules share a cluster, with its pause, its
-restarts and its lost writes.
+restarts, its lost writes and its wrong dates.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ from rules._text.times import format_time
 from tests.builders import served_objects
 from tests.fakes.hold_cluster import BEGIN, DISABLED, HoldWorld, instant, seconds_of
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, LEASE
+from tests.fakes.wrong_clock import WrongDate
 from tests.gate.model.clock_judge import REQUEST_RETRY, ScheduleJudge
 from tests.gate.model.clock_rule import CAP, DAY
 from tests.gate.model.clock_schedules import (
@@ -38,6 +39,9 @@ class Model:
         self.world.changed = self._changed
         self.has_faults = chance.random() < 0.4
         self.long_gap = chance.choice([*LONG_GAPS, 0, 0, 0, 0])
+        # A process that starts under a wrong clock needs the real local clock to tell.
+        if not self.has_faults and self.long_gap < DAY:
+            self.world.wrong_date = WrongDate.draw(random.Random(f"date {seed}"), BEGIN)
         pause = BEGIN + chance.choice([8, 55, math.inf, math.inf, math.inf])
         self.pause = pause, pause + 170
         self.usher = Usher(
