@@ -45,8 +45,8 @@ class UnreadyTimes:
         with suppress(ClusterFailure, DecodeError):
             stored = decode(PodDetails, await self._cluster.get(PODS, pod.key))
             ready = condition_of(stored.status.conditions, READY)
-            times = ready and ready.last_transition_time, stored.metadata.creation_timestamp
-            changed = max(filter(None, times), default=None)
+            stamp = ready.last_transition_time if ready else None
+            changed = max(filter(None, (stamp, stored.metadata.creation_timestamp)), default=None)
             self._times[pod.uid] = changed and min(changed, self._cluster.time.now())
 
 
