@@ -3,10 +3,9 @@
 import pytest
 
 from rules._drain.disruption.tolerations import Toleration
-from rules._drain.hold.node import DELETED_NODE, TOLERATE_ALL, NodeState, node_state
+from rules._drain.hold.node import TOLERATE_ALL, node_state
 from rules._drain.node import Node
 from rules.decode import decode_model
-from tests.builders.reviews import NOW
 
 
 def state(**node):
@@ -59,11 +58,6 @@ def test_pressure_does_not_hide_a_drain():
     keys = "node.kubernetes.io/disk-pressure", "example.com/draining"
     taints = [{"key": key, "effect": "NoSchedule"} for key in keys]
     assert state(spec={"taints": taints}).is_drained_for(())
-
-
-def test_only_an_existing_drained_node_has_a_drain_time():
-    assert CORDONS["cordon"]._replace(cordon_time=NOW).drained_since(()) == NOW
-    assert [each.drained_since(()) for each in (state(), DELETED_NODE, NodeState())] == [None] * 3
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])

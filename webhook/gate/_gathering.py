@@ -252,10 +252,13 @@ class Gatherer:
         if earlier is None or target is None or not target.node:
             return earlier is not None
         node = await self._read_uncached_node(reads, target.node)
-        if (drained_since := node.drained_since(tolerations)) is None:
+        if not (node.exists and node.is_drained_for(tolerations)):
             return True
         # On a node that is being drained, only the drain that removed the predecessor skips it.
-        return target.node == earlier.node and drained_since - earlier.time <= CLOCK_ERROR
+        if node.is_cordoned:
+            return target.node == earlier.node and node.cordon_time - earlier.time <= CLOCK_ERROR
+        hold = self._cache.holds.get(call.namespace, earlier.uid)  # a taint does not show its age
+        return hold is None or hold.spec.node == target.node
 
     async def _assess(
         self,

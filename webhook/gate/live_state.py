@@ -10,7 +10,6 @@ from cluster.key import Key
 from cluster.lookups import LookupClient
 from cluster.resources import PODS
 from rules._drain.disruption.tolerations import SpecWithTolerations, Toleration
-from rules._drain.hold.node import TOLERATE_ALL
 from rules.api import ApiType
 from rules.decode import decode
 from rules.facts import PodToEvict, PodToEvictLookup
@@ -53,7 +52,8 @@ class UncachedReader:
 
         The time is Go's zero time if it is unknown.
         """
-        return (await self._nodes.require(node)).drained_since(TOLERATE_ALL)
+        state = await self._nodes.require(node)
+        return state.cordon_time if state.exists and state.is_cordoned else None
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""

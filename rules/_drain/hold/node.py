@@ -61,10 +61,6 @@ class NodeState(NamedTuple):
         """Whether the node is being drained, for a pod with these tolerations."""
         return self.is_cordoned or any(map(_is_drain_taint, self.repelling_taints(tolerations)))
 
-    def drained_since(self, tolerations: Collection[Toleration]) -> datetime | None:
-        """Return :attr:`cordon_time`, or None unless the node exists and is being drained."""
-        return self.cordon_time if self.exists and self.is_drained_for(tolerations) else None
-
     def repelling_taints(self, tolerations: Collection[Toleration]) -> list[Taint]:
         """Return the taints for which the scheduler would not put such a pod here."""
         return [taint for taint in self.taints if not _is_tolerated(taint, tolerations)]

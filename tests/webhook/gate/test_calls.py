@@ -575,14 +575,19 @@ def test_eviction_call_aimed_at_a_recreated_pod_with_the_same_name_is_held(
 
 
 @pytest.mark.parametrize(
-    ("taint", "code"),
-    [("example.com/draining", 429), ("dedicated", 404), ("node.kubernetes.io/pid-pressure", 404)],
+    ("node", "taint", "code"),
+    [
+        ("node-1", "example.com/draining", 429),
+        ("node-0", "example.com/draining", 404),
+        ("node-1", "dedicated", 404),
+        ("node-1", "node.kubernetes.io/pid-pressure", 404),
+    ],
 )
-def test_successor_on_another_node_is_held_only_if_a_taint_drains_it(world, site, taint, code):
-    spec = {"nodeName": "node-1", "tolerations": [{"key": "dedicated", "operator": "Exists"}]}
+def test_successor_is_held_only_if_a_taint_drains_another_node(world, site, node, taint, code):
+    spec = {"nodeName": node, "tolerations": [{"key": "dedicated", "operator": "Exists"}]}
     replace_pod(world, site, FAILOVER, spec=spec)
     taints = [{"key": taint, "effect": "NoSchedule"}]
-    world.put(NODES, {"metadata": {"name": "node-1"}, "spec": {"taints": taints}})
+    world.put(NODES, {"metadata": {"name": node}, "spec": {"taints": taints}})
     assert call(site).response["status"]["code"] == code
 
 
