@@ -556,6 +556,8 @@ def test_new_pod_gets_responders_right_after_its_namespace_is_labeled(meshed: Us
         meshed.patch(path, {"metadata": {"labels": selector["matchLabels"]}})
         return has_responder() or has_responder()
 
+    meshed.patch(path, {"metadata": {"labels": selector["matchLabels"]}})
+    eventually(has_responder, "the webhook, which may not watch policies, has read the new one")
     assert any(follows_the_label() for _ in range(5))
 
 
