@@ -70,6 +70,8 @@ _UNUSED: Final = {
     Permission(f"{RELEASE}-controller", "get", _LIFECYCLE, "evictions", ""),
 }
 """Permissions that no request of this scenario uses."""
+_FALLBACK: Final = Permission(RELEASE, "get", "", "namespaces", "")
+"""Used only while the watch lacks a namespace. tests/e2e/test_mutations.py has only this one."""
 _PROBE: Final = "usher-upstream-probe"
 """Deleted only after an upstream controller's answer; tests/upstream needs that permission."""
 _LIMITS: Final = (
@@ -140,6 +142,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
         if right.name != _PROBE
         and (right.resource not in _LIMITS or right.name == f"{RELEASE}-only-bundles")
     }
+    granted.remove(_FALLBACK)
     if topology == "separate":
         assert granted >= _UNUSED
         granted -= _UNUSED

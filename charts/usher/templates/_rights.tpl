@@ -42,7 +42,7 @@
 {{ include "usher.policyCacheRules" . }}
 {{- end }}
 {{- if include "usher.registersResponders" . }}
-# register-responders reads the labels of a new pod's namespace.
+# register-responders reads the labels of a namespace that the watch has not delivered.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [get]
