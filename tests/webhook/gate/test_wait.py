@@ -242,15 +242,17 @@ def waiting_eviction(active, created):
 
 @pytest.mark.parametrize(("active", "user"), [(FAILOVER, {"username": "jane"}), (EVICTOR, USHER)])
 def test_gate_counts_the_hold_time_limit_from_the_start_of_an_existing_eviction(
-    world, site, active, user
+    world, tmp_path, active, user
 ):
     put_runner(world, WAIT_RESPONDER)
     world.put(EVICTIONS, waiting_eviction(active, NOW - timedelta(hours=3)))
-    eventually(lambda: "13:00:00Z at most" in denial(call(site, userInfo=user)))
-    eventually(lambda: is_marked(world))
-    assert world.holds()[0]["status"].get("requested", False) is (user == USHER)
-    advance(world, hours=1)
-    assert is_admitted(site, userInfo=user)
+    # The gate starts afterwards, or a call could overtake the watch and start a new clock.
+    with gated(tmp_path, world, policy=POLICY, wait_probes=True) as site:
+        eventually(lambda: "13:00:00Z at most" in denial(call(site, userInfo=user)))
+        eventually(lambda: is_marked(world))
+        assert world.holds()[0]["status"].get("requested", False) is (user == USHER)
+        advance(world, hours=1)
+        assert is_admitted(site, userInfo=user)
 
 
 def test_evictor_is_held_when_the_pod_cannot_be_read(world, site):
