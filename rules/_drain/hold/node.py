@@ -103,6 +103,6 @@ def _is_tolerated(taint: Taint, tolerations: Collection[Toleration]) -> bool:
 
 
 def _is_drain_taint(taint: Taint) -> bool:
-    """Kubernetes taints a node under pressure, and nobody wants all pods off it for that."""
+    """A pressure taint comes from Kubernetes itself, and does not ask all pods to leave."""
     is_pressure = taint.key.startswith("node.kubernetes.io/") and taint.key.endswith("-pressure")
     return taint.effect == _NO_SCHEDULE and not is_pressure
