@@ -92,8 +92,8 @@ def _not_created(forecast: Forecast) -> Iterator[Occurrence]:
 def _pending_for_good(forecast: Forecast) -> Iterator[Occurrence]:
     """Pods fit only the nodes that you are removing, so their replacements stay Pending.
 
-    Remedy: Add a node with the zone or label that the report names. If a pod is tied to its node,
-    move it and its data yourself, or keep the node.
+    Remedy: Add a node with the zone or label that the report names. If a pod can run only on its
+    own node, move it and its data yourself, or keep the node.
     See docs/forecast.md#pods-that-fit-no-other-node.
     """
     if not forecast.selection:
