@@ -1,14 +1,36 @@
-"""The README shows a real denial, and a valid policy."""
+"""The README shows a real denial and a valid policy, and links the code of its rules."""
 
+import inspect
+import re
 import shlex
+from pathlib import Path
 
+import pytest
 import yaml
 from click.testing import CliRunner
 
 from cli.main import usher
+from rules import FAMILIES
+from rules._lifecycle.reports import pair_responder_reports, responder_lists_match
+from rules._lifecycle.states import allowed_responder_states
 from tests.examples.shell import ROOT, blocks
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
+# The functions that decide for a family's rules, where those only word the denial.
+DECIDING_FUNCTIONS = {
+    "list-lengths": [responder_lists_match],
+    "single-active": [allowed_responder_states],
+    "responder-only-status": [pair_responder_reports],
+}
+
+
+@pytest.mark.parametrize("family", FAMILIES)
+def test_readme_links_each_familys_rules_and_the_code_that_decides_them(family):
+    (row,) = re.findall(rf"^\| `{family}` \|.*", README, re.MULTILINE)
+    linked = {(ROOT / path).resolve() for path in re.findall(r"\]\((.*?)\)", row)}
+    rules = [ROOT / "rules" / file for file in FAMILIES[family].values()]
+    deciding = [Path(inspect.getfile(each)) for each in DECIDING_FUNCTIONS.get(family, [])]
+    assert linked == {path.resolve() for path in [*rules, *deciding]}
 
 
 def test_denial_shown_in_the_readme_matches_the_commands_output(monkeypatch):
