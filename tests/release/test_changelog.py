@@ -1,6 +1,7 @@
 """Each release starts with its upgrade steps, and the current one lists its changed exit codes."""
 
 import re
+from datetime import date
 from itertools import pairwise
 
 import yaml
@@ -20,6 +21,13 @@ def test_each_release_starts_with_numbered_steps_to_upgrade_from_the_one_before(
     for version, previous in pairwise(versions):
         text, _ = notes(CHANGELOG, version)
         assert text.startswith(f"### Upgrade from {previous.removesuffix('.0')}\n\n1. "), version
+
+
+def test_each_earlier_release_has_a_date_and_the_newest_comes_first():
+    _, *earlier = re.findall(r"^## \[[\d.]+\](.*)", CHANGELOG, re.MULTILINE)
+    dates = [date.fromisoformat(each.removeprefix(" - ")) for each in earlier]
+    assert dates
+    assert dates == sorted(dates, reverse=True)
 
 
 def test_changelog_names_each_upgrade_note_that_changes_an_exit_code():
