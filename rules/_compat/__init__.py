@@ -150,6 +150,7 @@ ALIASES |= {
     "rules._disruption": "rules._drain.disruption",
     "rules._warnings": "rules._drain.warnings",
     "rules._warnings.installation": "rules._rule_parts.installation",
+    "rules.policy._installation": "rules._rule_parts.installation",
     "rules._policy_until": "rules._model_parts.policy_until",
     "rules._drain.hold.conditions:ObservedPod": "rules._drain.hold.pod_view:ObservedPod",
     "rules._drain.hold.conditions:WaitingPod": "controller.wait._legacy:WaitingPod",

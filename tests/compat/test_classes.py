@@ -13,6 +13,7 @@ import pytest
 from certs import injection, store
 from tests.compat import RELEASED, RELEASES, every_release
 from tests.compat.classes import problems
+from tests.compat.recorder import policy_pickle
 
 LINES = {
     line
@@ -36,6 +37,12 @@ def test_pickles_of_released_classes_find_the_same_class(release):
         name, pickled = line.split()
         reference = pickle.GLOBAL + pickled.replace(":", "\n").encode() + b"\n" + pickle.STOP
         assert pickle.loads(reference) is resolve_name(name), line
+
+
+@every_release
+def test_policy_that_a_release_pickled_keeps_its_values_and_gets_defaults_for_new_fields(release):
+    pickled = (RELEASED / release / "policy.pickle").read_bytes()
+    assert pickle.loads(pickled) == policy_pickle.policy()
 
 
 def test_a_new_tuple_field_is_noticed(monkeypatch):

@@ -52,6 +52,7 @@ def _record_interfaces(release, source, folder):
         "indirect.txt": ["tests.compat.indirect", release],
         "classes.txt": ["tests.compat.classes"],
         "pickles.txt": ["tests.compat.pickles"],
+        "policy.pickle": ["tests.compat.recorder.policy_pickle"],
         "flags.txt": ["tests.compat.interfaces", "flags"],
         "metrics.txt": ["tests.compat.interfaces", "metrics"],
     }
