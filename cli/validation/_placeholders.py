@@ -209,9 +209,15 @@ def _is_in_placeholder(placeholder: Placeholder, manifest: Manifest, finding: Fi
         return True
     if finding.type == ErrorType.REQUIRED:
         return _has_placeholder_key(placeholder, manifest, finding.field)
+    return _quotes_placeholder(placeholder, manifest, finding.message)
+
+
+def _quotes_placeholder(placeholder: Placeholder, manifest: Manifest, message: str) -> bool:
+    quoted = placeholder.pattern.findall(message.replace("\\", ""))
+    if not quoted:
+        return False
     # The rules' own words can have brackets too, so the document must have what they quote.
     written = json.dumps(manifest.value, ensure_ascii=False).replace("\\", "")
-    quoted = placeholder.pattern.findall(finding.message.replace("\\", ""))
     return any(each in written for each in quoted)
 
 
@@ -245,13 +251,16 @@ def _with_value(manifest: Manifest, steps: tuple[Step, ...], new: str | None) ->
 def string_at(value: Any, field: str) -> tuple[tuple[Step, ...], str]:
     """Return the steps to the string that a field path names, and that string or ""."""
     wanted = field.replace("[", ".").replace("]", "")
-    for steps, text in _strings(value, ()):
+    for steps, text in _strings(value, (), wanted):
         if steps and ".".join(map(str, steps)) == wanted:
             return steps, text
     return (), ""
 
 
-def _strings(value: Any, steps: tuple[Step, ...]) -> Iterator[tuple[tuple[Step, ...], str]]:
+def _strings(
+    value: Any, steps: tuple[Step, ...], field: str | None = None
+) -> Iterator[tuple[tuple[Step, ...], str]]:
+    """Yield each string with the steps to it. Skip the steps that do not occur in ``field``."""
     match value:
         case str():
             yield steps, value
@@ -261,4 +270,5 @@ def _strings(value: Any, steps: tuple[Step, ...]) -> Iterator[tuple[tuple[Step, 
             yield steps, f"<{str(*value)}>"
         case dict() | list():
             for step, item in value.items() if isinstance(value, dict) else enumerate(value):
-                yield from _strings(item, (*steps, step))
+                if field is None or str(step) in field:
+                    yield from _strings(item, (*steps, step), field)

@@ -51,15 +51,38 @@ def read_values(text: str, lines_before: int = 0, *, nulls: bool = False) -> Ite
             event = next_event()
         end: Any = event.end_mark
         source = text[start.index - start.column : end.index]  # with its first line's indentation
-        reparse = partial(read_with_positions, source, start.line + lines_before, nulls=nulls)
+        lines_before_source = start.line + lines_before
         if line is None:
-            yield from reparse()
+            yield from read_with_positions(source, lines_before_source, nulls=nulls)
         elif value is not None:
-            yield YamlDocument(value, line + lines_before, partial(_compute_positions, reparse))
+            positions = partial(_compute_positions, source, lines_before_source)
+            yield YamlDocument(value, line + lines_before, positions)
 
 
-def _compute_positions(reparse: Callable[[], Iterator[YamlDocument]]) -> SourcePosition:
-    return next(reparse()).places()
+def _compute_positions(source: str, lines_before: int) -> SourcePosition:
+    """Parse a document again for its positions. The first parse has checked that it is ordinary."""
+    next_event: Callable[[], Any] = yaml.CSafeLoader(source).get_event
+    next_event()  # The stream starts.
+    next_event()  # The document starts.
+    return _read_position(next_event(), next_event, lines_before + 1)
+
+
+def _read_position(event: Any, next_event: Callable[[], Any], first_line: int) -> SourcePosition:
+    """Return the positions of the value that starts with ``event``, and of its contents."""
+    position = SourcePosition(first_line + event.start_mark.line, event.start_mark.column + 1)
+    if type(event) is MappingStartEvent:
+        position.members = {}
+        while type(key := next_event()) is not MappingEndEvent:
+            field = _read_position(next_event(), next_event, first_line)
+            field.line, field.column = first_line + key.start_mark.line, key.start_mark.column + 1
+            position.members[key.value] = field
+    elif type(event) is SequenceStartEvent:
+        position.members = []
+        while type(item := next_event()) is not SequenceEndEvent:
+            position.members.append(_read_position(item, next_event, first_line))
+    elif event.style == "|":
+        position.text, position.text_line = event.value, position.line + 1
+    return position
 
 
 def _read_document(  # noqa: C901, PLR0912 - one loop: a call takes as long as an event

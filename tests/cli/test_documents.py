@@ -87,6 +87,45 @@ def test_fast_reader_and_position_tracking_reader_agree(parts: list[str]) -> Non
     assert _all_values(read_values, text) == _all_values(read_with_positions, text)
 
 
+_EVERY_LAYOUT = """\
+# a comment
+block:
+  nothing:
+  "quoted": 1
+  ? explicit
+  : key
+  literal: |
+    [1]
+  on-next-line:
+    |-
+    [2]
+  folded: >
+    text
+items:
+- - nested
+-   late: é
+- |
+  text
+-
+- {é: [1, {}], b: [], pair: [c: d]}
+---
+  - indented
+--- |
+ alone
+"""
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_fast_reader_finds_the_same_positions_without_the_full_parser(
+    newline: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = _EVERY_LAYOUT.replace("\n", newline)
+    expected = _all_values(read_with_positions, text)
+    monkeypatch.delattr("cluster.files.plain_yaml.read_with_positions")
+    assert [value for value, *_ in expected][1:] == [["indented"], "alone\n"]
+    assert _all_values(read_values, text) == expected
+
+
 def test_file_is_split_into_documents() -> None:
     assert _values("a: 1\n---\nb: 2\n") == [{"a": 1}, {"b": 2}]
 
