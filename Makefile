@@ -25,7 +25,7 @@ endif
 .PHONY: slow-tests test-models test-sweep test-tenant-sweep hold-models test-lowest
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
-	bench-check bench-crowded-pod bench-footprint bench-outage \
+	bench-kyverno bench-check bench-crowded-pod bench-footprint bench-outage \
 	controlplane rule docs chart kustomize \
 	site image krew sbom release lock clean
 
@@ -234,7 +234,7 @@ soak: setup ## Random schedules of failures and holds, and GitOps repositories (
 	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SOAK_TIMEOUT) $(SWEEP)
 	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) tests/cli/gitops/test_generated_repositories.py
 
-bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-check bench-crowded-pod ## Run all benchmarks
+bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-kyverno bench-check bench-crowded-pod ## Run all benchmarks
 
 bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
@@ -268,6 +268,9 @@ bench-nodes: setup ## The planning of node health for large clusters (NODES=…,
 
 bench-cli: setup ## The run time of CLI commands
 	$(BIN)/python -m tools.bench.cli
+
+bench-kyverno: setup ## usher validate compared with kyverno apply
+	$(BIN)/python -m tools.bench.kyverno
 
 bench-check: setup ## The time and API calls of usher check for ten times the pods
 	$(BIN)/python -m tests.bench.check

@@ -94,6 +94,14 @@ _SERVER_1_34 = Package(
     sha256="631a0431adb3dde7c9599b4dc0f8b8b2c53d2c7bb3b1dc558f66adef0024c907",
     megabytes=62,
 )
+KYVERNO = Package(
+    name="kyverno-cli",
+    version="1.17.1",
+    build="hfc2019e_0.conda",
+    sha256="0d7c964c4e00883296a14f30045359565ffc4790445664bd0b819a3c3794c798",
+    megabytes=37,
+)
+"""Only a benchmark runs it, so it is not among the binaries that the tests download."""
 
 PREBUILT: Mapping[str, tuple[Package, str]] = {
     "etcd-1.30": (_ETCD, "etcd"),

@@ -1,0 +1,1 @@
+"""``usher validate`` compared with ``kyverno apply``: ``make bench-kyverno``."""
