@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 from cli.exits import InputError
 from cli.manifests.objects import Manifest, read_manifest_file
@@ -13,16 +13,17 @@ from cluster.files.documents import Document, UnreadableDocument
 from cluster.files.positions import SourcePosition
 from rules.decode import load
 
+Sourced: TypeAlias = tuple[Source | None, Manifest]
+"""A manifest and its file, or None if it is inline."""
+
 
 def load_manifests(given: Any, folder: Path, *, nulls: bool) -> Iterator[Manifest]:
     """Yield a test case's manifests, which are given either inline or as a file path."""
     return (manifest for _, manifest in load_with_sources(given, folder, nulls=nulls))
 
 
-def load_with_sources(
-    given: Any, folder: Path, *, nulls: bool
-) -> Iterator[tuple[Source | None, Manifest]]:
-    """Also yield each manifest's file, or None if it is inline. Raises InputError."""
+def load_with_sources(given: Any, folder: Path, *, nulls: bool) -> Iterator[Sourced]:
+    """Also yield each manifest's file. Raises InputError."""
     if not isinstance(given, str):
         value = given if nulls else load(json.dumps(given).encode())
         yield None, Manifest(Document(1, value, lambda: SourcePosition(1, 1)), value, ())

@@ -1,15 +1,23 @@
 """Apply a test case's policies to its pods, and compare the result with what the case expects."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from cli.cases._policy_files import PolicyFiles
+from cli.cases._clusters import beside_inline_object, may_meet, possible_clusters
+from cli.cases._deployments import Deployed, Deployments
+from cli.cases._manifests import Sourced
+from cli.cases._policy_files import Definition, PolicyFiles
 from cli.cases._responders import ExpectedResponder
 from cli.cases.schema import Case
-from cli.manifests.objects import Manifest
 from cli.suggestions import did_you_mean
 from cli.validation._policies.labels import Labels, namespace_labels
-from cli.validation._policies.matching import GivenPolicy, Match, find_namespaces, new_pod
+from cli.validation._policies.matching import (
+    GivenPolicy,
+    Match,
+    PolicySet,
+    find_namespaces,
+    new_pod,
+)
 from cli.validation._policies.workloads import Workload, find_workloads
 from cli.validation.admission import ValidationSettings, violation_finding
 from cli.validation.findings import Finding
@@ -37,36 +45,93 @@ class _Outcome(NamedTuple):
     findings: Sequence[Finding]
 
 
+class Surroundings(NamedTuple):
+    """What a case says about the cluster."""
+
+    files: PolicyFiles
+    namespace_labels: Mapping[str, str] | None
+    is_namespace_given: bool
+
+
 def apply_policies(
     case: Case,
-    manifests: Sequence[Manifest],
-    given: PolicyFiles,
-    given_labels: Mapping[str, str] | None,
+    objects: Sequence[Sourced],
+    surroundings: Surroundings,
+    deployments: Deployments,
     settings: ValidationSettings,
 ) -> PolicyEffects:
-    """Check each pod and pod template in ``manifests``."""
+    """Check each pod and pod template in ``objects``, in each way in which it is deployed."""
+    files = surroundings.files
     has_expectations = case.selected_by is not None or case.responders is not None
-    if not (has_expectations or given.policies.policies):
+    if not (has_expectations or files.definitions or files.unbuilt):
         return PolicyEffects()
-    workloads = [found for each in manifests for found in find_workloads(each, settings.namespace)]
-    if has_expectations and not workloads:
-        return PolicyEffects(["selectedBy and responders need a pod or a workload in object"])
-    namespaces = given.namespaces | find_namespaces(manifests)
-    faults = list(_naming_faults(case.selected_by or (), given.policies.policies))
+    with_pods = [(source, each) for source, each in objects if any(find_workloads(each, ""))]
+    workloads = [
+        (found, each)
+        for each in deployments.of(with_pods)
+        for found in find_workloads(each.manifest, settings.namespace)
+    ]
+    if not workloads:
+        faults = ["selectedBy and responders need a pod or a workload in object"]
+        return PolicyEffects(faults if has_expectations else ())
+    namespaces = deployments.of(each for each in objects if find_namespaces([each[1]]))
+    declared = (files.namespaces, list(namespaces))
+    faults = (
+        [] if files.unbuilt else list(_naming_faults(case.selected_by or (), files.definitions))
+    )
     findings: list[Finding] = []
-    for workload in workloads:
-        name = workload.namespace
-        declared = namespaces.get(name, []) if given_labels is None else [given_labels]
-        labels = namespace_labels(name, declared)
-        matches = list(given.policies.matches(workload, labels))
-        outcome = _admit(workload, [each for each in matches if not each.unknown], labels, settings)
-        findings += outcome.findings
-        unmet = [_cannot_tell(each) for each in matches if each.unknown]
-        if not unmet or _is_same_for(case, outcome, _admit(workload, matches, labels, settings)):
-            unmet = list(_selection_faults(case.selected_by, matches))
-            unmet += _responder_faults(case.responders, outcome, name)
-        faults += (f"{workload.manifest.name}: {each}" for each in unmet)
-    return PolicyEffects(list(map(printable, faults)), findings, has_workloads=bool(workloads))
+    for workload, deployed in workloads:
+        needed = [deployed, *(each for each in files.unbuilt if may_meet(deployed, each))]
+        if unbuilt := [each for each in needed if each.failure]:
+            faults += (f"{each.manifest.name}: {each.failure}" for each in unbuilt)
+            continue
+        labels = _labels_of_namespace(workload.namespace, deployed, declared, surroundings)
+        build = f" (in the build of {deployed.build})" if deployed.build else ""
+        for policies in possible_clusters(deployed, files.definitions):
+            placed = policies
+            if not surroundings.is_namespace_given:
+                placed = [beside_inline_object(p, deployed, workload.namespace) for p in policies]
+            effects = _apply_to_workload(case, workload, placed, labels, settings)
+            findings += (each for each in effects.findings if each not in findings)
+            faults += (f"{workload.manifest.name}: {each}{build}" for each in effects.faults)
+    return PolicyEffects(list(map(printable, dict.fromkeys(faults))), findings, has_workloads=True)
+
+
+def _labels_of_namespace(
+    name: str,
+    workload: Deployed,
+    declared: Sequence[Sequence[Deployed]],
+    surroundings: Surroundings,
+) -> Labels:
+    """Of the lists of Namespaces in ``declared``, the last that has this one counts."""
+    if surroundings.namespace_labels is not None:
+        return namespace_labels(name, [surroundings.namespace_labels])
+    found: dict[str, list[Any]] = {}
+    for namespaces in declared:
+        met = (each for each in namespaces if may_meet(workload, each) and not each.failure)
+        found |= find_namespaces(each.manifest for each in met)
+    return namespace_labels(name, found.get(name, []))
+
+
+def _apply_to_workload(
+    case: Case,
+    workload: Workload,
+    policies: Sequence[Definition],
+    labels: Labels,
+    settings: ValidationSettings,
+) -> PolicyEffects:
+    names = {each.given: _names_of(each) for each in policies}
+    matches = list(PolicySet(names).matches(workload, labels))
+    matched = {each.given for each in matches}
+    if unrendered := [each for each in policies if each.unknown_fields and each.given in matched]:
+        return PolicyEffects([_needs_values(each) for each in unrendered])
+    outcome = _admit(workload, [each for each in matches if not each.unknown], labels, settings)
+    unmet = [_cannot_tell(each) for each in matches if each.unknown]
+    if not unmet or _is_same_for(case, outcome, _admit(workload, matches, labels, settings)):
+        selecting = {each.given: names[each.given] for each in matches}
+        unmet = list(_selection_faults(case.selected_by, selecting))
+        unmet += _responder_faults(case.responders, outcome, workload.namespace)
+    return PolicyEffects(unmet, outcome.findings)
 
 
 def _admit(
@@ -104,29 +169,41 @@ def _cannot_tell(found: Match) -> str:
     return f"whether {found.given} selects it depends on {' and '.join(found.unknown)}; {remedy}"
 
 
-def _naming_faults(names: Sequence[str], policies: Sequence[GivenPolicy]) -> Iterator[str]:
+def _needs_values(policy: Definition) -> str:
+    return (
+        f"{policy.given} may select it, and has a placeholder in "
+        f"{' and '.join(policy.unknown_fields)}; test the rendered policy"
+    )
+
+
+def _naming_faults(names: Sequence[str], policies: Sequence[Definition]) -> Iterator[str]:
     for name in names:
-        meant = sorted({str(each) for each in policies if name in _names_of(each)})
-        if not meant:
+        kinds = {each.given.manifest.name.kind for each in policies if name in _names_of(each)}
+        if not kinds:
             hint = did_you_mean(name, {known for each in policies for known in _names_of(each)})
             yield f"selectedBy: no policy '{name}' in policies{hint}"
-        elif len(meant) > 1:
-            yield f"selectedBy: '{name}' is ambiguous; write {' or '.join(meant)}"
+        elif len(kinds) > 1:
+            meant = " or ".join(f"{kind}/{name}" for kind in sorted(kinds))
+            yield f"selectedBy: '{name}' is ambiguous; write {meant}"
 
 
-def _names_of(policy: GivenPolicy) -> set[str]:
-    return {policy.name, str(policy)}
+def _names_of(policy: Definition) -> set[str]:
+    """A case can use the name in the file or in the build, with or without the kind."""
+    written = policy.deployed.written.name
+    return {policy.given.name, str(policy.given), written.name, f"{written.kind}/{written.name}"}
 
 
-def _selection_faults(expected: Sequence[str] | None, matches: Sequence[Match]) -> Iterator[str]:
+def _selection_faults(
+    expected: Sequence[str] | None, selecting: Mapping[GivenPolicy, set[str]]
+) -> Iterator[str]:
     if expected is None:
         return
     for name in expected:
-        if not any(name in _names_of(each.given) for each in matches):
+        if not any(name in names for names in selecting.values()):
             yield f"should be selected by {name}, and is not"
-    for each in matches:
-        if _names_of(each.given).isdisjoint(expected):
-            yield f"is selected by {each.given}, which selectedBy does not list"
+    for policy, names in selecting.items():
+        if names.isdisjoint(expected):
+            yield f"is selected by {policy}, which selectedBy does not list"
 
 
 def _responder_faults(

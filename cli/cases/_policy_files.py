@@ -1,61 +1,121 @@
 """Load the ``policies`` of a test case, and reject those that a cluster would not take."""
 
-from collections.abc import Iterator, Sequence
-from datetime import datetime
+import os
+from collections import defaultdict
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from cli.cases._deployments import Deployed, Deployments
 from cli.cases._manifests import load_with_sources
 from cli.exits import InputError
-from cli.manifests.objects import Manifest
+from cli.manifests.objects import Manifest, nested_value
 from cli.validation._policies.matching import (
     GivenPolicy,
-    PolicySet,
     find_namespaces,
     find_policies,
     policy_model,
 )
-from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
-from cli.validation.findings import Severity
+from cli.validation._repository.documents import validate_as_applied
+from cli.validation.admission import ValidationSettings, report_malformed
+from cli.validation.findings import DocumentReport, Severity
 from rules._text.texts import printable
 
 
+class Definition(NamedTuple):
+    """A policy, as one overlay or application deploys it."""
+
+    given: GivenPolicy
+    deployed: Deployed
+    unknown_fields: tuple[str, ...]
+    """The fields whose values have a placeholder."""
+
+
 class PolicyFiles(NamedTuple):
-    policies: PolicySet
-    namespaces: dict[str, list[Any]]
-    """The labels of the Namespaces in the same files."""
+    definitions: Sequence[Definition]
+    unbuilt: Sequence[Deployed]
+    """The policies that only a failed build could show."""
+    namespaces: Sequence[Deployed]
+    """The Namespaces in the same files."""
 
 
 def load_policies(
-    entries: Sequence[Any], field: str, folder: Path, default_namespace: str, now: datetime
+    entries: Sequence[Any],
+    field: str,
+    folder: Path,
+    settings: ValidationSettings,
+    deployments: Deployments,
 ) -> PolicyFiles:
     """Read paths and inline objects, which the case file has at ``field``. Raises InputError."""
-    settings = ValidationSettings(now=now, namespace=default_namespace)
-    manifests: list[Manifest] = []
+    definitions: list[Definition] = []
+    unbuilt: list[Deployed] = []
+    namespaces: list[Deployed] = []
     for index, entry in enumerate(entries):
         place = str(folder / entry) if isinstance(entry, str) else f"{field}[{index}]"
-        found = list(_valid_manifests(entry, place, folder, settings))
-        if not (any(map(policy_model, found)) or find_namespaces(found)):
+        objects = list(load_with_sources(entry, folder, nulls=False))
+        for source, manifest in objects:
+            if not policy_model(manifest):  # It may be a policy with a misspelled kind.
+                _raise_for_error(report_malformed(manifest), source.name if source else "", place)
+        wanted = [(source, each) for source, each in objects if _is_policy_or_namespace(each)]
+        if not wanted:
             message = f"{place}: has no ResponderPolicy, ClusterResponderPolicy or Namespace"
             raise InputError(printable(message))
-        manifests += found
-    policies: dict[tuple[str | None, str], GivenPolicy] = {}
-    for each in find_policies(manifests, default_namespace):
-        if policies.setdefault((each.namespace, each.name), each).policy.spec != each.policy.spec:
-            raise InputError(f"{field}: {each} is defined in two ways; give those of one cluster")
-    return PolicyFiles(PolicySet(policies.values()), find_namespaces(manifests))
+        for each in deployments.of(wanted):
+            if not policy_model(each.manifest):
+                namespaces.append(each)
+            elif each.failure:
+                unbuilt.append(each)
+            else:
+                definitions += _read_policy(each, place, settings)
+    _check_conflicts(definitions, field)
+    return PolicyFiles(definitions, unbuilt, namespaces)
 
 
-def _valid_manifests(
-    entry: Any, place: str, folder: Path, settings: ValidationSettings
-) -> Iterator[Manifest]:
-    for source, manifest in load_with_sources(entry, folder, nulls=False):
-        if policy_model(manifest):
-            report = validate_manifest(manifest, settings, alone=False)
-        else:  # It may be a policy with a misspelled kind.
-            report = report_malformed(manifest)
-        for finding in report.findings:
-            if finding.severity == Severity.ERROR and finding.suppressed is None:
-                where = f"{source.name}:{finding.line}" if source else place
-                raise InputError(f"{where}: {finding.text} ({report.object})")
-        yield manifest
+def _is_policy_or_namespace(manifest: Manifest) -> bool:
+    return bool(policy_model(manifest) or find_namespaces([manifest]))
+
+
+def _read_policy(policy: Deployed, place: str, settings: ValidationSettings) -> list[Definition]:
+    """A placeholder is no error, unless it is known to be deployed as it is."""
+    variables = policy.target.variables if policy.target else None
+    report = validate_as_applied(policy.manifest, settings=settings, variables=variables)
+    file = printable(os.path.relpath(policy.path)) if policy.path else ""
+    if policy.build:  # A build has no lines that a user could open.
+        file, place = "", f"{file} (in the build of {printable(policy.build)})"
+    _raise_for_error(report, file, place)
+    found = list(find_policies([policy.manifest], settings.namespace))
+    unknown = [each for each in report.findings if each.unchecked and each.field]
+    if unknown and not found:
+        raise InputError(f"{file or place}: {unknown[0].text} ({report.object})")
+    fields = tuple(dict.fromkeys(each.field for each in unknown if each.field.startswith("spec")))
+    return [Definition(each, policy, fields) for each in found]
+
+
+def _raise_for_error(report: DocumentReport, file: str, place: str) -> None:
+    """Name the line in ``file``, or else only ``place``."""
+    for finding in report.findings:
+        if finding.severity == Severity.ERROR and finding.suppressed is None:
+            where = f"{file}:{finding.line}" if file else place
+            raise InputError(f"{where}: {finding.text} ({report.object})")
+
+
+def _check_conflicts(definitions: Sequence[Definition], field: str) -> None:
+    """Only overlays and variables may give a policy several versions."""
+    for first, *others in by_name(definitions):
+        for other in others:
+            is_same = other.given.policy.spec == first.given.policy.spec
+            if not is_same and _written_spec(other) != _written_spec(first):
+                message = f"{other.given} is defined in two ways; give those of one cluster"
+                raise InputError(f"{field}: {message}")
+
+
+def _written_spec(policy: Definition) -> Any:
+    return nested_value(policy.deployed.written.value, "spec")
+
+
+def by_name(definitions: Sequence[Definition]) -> list[list[Definition]]:
+    """Group the definitions that have the same namespace and name."""
+    found: defaultdict[tuple[str | None, str], list[Definition]] = defaultdict(list)
+    for each in definitions:
+        found[each.given.namespace, each.given.name].append(each)
+    return list(found.values())

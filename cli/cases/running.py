@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from cli.cases._manifests import load_manifests
-from cli.cases._policy_effects import PolicyEffects, apply_policies
+from cli.cases._deployments import Deployments
+from cli.cases._manifests import load_manifests, load_with_sources
+from cli.cases._policy_effects import PolicyEffects, Surroundings, apply_policies
 from cli.cases._policy_files import load_policies
 from cli.cases.schema import Case, CaseTable
 from cli.exits import InputError
@@ -35,7 +36,9 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
     Raises InputError for an unreadable file or an invalid policy.
     """
     authorizer = _load_authorizer(table, folder)
-    shared = load_policies(table.policies or (), "policies", folder, table.namespace, now)
+    deployments = Deployments()
+    defaults = ValidationSettings(now=now, namespace=table.namespace)
+    shared = load_policies(table.policies or (), "policies", folder, defaults, deployments)
     for index, case in enumerate(table.cases):
         settings = ValidationSettings(
             now=case.now or table.now or now,
@@ -50,17 +53,18 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             patch=case.patch,
             field_manager=case.field_manager,
         )
-        parts = list(load_manifests(case.object, folder, nulls=case.patch == PatchType.MERGE))
-        reports = [validate_manifest(part, settings, alone=len(parts) == 1) for part in parts]
+        parts = list(load_with_sources(case.object, folder, nulls=case.patch == PatchType.MERGE))
+        reports = [validate_manifest(part, settings, alone=len(parts) == 1) for _, part in parts]
         effects = PolicyEffects()
         if isinstance(case, Case) and case.is_creation:  # The legacy class has no policies.
             policies, labels = shared, table.namespace_labels
             if case.policies is not None:
                 field = f"cases[{index}].policies"
-                policies = load_policies(case.policies, field, folder, table.namespace, now)
+                policies = load_policies(case.policies, field, folder, defaults, deployments)
             if case.namespace_labels is not None:
                 labels = case.namespace_labels
-            effects = apply_policies(case, parts, policies, labels, settings)
+            surroundings = Surroundings(policies, labels, "namespace" in table.model_fields_set)
+            effects = apply_policies(case, parts, surroundings, deployments, settings)
         yield Result(case.name, tuple(_case_failures(case, reports, effects, settings)))
 
 

@@ -70,3 +70,13 @@ def workload(kind="Deployment", *, name="web", namespace="shop", labels=None, ow
 def write(path, *objects):
     Path(path).parent.mkdir(parents=True, exist_ok=True)
     Path(path).write_text(yaml.safe_dump_all(objects, sort_keys=False))
+
+
+def kustomization(folder, *objects, **fields):
+    if objects:
+        write(f"{folder}/all.yaml", *objects)
+    write(f"{folder}/kustomization.yaml", {"resources": ["all.yaml"]} | fields)
+
+
+def relabeled(app):
+    return [{"pairs": {"app": app}, "includeTemplates": True}]

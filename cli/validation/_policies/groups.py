@@ -1,45 +1,42 @@
 """Divide the input of ``usher validate`` into groups of objects that reach a cluster together.
 
 A group is a build, or a directory that Flux or Argo CD deploys. All other files form one group,
-unless they define an object in two ways and so cannot be meant for the same cluster.
+unless they define an object in two ways and so cannot be meant for the same cluster. The files of a
+kustomization that was not built are in no group.
 """
 
-import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache, cached_property
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from cli.manifests.objects import Manifest
 from cli.validation._policies.labels import Labels, namespace_labels
 from cli.validation._policies.matching import find_namespaces, find_policies
-from cli.validation._policies.workloads import Workload, find_workloads
+from cli.validation._policies.workloads import find_workloads
 from cli.validation._repository.build import Built
-from cli.validation._repository.files import read_text
-from cli.validation._repository.kustomizations import Kustomization
 from cli.validation._repository.targets import Target
 from cli.validation.findings import ObjectName
-
-_WORD: Final = re.compile(r"[\w.-]+")
 
 
 class Group:
     """Objects that reach a cluster together."""
 
     def __init__(
-        self, objects: Sequence[Built], default_namespace: str, build: Path | None = None
+        self, objects: Sequence[Built], default_namespace: str, target: Target | None = None
     ) -> None:
+        if target is not None and (variables := target.variables):
+            objects = [Built(variables.substitute(each.manifest), each.origin) for each in objects]
         manifests = [each.manifest for each in objects]
-        self.build = build
+        self.is_deployed = target is not None
+        self.build = None if target is None or target.is_as_written else target.file
         """The file that defines the build, if Kustomize has produced the objects."""
         self.policies = list(find_policies(manifests, default_namespace))
         self.workloads = [
             found for each in manifests for found in find_workloads(each, default_namespace)
         ]
         self._namespaces = find_namespaces(manifests)
-        self.likely_namespace = ""
-        """Where the workloads whose namespace is unknown probably are."""
         self._origins = {id(each.manifest): each.origin for each in objects}
 
     def origin(self, manifest: Manifest) -> Path | None:
@@ -50,7 +47,20 @@ class Group:
 
     def may_share_cluster(self, other: "Group") -> bool:
         """Two groups with the same policy or workload are alternatives, as overlays are."""
-        return other is self or self.definitions.keys().isdisjoint(other.definitions.keys())
+        if other is self:
+            return True
+        has_other_names = self.definitions.keys().isdisjoint(other.definitions.keys())
+        return has_other_names and self.files.isdisjoint(other.files)
+
+    @cached_property
+    def files(self) -> set[Path]:
+        """Where its policies and workloads are written. An overlay can rename them."""
+        return {origin for each in self._manifests if (origin := self.origin(each))}
+
+    @property
+    def _manifests(self) -> Iterator[Manifest]:
+        yield from (each.manifest for each in self.policies)
+        yield from (each.manifest for each in self.workloads)
 
     @property
     def has_conflict(self) -> bool:
@@ -60,10 +70,8 @@ class Group:
     @cached_property
     def definitions(self) -> dict[ObjectName, list[Any]]:
         """The manifests of each policy and workload."""
-        manifests = [each.manifest for each in self.policies]
-        manifests += (each.manifest for each in self.workloads)
         found: defaultdict[ObjectName, list[Any]] = defaultdict(list)
-        for each in manifests:
+        for each in self._manifests:
             if each.name.name:
                 found[each.name].append(each.value)
         return found
@@ -76,24 +84,17 @@ def find_groups(
 ) -> Iterator[Group]:
     """Group the selected ``files``. In ``builds``, None stands for a target that was not built."""
     others = dict(files)
-    text_of = cache(read_text)
     for target, built in builds.items():
         found = target.kustomization
         if target.is_as_written and not (target.is_certain and found.directory.is_dir()):
             continue
         for path in found.files:
             others.pop(path, None)
-        objects = built
-        if objects is None:
-            objects = _objects({path: files.get(path, ()) for path in sorted(found.resources)})
-        if variables := target.variables:
-            objects = [Built(variables.substitute(each.manifest), each.origin) for each in objects]
         if target.is_as_written:
-            yield Group(objects, default_namespace)
+            objects = _objects({path: files.get(path, ()) for path in sorted(found.resources)})
+            yield Group(objects, default_namespace, target)
         elif built is not None:
-            yield Group(objects, default_namespace, target.file)
-        else:
-            yield _without_build(objects, found, default_namespace, text_of)
+            yield Group(built, default_namespace, target)
     yield from _split_at_conflicts(others, default_namespace)
 
 
@@ -116,40 +117,3 @@ def _split_at_conflicts(
         parts[path.parts[depth]][path] = manifests
     for part in parts.values():
         yield from _split_at_conflicts(part, default_namespace)
-
-
-def _without_build(
-    objects: Sequence[Built],
-    found: Kustomization,
-    default_namespace: str,
-    text_of: Callable[[Path], str | None],
-) -> Group:
-    """Keep only the workloads. Any label that the kustomization's own files name is unknown.
-
-    Most kustomizations do not concern Usher, and building them all would take too long.
-    """
-    texts = [str(found.document), *(text_of(each) or "" for each in found.files - found.resources)]
-    # A patch in the document has escaped line breaks, and a JSON pointer has escaped slashes.
-    words = set(_WORD.findall(" ".join(texts).replace("\\n", " ").replace("~1", "/")))
-    group = Group((), default_namespace)
-    group.likely_namespace = str(found.document.get("namespace", ""))
-    group.workloads = [
-        _before_build(workload, words, copies_values=found.copies_values)
-        for each in objects
-        for workload in find_workloads(each.manifest, default_namespace, is_name_final=False)
-    ]
-    return group
-
-
-def _before_build(workload: Workload, words: set[str], *, copies_values: bool) -> Workload:
-    changes_later = workload.labels.may_change
-
-    def may_change(key: str) -> bool:
-        if changes_later is not None and changes_later(key):
-            return True
-        return copies_values or words.issuperset(key.split("/"))
-
-    return workload._replace(
-        namespace="" if may_change("namespace") else workload.namespace,
-        labels=workload.labels._replace(may_change=may_change),
-    )

@@ -6,11 +6,12 @@ That code selects and merges. This module only sets aside what the input does no
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from msgspec.structs import replace
 
 from cli.manifests.objects import Manifest, nested_value
+from cli.validation._placeholders import ANY_PLACEHOLDER
 from cli.validation._policies.labels import Labels, decided_part, requirements, undecided_keys
 from cli.validation._policies.workloads import Workload
 from rules._admission.prediction import NewPod
@@ -21,6 +22,8 @@ from rules._text.formats import is_dns_label
 from rules.policies import AnyPolicy, ClusterResponderPolicy, policy_selects_pod
 from rules.policy.reading import read_policies
 
+_SELECTORS: Final = ("podSelector", "namespaceSelector")
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class GivenPolicy:
@@ -30,6 +33,8 @@ class GivenPolicy:
     policy: AnyPolicy
     namespace: str | None
     """None for a ClusterResponderPolicy. Empty, or a placeholder, if it is not known."""
+    unrendered: tuple[str, ...] = ()
+    """The fields of the spec with a placeholder. If any, ``policy`` only serves to select."""
 
     @property
     def name(self) -> str:
@@ -85,7 +90,7 @@ class PolicySet:
 def _set_aside_unknown(given: GivenPolicy, workload: Workload, namespace_labels: Labels) -> Match:
     policy = given.policy
     selectors = [("pod", policy.spec.pod_selector, workload.labels)]
-    unknown = []
+    unknown = [f"the placeholder in its {each}" for each in _SELECTORS if each in given.unrendered]
     if isinstance(policy, ClusterResponderPolicy):
         selectors.append(("namespace", policy.spec.namespace_selector, namespace_labels))
     elif given.namespace != workload.namespace:
@@ -104,13 +109,29 @@ def policy_model(manifest: Manifest) -> type[AnyPolicy] | None:
 
 
 def find_policies(manifests: Iterable[Manifest], default_namespace: str) -> Iterator[GivenPolicy]:
-    """Yield the policies that the webhook would use. It skips invalid ones."""
+    """Yield the policies that the webhook would use, or may use once their values are final."""
     for manifest in manifests:
         if model := policy_model(manifest):
             namespace = manifest.name.namespace or default_namespace
-            is_cluster_wide = model is ClusterResponderPolicy
-            for policy in read_policies(model, [manifest.value]):
-                yield GivenPolicy(manifest, policy, None if is_cluster_wide else namespace)
+            scope = None if model is ClusterResponderPolicy else namespace
+            if policies := read_policies(model, [manifest.value]):
+                yield from (GivenPolicy(manifest, each, scope) for each in policies)
+            elif unrendered := _fields_with_placeholders(manifest):
+                policies = read_policies(model, [_only_selectors(manifest, unrendered)])
+                yield from (GivenPolicy(manifest, each, scope, unrendered) for each in policies)
+
+
+def _fields_with_placeholders(policy: Manifest) -> tuple[str, ...]:
+    spec = nested_value(policy.value, "spec")
+    fields = spec.items() if isinstance(spec, dict) else ()
+    return tuple(name for name, value in fields if ANY_PLACEHOLDER.pattern.search(str(value)))
+
+
+def _only_selectors(policy: Manifest, unrendered: Container[str]) -> Any:
+    """Return a valid policy that selects at least the same pods."""
+    spec = policy.value["spec"]
+    selectors = {key: {} if key in unrendered else spec[key] for key in _SELECTORS if key in spec}
+    return policy.value | {"spec": selectors | {"wait": {"atMost": "1m"}}}
 
 
 def find_namespaces(manifests: Iterable[Manifest]) -> dict[str, list[Any]]:

@@ -10,7 +10,9 @@ from cli.manifests.objects import Manifest
 from cli.rbac.options import DEFAULT_NAMESPACE
 from cli.validation._policies.groups import find_groups
 from cli.validation._policies.notes import Note, PolicyReview
-from cli.validation._repository.build import Built
+from cli.validation._policies.unbuilt_targets import UnbuiltTargets
+from cli.validation._policies.usage import PolicyUsage
+from cli.validation._repository.build import Builder, Built, find_written
 from cli.validation._repository.documents import File
 from cli.validation._repository.targets import Target
 from cli.validation.admission import ValidationSettings
@@ -24,6 +26,7 @@ def add_policy_notes(
     report: Report,
     files: Mapping[Path, File],
     builds: Mapping[Target, Sequence[Built] | None],
+    builder: Builder,
     settings: ValidationSettings,
     mutations: Sequence[str],
 ) -> None:
@@ -31,11 +34,16 @@ def add_policy_notes(
     manifests = {path: _manifests(file) for path, file in files.items()}
     # Without --namespace, the tool that deploys an object can choose any namespace.
     is_chosen = settings.is_namespace_given or settings.namespace != DEFAULT_NAMESPACE
-    groups = find_groups(manifests, builds, settings.namespace if is_chosen else "")
-    review = PolicyReview(list(groups), settings)
-    results: list[Note | Notice] = list(review.unused_policies())
-    if register_responders.MUTATION.name in mutations:
-        results += review.denied_workloads()
+    namespace = settings.namespace if is_chosen else ""
+    groups = list(find_groups(manifests, builds, namespace))
+    targets = (each for each, built in builds.items() if built is None and not each.is_as_written)
+    unbuilt = UnbuiltTargets(targets, manifests, builder, namespace)
+    usage = PolicyUsage(groups, unbuilt, settings.namespace)
+    usage.build_until_all_are_used()
+    review = PolicyReview(groups, settings)
+    adds_responders = register_responders.MUTATION.name in mutations
+    denials = list(review.denied_workloads()) if adds_responders else []
+    results = [*usage.results(already_named=review.skipped), *denials]
     report.notices += dict.fromkeys(each for each in results if isinstance(each, Notice))
     notes: defaultdict[str, list[DocumentReport]] = defaultdict(list)
     for note in (each for each in results if isinstance(each, Note)):
@@ -61,7 +69,7 @@ def _locate(
     if build is None:
         written = _before_substitution(note.manifest, candidates)
     else:
-        written = _before_build(note.manifest, candidates)
+        written = find_written(note.manifest, candidates)
         message += f" (in the build of {os.path.relpath(build)})"
     manifest = written or note.manifest
     finding = field_finding(manifest, note.rule, message, note.field, severity=Severity.NOTE)
@@ -74,17 +82,6 @@ def _locate(
 def _before_substitution(applied: Manifest, written: Iterable[Manifest]) -> Manifest | None:
     same = (each for each in written if each.document is applied.document)
     return next((each for each in same if each.item == applied.item), None)
-
-
-def _before_build(built: Manifest, written: Iterable[Manifest]) -> Manifest | None:
-    """Find an object in its file, if that is unambiguous. Its name can have gained a prefix."""
-    same_kind = [each for each in written if each.name.kind == built.name.kind]
-    found = (
-        [each for each in same_kind if each.name == built.name]
-        or [each for each in same_kind if each.name.name == built.name.name]
-        or [each for each in same_kind if each.name.name in built.name.name]
-    )
-    return found[0] if len(found) == 1 else None
 
 
 def _with_notes(file: FileReport, notes: Iterable[DocumentReport]) -> FileReport:

@@ -37,14 +37,12 @@ class Workload(NamedTuple):
     """Whether it has neither labels nor containers, like a patch."""
 
 
-def find_workloads(
-    manifest: Manifest, default_namespace: str, *, is_name_final: bool = True
-) -> Iterator[Workload]:
+def find_workloads(manifest: Manifest, default_namespace: str) -> Iterator[Workload]:
     """Yield a pod, or the pod templates in an object of any kind."""
     if not manifest.name.api_version:
         return
     namespace = manifest.name.namespace or default_namespace
-    is_name_known = is_name_final and formats.is_dns_subdomain(manifest.name.name)
+    is_name_known = formats.is_dns_subdomain(manifest.name.name)
     for root in pod_template_paths(manifest):
         try:
             template = pod_at_path(manifest.value, root)

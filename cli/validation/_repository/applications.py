@@ -245,7 +245,21 @@ def _from_argo_cd(tree: Tree, file: Path, source: dict[str, Any]) -> Iterator[Ap
         additions = _additions(options, place, _ARGO_CD_SETTINGS)
         if isinstance(annotations := options.get("commonAnnotations"), dict):
             additions["commonAnnotations"] = annotations
+        additions |= _common_labels(options)
         yield Application(file, place, reading, is_certain, additions, variables, include, exclude)
+
+
+def _common_labels(options: dict[str, Any]) -> dict[str, Any]:
+    """Return the labels that an Application adds, except those that it has yet to render."""
+    given = options.get("commonLabels")
+    items = given.items() if isinstance(given, dict) else ()
+    pairs = {key: value for key, value in items if not _TEMPLATE.search(f"{key}={value}")}
+    if not pairs:
+        return {}
+    if not options.get("labelWithoutSelector"):
+        return {"commonLabels": pairs}
+    has_templates = bool(options.get("labelIncludeTemplates"))
+    return {"labels": [{"pairs": pairs, "includeTemplates": has_templates}]}
 
 
 def _with_overrides(options: Any, directory: Path) -> dict[str, Any]:

@@ -1,15 +1,18 @@
-"""Build a kustomization with the installed Kustomize, from accepted files and under limits."""
+"""Build a kustomization with the installed Kustomize, from accepted files and under limits.
+
+Most runs of the pre-commit hook build nothing, so only a build imports ``subprocess``.
+"""
 
 import json
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 import threading
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, nested_value, read_manifests
 from cli.validation._repository.boundary import real_path
@@ -18,6 +21,9 @@ from cli.validation._repository.kustomizations import Kustomization, Obstacle, w
 from cli.validation._repository.staging import RefusedFileError, Stager
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES
 from cluster.files.content import MAX_BYTES
+
+if TYPE_CHECKING:
+    import subprocess
 
 _PROGRAMS: Final = {"kustomize": "build", "kubectl": "kustomize"}
 _TIMEOUT_SECONDS: Final = 120
@@ -103,6 +109,19 @@ class Builder:
         return built
 
 
+def find_written(built: Manifest, written: Iterable[Manifest]) -> Manifest | None:
+    """Find an object in its file, if that is unambiguous. Its name can have gained a prefix."""
+    same_kind = [each for each in written if each.name.kind == built.name.kind]
+    found = (
+        [each for each in same_kind if each.name == built.name]
+        or [each for each in same_kind if each.name.name == built.name.name]
+        or [each for each in same_kind if each.name.name in built.name.name]
+    )
+    longest = max((len(each.name.name) for each in found), default=0)
+    found = [each for each in found if len(each.name.name) == longest]
+    return found[0] if len(found) == 1 else None
+
+
 def _failure(errors: str, exit_code: int) -> BuildError:
     if any(words in errors for words in _OUT_OF_MEMORY):
         return BuildLimitError(f"Kustomize needs more than {_MEMORY_MIB} MiB of memory")
@@ -126,7 +145,9 @@ def _find_program() -> list[str]:
     raise BuildError("neither kustomize nor kubectl is on PATH")
 
 
-def _run_kustomize(program: list[str], directory: Path) -> subprocess.CompletedProcess[bytes]:
+def _run_kustomize(program: list[str], directory: Path) -> "subprocess.CompletedProcess[bytes]":
+    import subprocess  # noqa: PLC0415
+
     # Flux also allows files outside the kustomization's directory.
     command = [*program, "--load-restrictor", "LoadRestrictionsNone", str(directory)]
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
@@ -149,7 +170,7 @@ def _run_kustomize(program: list[str], directory: Path) -> subprocess.CompletedP
         )
 
 
-def _wait(process: subprocess.Popen[bytes]) -> int:
+def _wait(process: "subprocess.Popen[bytes]") -> int:
     """Return the exit code. Popen.wait() with a timeout polls, which delays each build."""
     waiter = threading.Thread(target=process.wait)
     waiter.start()

@@ -55,7 +55,7 @@ class Judge:
         self._plain_settings = settings.for_other_objects()
         """For the overlays that are not selected."""
         self._has_options = bool(options.old or options.user or settings.is_namespace_given)
-        self._builder = Builder()
+        self.builder = Builder()
         self._text = cache(read_text)
         self._judged: set[Path] = set()
         self._verdicts: dict[Path, dict[tuple[int, Finding], list[Finding]]] = {}
@@ -77,7 +77,7 @@ class Judge:
         """What each target applies, or None if it was not built."""
 
     def judge_all(self) -> None:
-        builder = self._builder if self.may_concern_usher else None
+        builder = self.builder if self.may_concern_usher else None
         for target in self._selection.targets(builder, self._selected_texts):
             self.builds[target] = None
             self._judge(target, self._selection.scope(target))
@@ -97,6 +97,12 @@ class Judge:
     @property
     def files_with_results(self) -> set[Path]:
         return {*self._verdicts, *self._built}
+
+    def unbuilt_texts(self) -> Iterator[str]:
+        """Yield the text of the resources, selected or not, in the targets that were not built."""
+        for target, built in self.builds.items():
+            if built is None and not target.is_as_written:
+                yield from (self._text(path) or "" for path in target.kustomization.resources)
 
     def documents(self, path: Path) -> Iterator[DocumentReport]:
         """Yield a file's documents with the findings that count, and then the objects it builds."""
@@ -206,12 +212,12 @@ class Judge:
 
     def _build(self, target: Target) -> list[BuiltReport]:
         """Validate what a target applies. Raises BuildError."""
-        built = self._builder.build(target.kustomization)
+        built = self.builder.build(target.kustomization)
         if target in self.builds:  # A base is not applied without its overlay.
             self.builds[target] = built
         settings = self._plain_settings
         if self._selection.is_own(target):
-            stored = old_build(target, self._selection.folders, self._options.old, self._builder)
+            stored = old_build(target, self._selection.folders, self._options.old, self.builder)
             settings = replace(self._settings, stored=stored or self._settings.stored)
         return [
             BuiltReport(

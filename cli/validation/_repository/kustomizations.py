@@ -92,6 +92,8 @@ class Kustomization:
     """The patches of itself and of its components."""
     copies_values: bool = False
     """Whether it has replacements, by which any of its files can change any object."""
+    has_unread_changes: bool = False
+    """Whether it has a component, patch or replacement that is not in the repository."""
     obstacle: Obstacle | None = None
 
     @property
@@ -147,6 +149,9 @@ class Reader:
         self._add_plugins(found, document)
         listed = _entries(document, "resources", "bases", "components")
         paths = list(_local_paths(found, listed, may_be_directory=True))
+        components = _entries(document, "components")
+        local = _local_paths(found, components, may_be_directory=True)
+        found.has_unread_changes |= len(list(filter(kustomization_file, local))) < len(components)
         found.resources.update(path for path in paths if kustomization_file(path) is None)
         found.own_files |= found.files
         for path in paths:
@@ -243,6 +248,7 @@ def _add_base(found: Kustomization, base: Kustomization) -> None:
         found.own_files |= base.own_files
         found.own_patches += base.own_patches
         found.copies_values |= base.copies_values
+        found.has_unread_changes |= base.has_unread_changes
     else:
         found.bases.append(base)
 
@@ -281,7 +287,7 @@ def _without_key(source: Any) -> Any:
 
 def _add_patch(found: Kustomization, entry: Any) -> None:
     """Add a patch that is given inline or by its path."""
-    files = list(_local_paths(found, _entries(entry, "path")))
+    files = _files_with_changes(found, entry)
     found.patches.update(files)
     targets_usher = selects_own_kind(_entries(entry, "target"))
     for text in [
@@ -297,7 +303,7 @@ def _add_patch(found: Kustomization, entry: Any) -> None:
 def _add_replacement(found: Kustomization, entry: Any) -> None:
     found.copies_values = True
     replacements = [entry]
-    for file in _local_paths(found, _entries(entry, "path")):
+    for file in _files_with_changes(found, entry):
         found.inputs.add(file)
         for part in parsable_manifests(file.name, read_text(file) or ""):
             replacements += part.value if isinstance(part.value, list) else [part.value]
@@ -306,6 +312,13 @@ def _add_replacement(found: Kustomization, entry: Any) -> None:
             Patch(_kind_pattern(each), str(target), selects_own_kind(each))
             for each in _entries(target, "select")
         ]
+
+
+def _files_with_changes(found: Kustomization, entry: Any) -> list[Path]:
+    paths = [each for each in _entries(entry, "path") if isinstance(each, str) and each]
+    files = list(_local_paths(found, paths))
+    found.has_unread_changes |= len(files) < len(paths)
+    return files
 
 
 def _kind_pattern(selector: Any) -> str:

@@ -82,21 +82,23 @@ class RepositoryRun:
                 left_out[reason].append(source.name)
             else:
                 report.files.append(FileReport(source.name, documents))
+        report.notices += self._judge.unbuilt.notices()
         if self._is_deployment and self._has_policy(applied.values()):
             # Loading it takes longer than validating dozens of files.
             from cli.validation._policies.reporting import add_policy_notes  # noqa: PLC0415
 
-            builds, mutations = self._judge.builds, self._options.mutations
-            add_policy_notes(report, applied, builds, self._settings, mutations)
+            judge, mutations = self._judge, self._options.mutations
+            add_policy_notes(
+                report, applied, judge.builds, judge.builder, self._settings, mutations
+            )
         report.files += self._scan_other_files()
         report.left_out_by_reason = dict(left_out)
         report.left_out += tuple(sorted(name for names in left_out.values() for name in names))
-        report.notices += self._judge.unbuilt.notices()
 
     def _has_policy(self, files: Iterable[File]) -> bool:
         built = (each.manifest for build in self._judge.builds.values() for each in build or ())
         texts = chain((file.text for file in files), (each.name.kind for each in built))
-        return any("ResponderPolicy" in text for text in texts)
+        return any("ResponderPolicy" in text for text in chain(texts, self._judge.unbuilt_texts()))
 
     def _needs_targets(self, report: Report) -> bool:
         """Finding them takes longer than seeing that they cannot matter to a few files."""

@@ -265,7 +265,8 @@ def test_build_leaves_the_repository_unchanged(usher):
     write_base(POLICY, "app")
     write({"a.yaml": flux("app", targetNamespace="shop")})
     before = {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
-    assert validate(usher, ".")[2]["notices"] == []
+    (notice,) = validate(usher, ".")[2]["notices"]
+    assert "shop/db: the input has no workload" in notice  # Only the build has the namespace.
     assert {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()} == before
 
 

@@ -82,6 +82,19 @@ def test_deployed_error_fails_and_valid_repository_passes(usher, standalone_kust
                 assert code != 0 or report["summary"]["unchecked"], (path, report)
 
 
+@pytest.mark.parametrize("seed", range(0, COUNT, 3))
+def test_policy_without_a_workload_is_noted_or_named(usher, standalone_kustomize, seed):
+    """These seeds have no error, and no application has both a policy and a Deployment."""
+    repository = generate(seed)
+    repository.write(Path.cwd())
+    _, report = validate(usher, ".")
+    notes = [each for each in report["findings"] if each["rule"] == "selected-workloads"]
+    notices = [each for each in report["notices"] if each.startswith("selectors not judged")]
+    bases = Path("apps").glob("*/**/app.yaml")
+    has_policy = any("kind: ResponderPolicy" in each.read_text("utf-8") for each in bases)
+    assert notes or notices or not has_policy, report
+
+
 @pytest.mark.parametrize("seed", range(COUNT // 6))
 def test_hook_agrees_with_the_whole_run_under_the_printed_flags(usher, standalone_kustomize, seed):
     repository = generate(seed)

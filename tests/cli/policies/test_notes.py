@@ -5,15 +5,19 @@ from pathlib import Path
 
 import pytest
 
+from cli.validation._policies import unbuilt_targets
+from tests.builders import gitops_objects
 from tests.builders.policy_manifests import (
     API_VERSIONS,
     BACKUP,
     BUDGET,
     FAILOVER,
     cluster_policy,
+    kustomization,
     labeled,
     namespace,
     policy,
+    relabeled,
     requires,
     workload,
     write,
@@ -49,6 +53,11 @@ def places(usher, **options):
     return [(each["file"], each["line"], each["rule"]) for each in notes(usher, **options)]
 
 
+def not_judged(usher, **options):
+    notices, start = report(usher, **options)["notices"], "selectors not judged for "
+    return [each.removeprefix(start) for each in notices if each.startswith(start)]
+
+
 def test_notes_name_the_objects_and_the_cause(usher):
     write("all.yaml", policy(TYPO, name="typo"), TOO_MANY, workload())
     run = usher("validate", *STRICTEST, *BUDGET, "-", stdin=Path("all.yaml").read_text())
@@ -56,7 +65,8 @@ def test_notes_name_the_objects_and_the_cause(usher):
     unused, denied = run.stdout.splitlines()[:2]
     assert unused == (
         "<stdin>:7:3: note: spec.podSelector: 'app=wbe' selects none of the input's workloads in "
-        "the policy's namespace [selected-workloads] (ResponderPolicy shop/typo)"
+        "the policy's namespace; not seen: the pods of charts and operators [selected-workloads] "
+        "(ResponderPolicy shop/typo)"
     )
     assert denied == (
         "<stdin>:34:3: note: spec.template: a new pod would be denied after register-responders "
@@ -187,6 +197,7 @@ def test_error_is_not_repeated_as_a_note(usher):
 
 def test_policies_without_workloads_get_no_note(usher):
     assert rules(usher, [policy(TYPO), cluster_policy(TYPO), namespace()]) == []
+    assert not_judged(usher) == []
 
 
 def test_example_policies_get_no_note(usher):
@@ -220,16 +231,6 @@ def test_directories_that_define_an_object_differently_are_separate_clusters(ush
     assert places(usher) == [("a/apps/web.yaml", 7, DENIED), ("c/policies/a.yaml", 7, UNUSED)]
 
 
-def kustomization(folder, *objects, **fields):
-    if objects:
-        write(f"{folder}/all.yaml", *objects)
-    write(f"{folder}/kustomization.yaml", {"resources": ["all.yaml"]} | fields)
-
-
-def relabeled(app):
-    return [{"pairs": {"app": app}, "includeTemplates": True}]
-
-
 @pytest.mark.usefixtures("standalone_kustomize")
 def test_each_overlay_is_judged_as_it_is_built(usher):
     kustomization("base", policy(WEB), workload(labels={}))
@@ -254,9 +255,81 @@ def test_policy_may_select_in_another_build_but_denies_nothing_there(usher, app,
 
 
 @pytest.mark.usefixtures("no_kustomize")
-def test_policy_is_not_applied_without_its_build(usher):
-    kustomization("app", policy(WEB), workload(labels={}), labels=relabeled("web"))
-    assert places(usher) == []
+@pytest.mark.parametrize("path", [".", "prod"])
+def test_policy_is_named_as_not_judged_without_its_build(usher, path):
+    kustomization("base", policy(WEB), workload(labels={}))
+    kustomization("prod", resources=["../base"], labels=relabeled("web"))
+    assert places(usher, path=path) == []
+    assert not_judged(usher, path=path) == [
+        "ResponderPolicy shop/protect: prod/kustomization.yaml was not built"
+    ]
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+@pytest.mark.parametrize(
+    "fields",
+    [{"commonLabels": {"app": "loki"}}, {"images": [{"name": "c", "newName": "acme.io/app"}]}],
+)
+def test_unrelated_kustomization_does_not_hide_a_mistyped_selector(usher, fields):
+    kustomization("shop", policy(TYPO), workload())
+    kustomization("logs", workload(name="loki"), namespace="logs", **fields)
+    assert places(usher) == [("shop/all.yaml", 7, UNUSED)]
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+def test_renamed_copy_in_another_overlay_does_not_hide_a_mistyped_selector(usher):
+    kustomization("base", policy(WEB), workload())
+    kustomization("good", resources=["../base"], namePrefix="good-")
+    kustomization("bad", resources=["../base"], namePrefix="bad-", labels=relabeled("shop"))
+    (note,) = notes(usher)
+    assert note["message"].endswith("(in the build of bad/kustomization.yaml)")
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+def test_note_names_the_kustomizations_that_could_not_be_built(usher):
+    write("all.yaml", policy(TYPO), workload())
+    kustomization("broken", workload(name="wbe"), patches=[{"path": "missing.yaml"}])
+    kustomization("remote", resources=[gitops_objects.URL])
+    kustomization("settings", namespace())
+    (note,) = notes(usher)
+    assert note["message"].endswith(
+        "what was not built: broken/kustomization.yaml, remote/kustomization.yaml"
+    )
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+def test_further_builds_are_limited_and_start_with_the_likely_one(usher, monkeypatch):
+    monkeypatch.setattr(unbuilt_targets, "_MAX_BUILDS", 1)
+    for name in ("a", "b", "c", "d", "web"):
+        kustomization(name, workload(name=name))
+    write("policy.yaml", policy(WEB))
+    assert (places(usher), not_judged(usher)) == ([], [])
+    write("policy.yaml", policy(TYPO))
+    assert notes(usher)[0]["message"].endswith("d/kustomization.yaml, and 1 more")
+
+
+@pytest.mark.parametrize(
+    ("objects", "reason"),
+    [
+        ([policy(WEB), workload(namespace="other")], "no workload in the same namespace; not seen"),
+        ([policy(WEB), workload(namespace="")], "Deployment web depends on the namespace"),
+        ([policy(WEB), workload(labels={"app": "${APP}"})], "depends on the pod's label app"),
+        ([policy(labeled(app="${APP}")), workload()], "the placeholder in its podSelector"),
+    ],
+)
+def test_policy_without_a_verdict_is_named(usher, objects, reason):
+    write("all.yaml", *objects)
+    (notice,) = not_judged(usher)
+    assert notice.startswith("ResponderPolicy shop/protect: ")
+    assert reason in notice
+
+
+@pytest.mark.parametrize(("selector", "expected"), [(WEB, []), (TYPO, [UNUSED])])
+def test_selector_is_judged_beside_a_placeholder(usher, selector, expected):
+    unrendered = policy(selector)
+    unrendered["spec"]["wait"]["atMost"] = "${WAIT}"
+    assert rules(usher, [unrendered, workload()]) == expected
+    assert not_judged(usher) == []
 
 
 def test_flux_directory_is_judged_with_its_variables(usher):
