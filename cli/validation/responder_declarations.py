@@ -18,8 +18,7 @@ from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from rules._drain.hold.autoscaler import OWNER_ANNOTATION
-from rules._drain.hold.record import RELEASE_ANNOTATION
+from rules._drain.hold.record import OWNER_ANNOTATION, RELEASE_ANNOTATION
 from rules._drain.warnings.policies import NOT_A_SWITCH_VALUE, SWITCH_VALUES
 from rules._lifecycle.request_metadata import (
     ANNOTATION_PREFIX,

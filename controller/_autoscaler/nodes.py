@@ -8,11 +8,11 @@ from cluster.key import Key
 from cluster.resources import NODES
 from controller.add_on import AddOnContext
 from rules._drain.hold.autoscaler import (
-    OWNER_ANNOTATION,
     PAUSE_TAINT,
     SCALE_DOWN_DISABLED,
     is_set_by_others,
 )
+from rules._drain.hold.record import OWNER_ANNOTATION
 from rules.api import ApiType, ObjectMeta
 from rules.decode import decode
 

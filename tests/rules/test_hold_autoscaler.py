@@ -4,7 +4,6 @@ import pytest
 
 from rules._drain.hold.annotations import DO_NOT_DISRUPT
 from rules._drain.hold.autoscaler import (
-    OWNER_ANNOTATION,
     SCALE_DOWN_DISABLED,
     PodOnNode,
     end_pause,
@@ -16,6 +15,7 @@ from rules._drain.hold.autoscaler import (
 )
 from rules._drain.hold.node import NodeState
 from rules._drain.hold.phases import HoldInputs, Step, decide_hold
+from rules._drain.hold.record import OWNER_ANNOTATION
 from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER
 from rules.api import EvictionRequest

@@ -9,11 +9,11 @@ from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.preflight.waits import decide_pod_hold, hold_of, selecting_policies
 from rules._drain.hold.autoscaler import (
-    OWNER_ANNOTATION,
     PAUSE_TAINT_KEY,
     SCALE_DOWN_DISABLED,
     scale_down_remedy,
 )
+from rules._drain.hold.record import OWNER_ANNOTATION
 from rules._drain.node import Node
 
 FINDINGS: Final = Findings()

@@ -11,14 +11,12 @@ from typing import Final, NamedTuple
 from rules._drain.hold.clock import last_call_time, reset_clocks
 from rules._drain.hold.limits import WaitDecision
 from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
-from rules._drain.hold.record import MAX_TEXT, EvictionHold, Phase
+from rules._drain.hold.record import MAX_TEXT, OWNER_ANNOTATION, EvictionHold, Phase
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER, wants_eviction
 from rules._text.texts import truncate
 from rules.api import EvictionRequest
 
 SCALE_DOWN_DISABLED: Final = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
-OWNER_ANNOTATION: Final = "usher.dev/scale-down-disabled"
-"""Says that Usher set :data:`SCALE_DOWN_DISABLED`, and may remove it."""
 PAUSE_TAINT_KEY: Final = "usher.dev/scale-down-paused"
 PAUSE_TAINT: Final = {"key": PAUSE_TAINT_KEY, "effect": "PreferNoSchedule"}
 """Sends new pods elsewhere, which would otherwise keep the node forever."""

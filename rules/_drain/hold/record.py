@@ -19,6 +19,8 @@ from rules.policies import POLICY_API_VERSION
 HOLD_KIND: Final = "EvictionHold"
 RELEASE_ANNOTATION: Final = "usher.dev/release"
 """``true`` overrides the hold. It is the only part of the record that users write."""
+OWNER_ANNOTATION: Final = "usher.dev/scale-down-disabled"
+"""On a node: Usher has disabled its scale-down for a hold, and may enable it again."""
 
 PROBE_LIFETIME: Final = timedelta(seconds=10)
 """How long an answer of 200, or a turn, is valid. kubectl retries every 5 seconds."""
