@@ -2,6 +2,9 @@
 
 The gate admits an unready pod at once, and keeps no record of that. If the pod then becomes ready,
 the API server still deletes it, and nothing shows that until it has.
+
+A kubelet's clock may be wrong, so a pod is new from when Usher sees it become ready. A recent
+timestamp counts too, because the watch can miss that change.
 """
 
 import asyncio
@@ -11,10 +14,13 @@ from itertools import compress
 from time import monotonic
 from typing import Final, Protocol
 
-from cachetools import TTLCache
+from cachetools import LRUCache, TTLCache
 
 from cluster._hold.nodes import NodeReader
 from cluster._hold.store import HoldStore
+from cluster.key import Key
+from cluster.store import Change, Store
+from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.pdbs import READY
 from rules._drain.disruption.tolerations import Toleration
 from rules._drain.disruption.workload_protection import EVICTION_TIME
@@ -43,13 +49,25 @@ class _Pod(Protocol):
 
 
 class NewlyReadyPods:
-    def __init__(self, holds: HoldStore, nodes: NodeReader) -> None:
+    def __init__(self, holds: HoldStore, nodes: NodeReader, pods: Store[PodCacheEntry]) -> None:
         self._holds = holds
         self._nodes = nodes
+        self._pods = pods
+        self._seen_ready: LRUCache[str, datetime] = LRUCache(_MAX_PODS)
+        """By UID, when the watch or a read first showed that an unready pod had become ready."""
         self._staying: TTLCache[str, datetime] = TTLCache(
             _MAX_PODS, EVICTION_TIME.total_seconds(), monotonic
         )
         """By UID, when a pod became ready, if its node was not being drained after that."""
+
+    def note_change(self, change: Change[PodCacheEntry], now: datetime) -> None:
+        old, new = change
+        if old is None:
+            return
+        if new is None or new.uid != old.uid or not new.value.health.is_ready:
+            self._seen_ready.pop(old.uid, None)
+        elif not old.value.health.is_ready:
+            self._seen_ready.setdefault(new.uid, now)
 
     async def find_doubtful(self, pods: Collection[_Pod], now: datetime) -> frozenset[str]:
         """Return the UIDs of the pods that have just become ready on a drained node.
@@ -61,7 +79,7 @@ class NewlyReadyPods:
 
     async def _is_doubtful(self, pod: _Pod, now: datetime) -> bool:
         uid, since = pod.metadata.uid, _ready_since(pod)
-        if since is None or not is_recent(EVICTION_TIME, since, now):
+        if since is None or not self._is_new(pod.metadata, since, now):
             return False
         if self._staying.get(uid) == since or self._is_accounted_for(pod, now):
             return False
@@ -70,6 +88,13 @@ class NewlyReadyPods:
             return True
         self._staying[uid] = since
         return False
+
+    def _is_new(self, pod: ObjectMeta, stamp: datetime, now: datetime) -> bool:
+        cached = self._pods.get(Key(pod.namespace, pod.name))
+        if not (cached and cached.uid == pod.uid and cached.value.health.is_ready):
+            self._seen_ready.setdefault(pod.uid, now)  # the watch lags behind
+        times = self._seen_ready.get(pod.uid), stamp
+        return any(is_recent(EVICTION_TIME, time, now) for time in times)
 
     def _is_accounted_for(self, pod: _Pod, now: datetime) -> bool:
         """Whether the pod's record shows that Usher holds it, or that it goes on a turn."""

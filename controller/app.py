@@ -162,6 +162,7 @@ class Controller:
             uncached=UncachedCheck(cluster, caches, updaters[EVICTION_REQUESTS.name]),
         )
         self._policies, self._holds = core.policies, core.waits.holds
+        self._newly_ready = core.waits.newly_ready
         pods = next(each for each in self._own_informers if each.resource == PODS)
         self._labels = SelectedLabels(cluster, pods, self._policies, caches.budgets)
         self._reconciler = Reconciler(
@@ -403,6 +404,7 @@ class Controller:
 
     def _pod_changed(self, change: Change[PodCacheEntry]) -> None:
         self._labels.pod_changed(change)
+        self._newly_ready.note_change(change, self._cluster.time.now())
         self._enqueue_items(self._router.route_pod(change))
         _call_all([add_on.pod_changed for add_on in self._add_ons], change)
 

@@ -1,7 +1,7 @@
 """A server's one reader of nodes. A watch would cache every node for the sake of a few."""
 
-from collections.abc import Callable, Collection
-from datetime import datetime
+from collections.abc import Callable, Collection, Iterator
+from datetime import datetime, timedelta
 from time import monotonic
 from typing import Final, NamedTuple
 
@@ -16,6 +16,7 @@ from cluster.resources import NODES
 from rules._drain.disruption.tolerations import Toleration
 from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, TOLERATE_ALL, NodeState, node_state
 from rules._drain.node import Node, NodeDrainState
+from rules._lifecycle.states import CLOCK_SKEW
 from rules._text.times import ZERO, parse_time
 from rules.decode import DecodeError, decode_model
 
@@ -25,6 +26,8 @@ _CACHE_SECONDS: Final = 4.0
 """Less than kubectl's retry interval, because a reclaimed node may have only 30 seconds left."""
 _DRAIN_CACHE_SECONDS: Final = 2.0
 _MAX_NODES: Final = 5000
+_CORDON_FIELD: Final = ("f:spec", "f:unschedulable")
+_READY_FIELD: Final = ("f:status", "f:conditions", 'k:{"type":"Ready"}', "f:lastTransitionTime")
 
 
 class _Read(NamedTuple):
@@ -126,13 +129,35 @@ class NodeReader:
         except NotFound:
             return DELETED_NODE
         state = node_state(decode_model(Node, document), self._reclaim_taints)
-        return state._replace(cordon_time=_cordon_time(document))
+        since = state.not_ready_since
+        return state._replace(
+            not_ready_since=since
+            and _checked_transition(document, since, self._cluster.time.now()),
+            cordon_time=min(_write_times(document, _CORDON_FIELD), default=ZERO),
+        )
 
 
-def _cordon_time(node: Document) -> datetime:
-    times = (
-        parse_time(each["time"])
-        for each in node.get("metadata", {}).get("managedFields", ())
-        if "time" in each and "f:unschedulable" in each.get("fieldsV1", {}).get("f:spec", ())
-    )
-    return min(times, default=ZERO)
+def _checked_transition(node: Document, stamp: datetime, now: datetime) -> datetime:
+    """Return when ``Ready`` changed. Its ``stamp`` is by the clock of the machine that wrote it.
+
+    The API server has stamped that write too. Either clock may be wrong, so the later time counts,
+    unless it is in the future.
+    """
+    ready = next(each for each in node["status"]["conditions"] if each.get("type") == "Ready")
+    written = min(_write_times(node, _READY_FIELD), default=None)
+    if written is None or stamp == ZERO or not (heartbeat := ready.get("lastHeartbeatTime")):
+        return stamp  # Kubernetes' own components set both timestamps
+    if ready.get("status") == "False":
+        # The kubelet repeats its report. Only the controller manager writes Unknown, and only once.
+        written -= max(parse_time(heartbeat) - stamp, timedelta())
+    return max((each for each in (stamp, written) if each < now + CLOCK_SKEW), default=stamp)
+
+
+def _write_times(node: Document, field: tuple[str, ...]) -> Iterator[datetime]:
+    """Yield when each manager of ``field`` last changed the node, by the API server's clock."""
+    for entry in node.get("metadata", {}).get("managedFields", ()):
+        owned = entry.get("fieldsV1", {})
+        for name in field[:-1]:
+            owned = owned.get(name, {})
+        if "time" in entry and field[-1] in owned:
+            yield parse_time(entry["time"])

@@ -98,7 +98,7 @@ class WaitChecker:
         self.pods = HeldPodCache(cluster, view.pods)
         self.holds = holds
         self.nodes = NodeReader(cluster, settings.reclaim_taints)
-        self.newly_ready = NewlyReadyPods(holds, self.nodes)
+        self.newly_ready = NewlyReadyPods(holds, self.nodes, view.pods)
         self.events = events
 
     def with_settings(self, settings: WaitSettings) -> "WaitChecker":

@@ -1,12 +1,16 @@
 """Which states of a node may come from the cache, and which reads are shared."""
 
 import asyncio
+from datetime import timedelta
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
 from cluster._hold.nodes import LABEL_SECONDS, NodeReader
 from cluster.failures import Forbidden, ServerFailure
 from rules._drain.node import NodeDrainState
+from rules._text.times import format_time
 from tests.builders.reviews import NOW
 from tests.fakes import virtual_time
 
@@ -156,3 +160,47 @@ def test_missing_permission_is_reused_only_for_a_moment():
         assert (await reader.require("a", LABEL_SECONDS)).is_cordoned
 
     run(nodes, scene)
+
+
+def minutes_from_now(minutes):
+    return NOW + timedelta(minutes=minutes)
+
+
+async def not_ready_since(status, *, transition, heartbeat, written):
+    """Read a node whose times are given in minutes from now, each by its writer's clock."""
+    ready = {
+        "type": "Ready",
+        "status": status,
+        "lastTransitionTime": format_time(minutes_from_now(transition)),
+        "lastHeartbeatTime": format_time(minutes_from_now(heartbeat)),
+    }
+    owned = {"f:status": {"f:conditions": {'k:{"type":"Ready"}': {"f:lastTransitionTime": {}}}}}
+    writes = [
+        {"time": format_time(NOW), "fieldsV1": {"f:status": {"f:volumesAttached": {}}}},
+        {"time": format_time(minutes_from_now(written)), "fieldsV1": owned},
+    ]
+    node = {"metadata": {"managedFields": writes}, "status": {"conditions": [ready]}}
+    time = SimpleNamespace(now=lambda: NOW)
+    cluster = SimpleNamespace(get=AsyncMock(return_value=node), time=time)
+    return (await NodeReader(cluster).read("a")).not_ready_since
+
+
+@pytest.mark.parametrize("ahead", [-180, -2, 0, 180])
+async def test_not_ready_time_does_not_depend_on_the_kubelets_clock(ahead):
+    since = await not_ready_since("False", transition=ahead - 7, heartbeat=ahead - 2, written=-2)
+    assert since == minutes_from_now(-7)
+
+
+@pytest.mark.parametrize("kubelet_ahead", [-180, 0, 180])
+@pytest.mark.parametrize("ahead", [-180, 0, 180])
+async def test_unreachable_time_does_not_depend_on_the_controller_managers_clock(
+    ahead, kubelet_ahead
+):
+    times = {"transition": ahead - 2, "heartbeat": kubelet_ahead - 3, "written": -2}
+    assert await not_ready_since("Unknown", **times) == minutes_from_now(-2)
+
+
+@pytest.mark.parametrize("ahead", [-180, 180])
+async def test_not_ready_time_does_not_depend_on_the_api_servers_clock(ahead):
+    since = await not_ready_since("False", transition=-2, heartbeat=-2, written=ahead - 2)
+    assert since == minutes_from_now(-2)

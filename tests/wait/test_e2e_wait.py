@@ -212,6 +212,27 @@ class TestWithOneController:
         assert is_running(node, pod)
         drain.kill()
 
+    @pytest.mark.parametrize("status", ["False", "Unknown"])
+    def test_clock_that_is_behind_does_not_shorten_the_time_of_a_failed_node(self, status, cluster):
+        node, _ = busy_runner(cluster)
+        # A real node has fields from its creation on, so the API server tracks their managers.
+        first = {"manager": "kubelet", "operation": "Update", "apiVersion": "v1"}
+        first |= {"fieldsType": "FieldsV1", "fieldsV1": {"f:metadata": {"f:labels": {}}}}
+        node.patch(f"/api/v1/nodes/{node.name}", {"metadata": {"managedFields": [first]}})
+
+        def report(status, minutes_before):
+            times = {
+                "lastHeartbeatTime": ago(hours=3),
+                "lastTransitionTime": ago(hours=3, minutes=minutes_before),
+            }
+            ready = {"type": "Ready", "status": status, **times}
+            node.patch(f"/api/v1/nodes/{node.name}/status", {"status": {"conditions": [ready]}})
+
+        report(status, minutes_before=0)
+        assert denial(node, HELD_AS_BUSY)
+        report("False", minutes_before=6)
+        eventually(lambda: node.evict("runner", "?dryRun=All").ok, "the gate admits the pod")
+
     def test_pending_pod_and_pod_on_a_failed_node_are_not_held(self, cluster):
         (failed, pod), pending = busy_runner(cluster), Node(cluster)
         apply(pending, policy_for(pending, {"atMost": "4h"}))

@@ -20,9 +20,12 @@ OWNER = {"kind": "StatefulSet", "name": "web", "controller": True}
 class Pair:
     """A drain calls for the pod ``old`` every second. Each pod has a node of its own name."""
 
-    def __init__(self, *, is_drained=True, taint="", ready_seconds=0, earlier_calls=()):
-        """With a ``taint``, the new pod's node has that instead of a cordon."""
-        self._taint = taint
+    def __init__(self, *, is_drained=True, taint="", ready_seconds=0, ahead=0, earlier_calls=()):
+        """With a ``taint``, the new pod's node has that instead of a cordon.
+
+        That node's clock is ``ahead`` by so many seconds.
+        """
+        self._taint, self._ahead = taint, ahead
         self._is_drained, self._ready_seconds = is_drained, ready_seconds
         self._earlier_calls = earlier_calls
         self._world = HoldWorld(random.Random(0))
@@ -49,7 +52,8 @@ class Pair:
             await asyncio.sleep(BEGIN + 60 - world.seconds)
             await self._call_for_new_pod()
             self._set_ready("old", since_seconds=3600)
-            self._set_ready("new", since_seconds=self._ready_seconds)
+            self._set_ready("new", since_seconds=-self._ahead)
+            await asyncio.sleep(self._ready_seconds)
             start = world.seconds
             while denial := await usher.answer("jane", "old"):
                 self.denials.append(denial)
@@ -82,6 +86,11 @@ def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(ea
     assert any("pod new has only just become ready" in each for each in pair.denials)
 
 
+@pytest.mark.parametrize("ahead", [-3600, -20, -10, 3600])
+def test_wait_for_a_newly_ready_replica_does_not_depend_on_its_nodes_clock(ahead):
+    assert 14 <= play(0, Pair(ahead=ahead, earlier_calls=(False,))) <= 20
+
+
 @pytest.mark.parametrize(
     "options",
     [
@@ -91,7 +100,7 @@ def test_pod_waits_until_an_admitted_eviction_of_its_replica_would_have_shown(ea
             {"taint": "node.kubernetes.io/disk-pressure"}, id="its node is under pressure"
         ),
         pytest.param({"ready_seconds": 15}, id="it has been ready for long enough"),
-        pytest.param({"ready_seconds": -3600}, id="its node's clock is far ahead"),
+        pytest.param({"ready_seconds": 15, "ahead": 3600}, id="also if its clock is far ahead"),
     ],
 )
 def test_pod_is_admitted_at_once_if_no_drain_can_be_evicting_its_replica(options):

@@ -6,7 +6,6 @@ from types import SimpleNamespace
 
 from rules.api import RESPONDERS_ANNOTATION
 from tests.e2e.api import MERGE_PATCH
-from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tools.generate.check_scene import HOSTNAME, REQUIRED
 
@@ -200,11 +199,12 @@ class Pool:
         self.call("PATCH", self.path("pods", pod) + "/status", body)
 
     def age_pods(self, app=""):
-        """Make the ready pods look settled. On a drained node, Usher does not rely on a new one."""
-        ready = {"type": "Ready", "status": "True", "lastTransitionTime": ago(hours=1)}
+        """Make the ready pods look settled. On a drained node, Usher does not rely on a new one.
+
+        An old timestamp could come from a wrong clock, so this leaves none.
+        """
         for pod in filter(is_healthy, self.pods(app)):
-            path = self.path("pods", pod["metadata"]["name"]) + "/status"
-            self.call("PATCH", path, {"status": {"conditions": [ready]}})
+            self.set_ready(pod["metadata"]["name"], "True")
 
     def autoscale(self, name, minimum, maximum, **metadata):
         target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}
