@@ -28,7 +28,7 @@ from controller.surge.model import (
 )
 from rules._drain.disruption.surge import describe_exclusive_claim
 from rules._drain.hold.limits import WaitDecision
-from rules._text.times import format_duration
+from rules._text.times import add_duration, format_duration
 
 _CONFLICTS: Final = (
     "affinity rules",
@@ -177,8 +177,8 @@ def find_failures(
         or _spread_violation(surge, deployment)
     ):
         return Failures({each.pod: cause for each in adding}, deployment.interference)
-    if missing <= 0 and all(pod.is_ready for pod in staying):
-        return Failures({}, None)  # only minReadySeconds is left
+    if _has_ready_replacements(surge, deployment):
+        return Failures({}, None)
 
     unlimited = {turn.pod for turn in turns if turn.keeps_turn}
     limited = [each for each in adding if each.pod not in unlimited]
@@ -199,6 +199,24 @@ def find_failures(
             costly = costly or trouble
     causes |= {each.pod: cause for each, cause in zip(reversed(limited), failures, strict=False)}
     return Failures(causes, costly)
+
+
+def _has_ready_replacements(surge: Surge, deployment: Deployment) -> bool:
+    """Whether only ``minReadySeconds`` is left, for which the timeout does not run."""
+    staying = surge.pods_to_keep(deployment)
+    return len(staying) >= surge.replicas.users and all(pod.is_ready for pod in staying)
+
+
+def timeout_time(
+    turn: PodToReplace, surge: Surge | None, deployment: Deployment, timeout: timedelta
+) -> datetime | None:
+    """Return when :func:`find_failures` ends the pod's replacement, if its timeout is running."""
+    if surge is None or _has_ready_replacements(surge, deployment):
+        return None
+    for each in surge.replacements_in_phases(ReplacementPhase.ADDING):
+        if each.pod == turn.pod and not (each.held_since or turn.keeps_turn):
+            return add_duration(each.since, timeout)
+    return None
 
 
 def find_expired_limit(

@@ -42,7 +42,7 @@ class WaitingTurn:
     abandoned_since: datetime | None = None
     """Since when cluster-autoscaler no longer drains the pod's node."""
     limit_text: str = ""
-    """Names the limit of a policy that has asked for the replacement."""
+    """If a policy has asked for the replacement, names its limit or surge's earlier timeout."""
     is_replaced: bool = False
     admitted_time: datetime | None = None
     """When admission last allowed a dry run of the pod's eviction."""
@@ -54,6 +54,7 @@ class WaitingTurn:
     async def report_progress(self, message: str) -> None:
         """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
         self.last_error = message
+        message += self.limit_text
         if message != self.last_message:
             self.last_message = message
             await self.send_report(message)

@@ -32,7 +32,12 @@ from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.surge import model
 from controller.surge._awaited_evictions import AwaitedEvictions
-from controller.surge._causes import describe_problems, find_expired_limit, time_to_limit
+from controller.surge._causes import (
+    describe_problems,
+    find_expired_limit,
+    time_to_limit,
+    timeout_time,
+)
 from controller.surge._field_owners import field_owners
 from controller.surge._karpenter.marker import KarpenterMarker
 from controller.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
@@ -490,7 +495,9 @@ class SurgeReconciler:
         decision = await self._states.policy_limit(key, turn.pod) if self._states else None
         if decision is None or waiter is None:
             return False
-        waiter.limit_text = "" if turn.keeps_turn else decision.surge_limit_text
+        timeout = timeout_time(turn, surge, observed.deployment, self._settings.patience)
+        shown = decision.with_surge_timeout(timeout or self._removal.timeout_time(waiter))
+        waiter.limit_text = "" if turn.keeps_turn else shown.surge_limit_text
         if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
             self._enqueue(item, delay.total_seconds())
         staying = surge.pods_to_keep(observed.deployment) if surge else []

@@ -15,6 +15,7 @@ from tests.gate.model.availability_schedules import (
     Fault,
     WorkloadSpec,
 )
+from tests.gate.model.pod_judge import limit_in
 
 pytestmark = pytest.mark.slow
 
@@ -150,3 +151,11 @@ def test_every_pod_of_an_uncordoned_node_gets_its_replacement_one_at_a_time(peri
 def test_pods_of_a_tainted_node_are_replaced_together():
     after = drain(single("web", startup=40), single("api", startup=40), taints=True)
     assert after["web"].pods[0].deleted == pytest.approx(after["api"].pods[0].deleted, abs=10)
+
+
+@pytest.mark.parametrize("at_most", [240, 3600])
+def test_surge_shows_the_earlier_of_its_timeout_and_the_policys_limit(at_most):
+    pod = drain(replace(SLOW, at_most=at_most, startup=7200))["web"].pods[0]
+    assert pod.deleted - pod.calls[0].began == pytest.approx(min(at_most, 600), abs=20)
+    shown = {limit_in(call.denial) for call in pod.calls if "to become ready" in call.denial}
+    assert list(shown) == [pytest.approx(pod.deleted, abs=20)]

@@ -12,6 +12,7 @@ from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
 from controller.surge.model import Autoscaler, SetReplicas
 from rules._drain.hold.limits import WaitDecision
+from rules._text.times import parse_time
 from tests.fakes import surge_cluster as api
 from tests.fakes.surge_deployment import PATIENCE, World
 from tests.surge.planner_scenes import break_pod, converge, surging
@@ -290,3 +291,28 @@ async def test_surge_that_a_policys_limit_ends_names_its_last_reason(dry_run_fai
     states.policy_limit = AsyncMock(return_value=expired)
     await leader.work()
     assert (await turn).message == f"stopped waiting; {wanted}"
+
+
+@pytest.mark.parametrize("request_name", ["replace", "evict"], ids=["scale", "dry run"])
+async def test_surge_shows_its_timeout_while_a_webhook_is_unreachable(request_name):
+    world, timeout = api.World(web=1), timedelta(minutes=2)
+    send, failure = getattr(world, request_name), ServerFailure('failed calling webhook "a"')
+
+    async def failing(*arguments, **options):
+        if options.get("subresource") or options.get("dry_run"):
+            raise failure
+        return await send(*arguments, **options)
+
+    setattr(world, request_name, failing)
+    leader = api.Leader(world, timeout)
+    limit = WaitDecision("", surge_until=world.now + timedelta(hours=1))
+    States(leader).policy_limit = AsyncMock(return_value=limit)
+    turn = await start_turn(leader)
+    while not turn.done():
+        assert world.now < limit.surge_until
+        world.tick()
+        await leader.work()
+        await asyncio.sleep(0)
+    errors = [each for each in leader.told["web-rs-1"] if str(failure) in each]
+    shown = errors[-1].partition("; waiting until ")[2].removesuffix(" at most")
+    assert timedelta() <= world.now - parse_time(shown) <= timedelta(seconds=20)
