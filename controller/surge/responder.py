@@ -1,21 +1,24 @@
 """Runs the surge responder on the responder SDK (the ``usher-responder`` distribution)."""
 
+import asyncio
 import re
 from collections.abc import AsyncGenerator, Callable, Iterator
-from contextlib import aclosing, asynccontextmanager, contextmanager, suppress
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
 from datetime import datetime
 from typing import Any, Final
 
 import msgspec
+import structlog
 from prometheus_client import Counter
 from usher_responder import GiveUp, Turn, respond, responder
 from usher_responder._summary import Summary, summarize
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
 from usher_responder.protocol import Document, State, field_manager, responder_status, status_patch
 
-from cluster._watch_check import check_watch, watch_connection
+from cluster._watch_check import EtcdUnavailable, check_watch, watch_connection
+from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Gone, NotFound
+from cluster.failures import ClusterFailure, Gone, NotFound, TooManyRequests
 from cluster.key import Key
 from cluster.resources import EVICTIONS
 from cluster.store import parse_resource_version
@@ -29,6 +32,8 @@ _WATCHES_PER_LIST: Final = 3
 """After these, about five minutes, the SDK lists again, and surge rereads all its Deployments."""
 _is_unserved: Final = re.compile("404 page not found|could not find the requested resource").search
 """Matches a starting API server's 404. For a missing Eviction, the SDK would cancel the surge."""
+
+_log = structlog.get_logger()
 
 
 async def run(surges: SurgeReconciler, cluster: Cluster) -> None:
@@ -54,13 +59,16 @@ class SdkEvictionClient:
     ) -> None:
         """Create the adapter. ``listed`` is called once the listed Evictions' turns have begun.
 
-        ``failures`` counts failed lists and watches, as an informer's does. The SDK logs them.
+        ``failures`` counts failed lists and watches, as an informer's does.
         """
         self._cluster = cluster
         self._failures = failures
         self._on_listed = listed
         self._watched: dict[Key, Document] = {}
         """The watched version of each Eviction in which surge is active, until surge writes it."""
+        self._version = ""
+        self.is_watch_open = False
+        """False between two watches, when silence is no reason for the SDK to list again."""
 
     def now(self) -> datetime:
         """The API server's time."""
@@ -94,10 +102,14 @@ class SdkEvictionClient:
 
         The list has only what ``read`` returns for each Eviction.
         """
-        async with watch_connection(self._cluster):
-            with _raise_as_sdk_errors(), self._count_failures():
-                listed, version = await self._list(responder, read)
-            async with aclosing(self._watch_events(responder, version)) as events:
+        async with AsyncExitStack() as connection:
+            await connection.enter_async_context(watch_connection(self._cluster))
+            try:
+                listed, self._version = await self._list(responder, read)
+            except ClusterFailure as failure:
+                self._count_failure(failure)
+                raise _as_sdk_error(failure) from None
+            async with aclosing(self._watch_events(responder, connection)) as events:
                 yield Listing(listed, events)
 
     async def _list(self, responder: str, read: Callable[[Document], Any]) -> tuple[list[Any], str]:
@@ -114,34 +126,57 @@ class SdkEvictionClient:
         self._watched = active
         return listed, version
 
-    async def _watch_events(self, responder: str, version: str) -> AsyncGenerator[Event, None]:
+    async def _watch_events(
+        self, responder: str, connection: AsyncExitStack
+    ) -> AsyncGenerator[Event, None]:
+        """Yield events until the SDK must list again. After an overload, the watch resumes."""
         # The SDK starts all listed turns before it reads the first event.
         self._on_listed()
-        with _raise_as_sdk_errors(), self._count_failures(), suppress(Gone):
-            for _ in range(_WATCHES_PER_LIST):
-                watch = self._cluster.watch(EVICTIONS, version, selector=responder)
-                async with aclosing(watch) as events:
+        watches, delays, needs_check = 0, backoff_delays(), False
+        while watches < _WATCHES_PER_LIST:
+            try:
+                if needs_check:
+                    seen = parse_resource_version(self._version)
+                    await check_watch(self._cluster, EVICTIONS, "", seen)
+                needs_check = True
+                async with aclosing(self._watch(responder)) as events:
                     async for event in events:
-                        eviction, is_deleted = (
-                            _decode_eviction(event.object),
-                            event.type == "DELETED",
-                        )
-                        version = eviction["metadata"]["resourceVersion"]
-                        if event.type != "BOOKMARK":
-                            self._watched.pop(_key(eviction), None)
-                            if not is_deleted and (turn := _active_turn(eviction, responder)):
-                                self._watched[_key(eviction)] = turn
-                            yield Event(eviction, is_deleted)
-                await check_watch(self._cluster, EVICTIONS, "", parse_resource_version(version))
+                        yield event
+                watches += 1
+            except Gone:
+                return
+            except ClusterFailure as failure:
+                self._count_failure(failure)
+                if not isinstance(failure, EtcdUnavailable | TooManyRequests):
+                    raise _as_sdk_error(failure) from None
+                _log.warning("cannot watch surge's Evictions; retrying", error=str(failure))
+                await connection.aclose()
+                await asyncio.sleep(retry_delay(failure, next(delays)))
+                await connection.enter_async_context(watch_connection(self._cluster))
 
-    @contextmanager
-    def _count_failures(self) -> Iterator[None]:
+    async def _watch(self, responder: str) -> AsyncGenerator[Event, None]:
+        def note_opened() -> None:
+            self.is_watch_open = True
+
+        watch = self._cluster.watch(
+            EVICTIONS, self._version, opened=note_opened, selector=responder
+        )
         try:
-            yield
-        except ClusterFailure as failure:
-            if self._failures is not None:
-                self._failures.labels(str(EVICTIONS), failure.metric_label).inc()
-            raise
+            async with aclosing(watch) as events:
+                async for event in events:
+                    eviction, is_deleted = _decode_eviction(event.object), event.type == "DELETED"
+                    self._version = eviction["metadata"]["resourceVersion"]
+                    if event.type != "BOOKMARK":
+                        self._watched.pop(_key(eviction), None)
+                        if not is_deleted and (turn := _active_turn(eviction, responder)):
+                            self._watched[_key(eviction)] = turn
+                        yield Event(eviction, is_deleted)
+        finally:
+            self.is_watch_open = False
+
+    def _count_failure(self, failure: ClusterFailure) -> None:
+        if self._failures is not None:
+            self._failures.labels(str(EVICTIONS), failure.metric_label).inc()
 
 
 class _Metadata(ApiType):
@@ -186,8 +221,10 @@ def _key(eviction: Document) -> Key:
 def _raise_as_sdk_errors() -> Iterator[None]:
     try:
         yield
-    except NotFound as failure:
-        kind = ClusterError if _is_unserved(failure.message) else MissingError
-        raise kind(str(failure)) from None
     except ClusterFailure as failure:
-        raise ClusterError(str(failure)) from None
+        raise _as_sdk_error(failure) from None
+
+
+def _as_sdk_error(failure: ClusterFailure) -> ClusterError:
+    is_missing = isinstance(failure, NotFound) and not _is_unserved(failure.message)
+    return (MissingError if is_missing else ClusterError)(str(failure))

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 from usher_responder import GiveUp, Responder, Turn, respond, responder
@@ -214,3 +215,30 @@ async def _nothing(turn: Turn) -> None: ...
 def test_a_name_without_a_domain_is_refused() -> None:
     with pytest.raises(ValueError, match="<domain>/<name>"):
         responder("failover")(_nothing)
+
+
+@pytest.mark.parametrize("is_open", [True, False])
+async def test_missed_end_causes_a_list_only_if_a_watch_was_open(
+    monkeypatch: pytest.MonkeyPatch, *, is_open: bool
+) -> None:
+    monkeypatch.setattr("usher_responder.follower._WATCH_LAG_SECONDS", 0)
+    evictions, cancelled = FakeEvictions(), asyncio.Event()
+    follow = Mock(side_effect=evictions.follow)
+    monkeypatch.setattr(evictions, "follow", follow)
+    monkeypatch.setattr(evictions, "is_watch_open", is_open, raising=False)
+
+    @responder(NAME)
+    async def work(turn: Turn) -> None:
+        eviction.document["status"]["targetResponders"][0]["state"] = "Interrupted"  # no event
+        try:
+            await turn.report("working")
+            await asyncio.Future()
+        finally:
+            cancelled.set()
+
+    eviction = evictions.add(work)
+    async with responding(work, evictions):
+        await cancelled.wait()
+        for _ in range(20):
+            await asyncio.sleep(0)
+    assert follow.call_count == (2 if is_open else 1)

@@ -110,7 +110,8 @@ class ResponderRunner:
         if job.is_over:
             return
         job.cancel()
-        if self._watch_limit and self._watch_limit.when() is None:
+        is_open = getattr(self._evictions, "is_watch_open", True)  # a renewal can be slow
+        if is_open and self._watch_limit and self._watch_limit.when() is None:
             self._watch_limit.reschedule(asyncio.get_running_loop().time() + _WATCH_LAG_SECONDS)
 
     def _trust_watch(self) -> None:

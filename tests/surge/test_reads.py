@@ -11,7 +11,7 @@ from usher_responder.evictions import ClusterError, MissingError
 from usher_responder.protocol import State, state_of, status_patch
 from usher_responder.testing import FakeEvictions
 
-from cluster.failures import Gone, NotFound, Unreachable
+from cluster.failures import Gone, NotFound, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, EVICTIONS, PODS
 from cluster.watch import WatchEvent
@@ -177,6 +177,25 @@ async def test_responders_watch_is_resumed_from_its_last_version_until_that_expi
     async with SdkEvictionClient(world, lambda: None).follow(SURGE_RESPONDER) as (_, events):
         assert [each async for each in events] == []
     assert world.versions == ("", "1", "11")
+
+
+async def test_responders_watch_is_resumed_after_a_429_and_is_open_only_while_it_runs():
+    class Busy(World):
+        versions = ()
+
+        async def watch(self, _resource, version, opened, **_):
+            assert not client.is_watch_open
+            self.versions += (version,)
+            if len(self.versions) == 2:
+                raise TooManyRequests("too many requests")
+            opened()
+            assert client.is_watch_open
+            yield WatchEvent("BOOKMARK", {"metadata": {"resourceVersion": f"{version}1"}})
+
+    client = SdkEvictionClient(world := Busy(), lambda: None)
+    async with client.follow(SURGE_RESPONDER) as (_, events):
+        assert [each async for each in events] == []
+    assert world.versions == ("", "1", "1", "11")
 
 
 async def test_responder_keeps_only_its_own_part_of_active_evictions(world):

@@ -15,6 +15,7 @@ _SCENES = ("held-pod", "surge", "usher-drain", "new-pods-without-gate")
 """Together they run every process's watches."""
 _DELAY_SECONDS = 15
 """API Priority and Fairness queues a request for this long at most."""
+_BEYOND_TIMEOUT_SECONDS = 35
 _WATCH_SECONDS = 20
 _SLOW_SECONDS = 50
 """Long enough for each watch to end and to be renewed."""
@@ -41,11 +42,11 @@ def _play_with_delay(name, delay):
 
 
 def _full_lists(trial):
-    """Count the lists across all namespaces. Reads for one pod recur while that pod waits."""
+    """Count every list but the check of a watch, which reads one object."""
     return Counter(
-        f"{each.user}: {each.kind}"
+        f"{each.user}: {each.kind} in {each.namespace or 'all namespaces'}"
         for each in _requests(trial, "list")
-        if not each.namespace and each.query.get("limit") != "1"
+        if each.query.get("limit") != "1"
     )
 
 
@@ -60,3 +61,10 @@ def test_slow_server_gets_no_more_full_lists(scene):
     assert len(_requests(slow, "watch")) < len(_requests(fast, "watch")), "no watch was delayed"
     extra = _full_lists(slow) - _full_lists(fast)
     assert not extra, str(dict(extra))
+
+
+def test_surge_resumes_its_watch_after_a_check_that_times_out():
+    fast, slow = _play_with_delay("surge", 0), _play_with_delay("surge", _BEYOND_TIMEOUT_SECONDS)
+    assert not slow.violations
+    lists = "usher-controller: list evictions in all namespaces"
+    assert 0 < _full_lists(slow)[lists] <= _full_lists(fast)[lists]
