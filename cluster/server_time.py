@@ -58,7 +58,7 @@ class ServerTime:
         self._offset: _ClockOffset | None = None
         self._steady_offset: _ClockOffset | None = None
         self.last_correction: datetime | None = None
-        """When :meth:`now` last had to jump, in whole seconds of its new time."""
+        """When :meth:`now` last jumped, or may have, in whole seconds of its new time."""
         self._last_header: str | None = None
         self._last_date = 0.0
         self.jumps = 0
@@ -93,9 +93,16 @@ class ServerTime:
         return known.distance_to(observed)
 
     def _update_steady_offset(self, observed: _ClockOffset) -> None:
-        """Follow a jump only to the local clock's time: the earlier responses were wrong then."""
-        steady = self._steady_offset or observed
-        if steady.agrees_with(observed):
+        """Follow a jump only to the local clock's time: the earlier responses were wrong then.
+
+        A first response that is ahead of the local clock may follow a jump, which would end holds.
+        """
+        steady = self._steady_offset
+        if steady is None:
+            self._steady_offset = observed
+            if self._local_offset().distance_to(observed) >= CLOCK_SKEW:
+                self.last_correction = self.now().replace(microsecond=0)
+        elif steady.agrees_with(observed):
             self._steady_offset = steady.updated(observed)
         elif self._local_offset().agrees_with(observed):
             self._steady_offset = observed
@@ -109,7 +116,7 @@ class ServerTime:
         local = self._local_offset()
         ahead = local.distance_to(self._steady_offset or local)
         if abs(ahead) >= CLOCK_SKEW and ahead - CLOCK_SKEW < error < ahead + CLOCK_SKEW:
-            self._steady_offset = local
+            self._steady_offset, self.last_correction = local, None
 
     def _local_offset(self) -> _ClockOffset:
         seconds = clock.now().timestamp() - self._monotonic()

@@ -134,6 +134,19 @@ def test_process_that_started_under_a_wrong_clock_follows_its_correction(
     assert clocks.time.now() == clocks.time.last_correction == clocks.server
 
 
+@pytest.mark.parametrize(
+    ("ahead", "is_doubted"), [(900, True), (35, True), (9, False), (-900, False)]
+)
+def test_no_earlier_time_counts_if_the_api_server_is_ahead_at_the_start(
+    clocks: Clocks, ahead: int, *, is_doubted: bool
+) -> None:
+    start = clocks.server = START + LOCAL_ERROR + ahead * SECOND
+    clocks.ask()
+    clocks.go_on(3600)
+    clocks.ask()
+    assert clocks.time.last_correction == (start if is_doubted else None)
+
+
 # --- state from earlier processes ---------------------------------------------------------------
 
 
@@ -210,3 +223,4 @@ def test_new_process_ignores_the_leaders_jump_if_the_local_clock_confirms_it(
     clocks.time.restore_error(recorded * SECOND)
     clocks.ask()
     assert clocks.error() == pytest.approx(-ahead if is_confirmed else 0, abs=1)
+    assert not (is_confirmed and clocks.time.last_correction)
