@@ -80,13 +80,13 @@ class Informer(Generic[ValueT]):
         selector: str = "",
         namespace: str = "",
         fields: str = "",
-        _group: WatchGroup | None = None,
+        group: WatchGroup | None = None,
     ) -> None:
         """Set up an informer that calls ``changed`` for every change, in order.
 
         ``saw`` receives the raw form of every object written by another client. ``failures`` counts
         errors by resource and type. ``selector`` is a label selector and ``fields`` a field
-        selector. Informers that differ only in their selectors can share a ``_group``.
+        selector. Informers that differ only in their selectors can share a ``group``.
         """
         self._cluster = cluster
         self.resource = resource
@@ -98,7 +98,7 @@ class Informer(Generic[ValueT]):
         self._namespace = namespace
         self._fields = fields
         self._version = ""
-        self._group = _group or WatchGroup()
+        self._group = group or WatchGroup()
         self._runs_check = self._group.join(lambda: self._version, self._request_list)
         self._failures = failures
         self._errors = FailureLog()

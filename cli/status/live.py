@@ -79,7 +79,7 @@ class StatusCache(Generic[PodT]):
         )
         group = WatchGroup()
         self._pods = [
-            self._new_informer(PODS, read_pod, fields=fields, selector=pod_selector, _group=group)
+            self._new_informer(PODS, read_pod, fields=fields, selector=pod_selector, group=group)
             for fields in pod_fields
         ]
         self._evictions = self._new_informer(EVICTIONS, partial(decode, Eviction))
