@@ -9,8 +9,10 @@ from cli.cases._policy_files import Definition, by_name
 
 def may_meet(workload: Deployed, other: Deployed) -> bool:
     """Two overlays that have the file of either object in common are alternatives."""
-    if workload.target is None or other.target is None or workload.target == other.target:
+    if workload.target is None or other.target is None:
         return True
+    if workload.target == other.target:
+        return workload.placement == other.placement
     has_other = other.path in workload.target.kustomization.resources
     return not (has_other or workload.path in other.target.kustomization.resources)
 
@@ -27,11 +29,15 @@ def possible_clusters(
 def beside_inline_object(policy: Definition, workload: Deployed, namespace: str) -> Definition:
     """Move a policy to a workload's ``namespace`` if one of them is inline and neither has one.
 
-    Nothing deploys an inline object, so it stands for one in the other's namespace.
+    Nothing deploys an inline object, so it stands for one in the other's namespace. So does a file
+    that no application deploys, if only Argo CD's destination gives the other a namespace.
     """
     objects = (policy.deployed, workload)
     is_inline = any(each.path is None for each in objects)
+    is_deployed = all(each.target and each.target.deployers for each in objects)
+    is_moved = any(each.manifest.name.namespace or each.placement.namespace for each in objects)
+    is_loose = not (is_deployed or is_moved)
     has_namespace = any(each.written.name.namespace for each in objects)
-    if not is_inline or has_namespace or policy.given.namespace is None:
+    if not (is_inline or is_loose) or has_namespace or policy.given.namespace is None:
         return policy
     return policy._replace(given=replace(policy.given, namespace=namespace))

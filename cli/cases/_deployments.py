@@ -4,6 +4,7 @@ import os
 import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
@@ -17,6 +18,7 @@ from cli.validation._repository.build import Builder, BuildError, find_written
 from cli.validation._repository.discovery import Discovery
 from cli.validation._repository.files import parsable_manifests, read_text
 from cli.validation._repository.kustomizations import Reader
+from cli.validation._repository.placement import Placement
 from cli.validation._repository.selection import source_paths
 from cli.validation._repository.targets import Target
 from cli.validation._repository.tree import Tree, kustomization_file
@@ -34,6 +36,12 @@ class Deployed(NamedTuple):
     """None if nothing is known to deploy it."""
     failure: str = ""
     """If ``manifest`` is not final because a build failed: why, and what to do."""
+    placement: Placement = Placement()
+
+    @property
+    def placed(self) -> Manifest:
+        """The object with its final namespace and labels, which may be placeholders."""
+        return self.placement.apply(self.manifest)
 
     @property
     def build(self) -> str:
@@ -69,17 +77,22 @@ class Deployments:
             for each in self._in_target(target, path, manifests):
                 variables = target.variables
                 manifest = variables.substitute(each.manifest) if variables else each.manifest
-                yield each._replace(manifest=manifest, target=target)
+                for placement in target.placements:
+                    yield each._replace(manifest=manifest, target=target, placement=placement)
 
     def _targets_with(self, path: Path) -> list[Target]:
         root = repository_of(path.parent)
         if root is None and kustomization_file(path.parent):
             root = path.parent
-        return [each for each in self._targets_below(root) if _uses(each, path)] if root else []
+        found = [each for each in self._targets_below(root) if _uses(each, path)] if root else []
+        guessed = [each for each in found if not each.is_certain]
+        certain = [_with_guessed_placements(each, guessed) for each in found if each.is_certain]
+        return certain or [each for each in guessed if each.is_as_written]
 
     def _discover(self, root: Path) -> list[Target]:
         targets = Discovery(Tree(root), Reader(), {}).targets(self._builder)
-        return [each for each in targets if each.is_certain and not each.kustomization.is_component]
+        wanted = (each for each in targets if each.is_certain or any(map(any, each.placements)))
+        return [each for each in wanted if not each.kustomization.is_component]
 
     def _in_target(
         self, target: Target, path: Path, manifests: Sequence[Manifest]
@@ -115,6 +128,16 @@ class Deployments:
         for base in target.base_targets():
             if _uses(base, path):
                 yield from self._in_target(base, path, [manifest])
+
+
+def _with_guessed_placements(target: Target, guessed: Iterable[Target]) -> Target:
+    """If nothing is known to deploy a kustomization, a path with a variable may mean it."""
+    directory = target.kustomization.directory
+    same = [each for each in guessed if each.kustomization.directory == directory]
+    if target.deployers or not same:
+        return target
+    placements = dict.fromkeys(found for each in same for found in each.placements)
+    return replace(target, deployers=same[0].deployers, placements=tuple(placements))
 
 
 def _read_manifests(path: Path) -> list[Manifest]:

@@ -69,7 +69,7 @@ def apply_policies(
     workloads = [
         (found, each)
         for each in deployments.of(with_pods)
-        for found in find_workloads(each.manifest, settings.namespace)
+        for found in find_workloads(each.placed, settings.namespace)
     ]
     if not workloads:
         faults = ["selectedBy and responders need a pod or a workload in object"]
@@ -109,7 +109,7 @@ def _labels_of_namespace(
     found: dict[str, list[Any]] = {}
     for namespaces in declared:
         met = (each for each in namespaces if may_meet(workload, each) and not each.failure)
-        found |= find_namespaces(each.manifest for each in met)
+        found |= find_namespaces(each.placed for each in met)
     return namespace_labels(name, found.get(name, []))
 
 
@@ -121,12 +121,19 @@ def _apply_to_workload(
     settings: ValidationSettings,
 ) -> PolicyEffects:
     names = {each.given: _names_of(each) for each in policies}
-    matches = list(PolicySet(names).matches(workload, labels))
+    # A namespace has one policy of each name, so the copies in other namespaces do not count.
+    local = {each.name for each in names if each.namespace == workload.namespace}
+    in_reach = (
+        each
+        for each in names
+        if each.namespace in (None, workload.namespace) or each.name not in local
+    )
+    matches = list(PolicySet(in_reach).matches(workload, labels))
     matched = {each.given for each in matches}
     if unrendered := [each for each in policies if each.unknown_fields and each.given in matched]:
         return PolicyEffects([_needs_values(each) for each in unrendered])
     outcome = _admit(workload, [each for each in matches if not each.unknown], labels, settings)
-    unmet = [_cannot_tell(each) for each in matches if each.unknown]
+    unmet = [_cannot_tell(each, workload) for each in matches if each.unknown]
     if not unmet or _is_same_for(case, outcome, _admit(workload, matches, labels, settings)):
         selecting = {each.given: names[each.given] for each in matches}
         unmet = list(_selection_faults(case.selected_by, selecting))
@@ -163,9 +170,11 @@ def _is_same_for(case: Case, certain: _Outcome, possible: _Outcome) -> bool:
     return {each.rule for each in certain.findings} == {each.rule for each in possible.findings}
 
 
-def _cannot_tell(found: Match) -> str:
+def _cannot_tell(found: Match, workload: Workload) -> str:
     needs_pod = found.decided.spec.pod_selector != found.given.policy.spec.pod_selector
     remedy = "test a Pod with its final labels" if needs_pod else "set namespaceLabels"
+    if found.given.namespace not in (None, workload.namespace):
+        remedy = "test rendered files that have their final namespaces"
     return f"whether {found.given} selects it depends on {' and '.join(found.unknown)}; {remedy}"
 
 

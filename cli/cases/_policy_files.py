@@ -83,7 +83,7 @@ def _read_policy(policy: Deployed, place: str, settings: ValidationSettings) -> 
     if policy.build:  # A build has no lines that a user could open.
         file, place = "", f"{file} (in the build of {printable(policy.build)})"
     _raise_for_error(report, file, place)
-    found = list(find_policies([policy.manifest], settings.namespace))
+    found = list(find_policies([policy.placed], settings.namespace))
     unknown = [each for each in report.findings if each.unchecked and each.field]
     if unknown and not found:
         raise InputError(f"{file or place}: {unknown[0].text} ({report.object})")

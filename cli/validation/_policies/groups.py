@@ -26,8 +26,6 @@ class Group:
     def __init__(
         self, objects: Sequence[Built], default_namespace: str, target: Target | None = None
     ) -> None:
-        if target is not None and (variables := target.variables):
-            objects = [Built(variables.substitute(each.manifest), each.origin) for each in objects]
         manifests = [each.manifest for each in objects]
         self.is_deployed = target is not None
         self.build = None if target is None or target.is_as_written else target.file
@@ -92,10 +90,19 @@ def find_groups(
             others.pop(path, None)
         if target.is_as_written:
             objects = _objects({path: files.get(path, ()) for path in sorted(found.resources)})
-            yield Group(objects, default_namespace, target)
+            yield from groups_of(target, objects, default_namespace)
         elif built is not None:
-            yield Group(built, default_namespace, target)
+            yield from groups_of(target, built, default_namespace)
     yield from _split_at_conflicts(others, default_namespace)
+
+
+def groups_of(target: Target, objects: Sequence[Built], default_namespace: str) -> Iterator[Group]:
+    """Yield a group for each placement of a target's objects."""
+    if variables := target.variables:
+        objects = [Built(variables.substitute(each.manifest), each.origin) for each in objects]
+    for placement in target.placements:
+        placed = [Built(placement.apply(each.manifest), each.origin) for each in objects]
+        yield Group(placed, default_namespace, target)
 
 
 def _objects(files: Mapping[Path, Sequence[Manifest]]) -> list[Built]:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from cli.manifests.objects import Manifest
-from cli.validation._policies.groups import Group
+from cli.validation._policies.groups import Group, groups_of
 from cli.validation._policies.matching import GivenPolicy, policy_model
 from cli.validation._policies.workloads import Workload, find_workloads
 from cli.validation._repository.build import Builder, BuildError
@@ -47,7 +47,7 @@ class UnbuiltTargets:
             with suppress(BuildError):
                 built = self._builder.build(target.kustomization)
                 self._unseen.remove(target)
-                yield Group(built, self._default_namespace, target)
+                yield from groups_of(target, built, self._default_namespace)
 
     @property
     def has_unseen_pods(self) -> bool:

@@ -6,6 +6,7 @@ Sources: github.com/fluxcd/pkg/kustomize, GenerateManifest; Argo CD's util/kusto
 import json
 import os
 import re
+import zlib
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
@@ -16,13 +17,14 @@ from typing import Any, Final, NamedTuple
 from cli.manifests.objects import Manifest, nested_value
 from cli.validation._mentions import concerns_usher
 from cli.validation._repository.files import parsable_manifests, read_text
+from cli.validation._repository.placement import TEMPLATE, Pairs, Placement
 from cli.validation._repository.tree import Tree
 from cli.validation._repository.variables import Variables
 
 KINDS: Final = ("Kustomization", "Application", "ApplicationSet")
 _FLUX: Final = "kustomize.toolkit.fluxcd.io/"
-_TEMPLATE: Final = re.compile(r"\{\{.*?\}\}|<<.*?>>|\$\{.*?\}|\$\(.*?\)|\$\w+")
 _GENERATED_PATH: Final = re.compile(r"\{\{-?\s*(path|\.path\.path)\s*-?\}\}")
+_GENERATED_NAME: Final = re.compile(r"\{\{-?\s*\.?path\.basename\s*-?\}\}")
 _FLUX_SETTINGS: Final = {
     "targetNamespace": "namespace",
     "namePrefix": "namePrefix",
@@ -63,6 +65,8 @@ class Application:
     """Whether an ApplicationSet has yet to render the additions."""
     deployers: frozenset[Path] = frozenset()
     """All files that deploy the place in this way, if ``file`` is one of several."""
+    placements: tuple[Placement, ...] = (Placement(),)
+    """One for each of the ways in which they differ after the build."""
 
 
 class Directories(NamedTuple):
@@ -79,6 +83,10 @@ class ArgoSource(NamedTuple):
     fields: dict[str, Any]
     generators: tuple[Directories, ...] = ()
     is_template: bool = False
+    destination: str = ""
+    """The namespace of the objects that have none."""
+    parameters: str = ""
+    """Identifies the generators that give an ApplicationSet's parameters their values."""
 
 
 Declaration = Application | ArgoSource
@@ -95,7 +103,7 @@ def places_of(tree: Tree, path: str, *, is_from_root: bool = True) -> Iterator[t
     """
     if "\0" in path:
         return
-    pattern = _TEMPLATE.sub("*", path)
+    pattern = TEMPLATE.sub("*", path)
     exact = tree.resolve(path) if pattern == path else None
     if exact is not None and is_from_root:
         yield exact, True
@@ -133,10 +141,34 @@ def resolve(tree: Tree, declarations: Iterable[Declaration]) -> Iterator[Applica
     for sources in alike.values():
         deployers = frozenset(each.file for each in sources)
         source = sources[0]
-        for path in _generated_paths(tree, source):
+        # A path that is only a variable says nothing about where a directory goes.
+        is_anywhere = set(TEMPLATE.sub("*", source.fields["path"]).strip("./")) - {"/"} == {"*"}
+        placing = () if is_anywhere and not source.generators else sources
+        for directory, path in _generated_paths(tree, source).items():
             for found in _from_argo_cd(tree, source.file, source.fields | {"path": path}):
                 is_template = source.is_template and "{{" in str(found.additions)
-                yield replace(found, deployers=deployers, is_template=is_template)
+                name = directory if found.is_certain else os.path.relpath(found.place, tree.root)
+                placed = (_placed(found.placements[0], each, name) for each in placing)
+                placements = tuple(dict.fromkeys(placed)) or (Placement(),)
+                yield replace(
+                    found, deployers=deployers, is_template=is_template, placements=placements
+                )
+
+
+def _placed(placement: Placement, source: ArgoSource, directory: str) -> Placement:
+    """Add a source's destination, for the ``directory`` that an ApplicationSet has found."""
+
+    def rendered(namespace: str) -> str:
+        if source.generators and directory:
+            namespace = _GENERATED_NAME.sub(lambda _: Path(directory).name, namespace)
+        if source.is_template and "{{" in namespace:
+            # The same parameter can have another value in each generated Application.
+            return f"{namespace} of {source.parameters} {directory}".rstrip()
+        return namespace
+
+    return placement._replace(
+        namespace=rendered(placement.namespace), default_namespace=rendered(source.destination)
+    )
 
 
 def _search(tree: Tree, file: Path, value: Any, parent: Variables | None) -> Iterator[Declaration]:
@@ -150,7 +182,8 @@ def _search(tree: Tree, file: Path, value: Any, parent: Variables | None) -> Ite
     elif isinstance(value.get("generators"), list):
         yield from _from_application_set(file, value)
     else:
-        yield from (ArgoSource(file, source) for source in _sources(value))
+        for source in _sources(value):
+            yield ArgoSource(file, source, destination=_destination(value))
         yield from _search(tree, file, list(value.values()), parent)
 
 
@@ -162,6 +195,8 @@ def _from_flux(
         return  # a patch for such objects
     is_from_root = nested_value(source, "kind") in (None, "GitRepository")
     variables = Variables.from_flux(spec, parent)
+    labels = _pairs(nested_value(spec, "commonMetadata", "labels"))
+    placement = Placement(_if_unrendered(nested_value(spec, "targetNamespace")), labels=labels)
     for place, is_certain in places_of(tree, str(path or ""), is_from_root=is_from_root):
         additions = _additions(spec, place, _FLUX_SETTINGS)
         if patches := _list(spec, "patchesStrategicMerge"):
@@ -170,19 +205,31 @@ def _from_flux(
             additions["patchesJson6902"] = [
                 each | {"patch": json.dumps(each.get("patch"))} for each in patches
             ]
-        yield Application(file, place, Reading.FLUX, is_certain, additions, variables)
+        yield Application(
+            file, place, Reading.FLUX, is_certain, additions, variables, placements=(placement,)
+        )
 
 
 def _from_application_set(file: Path, spec: dict[str, Any]) -> Iterator[ArgoSource]:
     if re.search(r"\b(path|sources|kustomize|directory)\"?:", str(spec.get("templatePatch"))):
         yield ArgoSource(file, {"path": "{{ any path }}"})
     generators = _directory_generators(spec["generators"])
-    for source in (source for each in _mappings(spec) for source in _sources(each)):
+    parameters = f"generators {zlib.crc32(repr(spec['generators']).encode()):08x}"
+    patched = "{{ templatePatch }}" if "destination" in str(spec.get("templatePatch")) else ""
+    default = _destination(nested_value(spec, "template", "spec"))
+    for owner, source in ((each, found) for each in _mappings(spec) for found in _sources(each)):
         used = generators if _GENERATED_PATH.search(source["path"]) else ()
-        is_guess = not used and _TEMPLATE.search(source["path"])
+        is_guess = not used and TEMPLATE.search(source["path"])
         if is_guess and not _may_change_usher(source.get("kustomize")):
             source.pop("kustomize", None)
-        yield ArgoSource(file, source, used, is_template=True)
+        yield ArgoSource(
+            file,
+            source,
+            used,
+            is_template=True,
+            destination=patched or _destination(owner) or default,
+            parameters=parameters,
+        )
 
 
 def _may_change_usher(options: Any) -> bool:
@@ -209,7 +256,7 @@ def _directory_generators(generators: list[Any]) -> tuple[Directories, ...]:
         excluded: list[str] = []
         for entry in _list(mapping, "directories"):
             pattern = str(nested_value(entry, "path"))
-            if _TEMPLATE.search(pattern):
+            if TEMPLATE.search(pattern):
                 return ()
             (excluded if nested_value(entry, "exclude") else included).append(pattern)
         if included:
@@ -217,8 +264,8 @@ def _directory_generators(generators: list[Any]) -> tuple[Directories, ...]:
     return tuple(found)
 
 
-def _generated_paths(tree: Tree, source: ArgoSource) -> list[str]:
-    """Return a source's path for each directory that its generators find, or else as written."""
+def _generated_paths(tree: Tree, source: ArgoSource) -> dict[str, str]:
+    """Return a source's path by each directory that its generators find, or else as written."""
     directories: set[Path] = set()
     for generator in source.generators:
         included = {each for path in generator.included for each in tree.directories_at(path)}
@@ -227,9 +274,9 @@ def _generated_paths(tree: Tree, source: ArgoSource) -> list[str]:
     path = source.fields["path"]
     parameter = _GENERATED_PATH.search(path)
     if not (directories and parameter):
-        return [path]
+        return {"": path}
     names = sorted(each.relative_to(tree.root).as_posix() for each in directories)
-    return [path.replace(parameter[0], name) for name in names]
+    return {name: path.replace(parameter[0], name) for name in names}
 
 
 def _from_argo_cd(tree: Tree, file: Path, source: dict[str, Any]) -> Iterator[Application]:
@@ -246,14 +293,39 @@ def _from_argo_cd(tree: Tree, file: Path, source: dict[str, Any]) -> Iterator[Ap
         if isinstance(annotations := options.get("commonAnnotations"), dict):
             additions["commonAnnotations"] = annotations
         additions |= _common_labels(options)
-        yield Application(file, place, reading, is_certain, additions, variables, include, exclude)
+        found = Application(
+            file, place, reading, is_certain, additions, variables, include, exclude
+        )
+        yield replace(found, placements=(_unrendered_options(options),))
+
+
+def _unrendered_options(options: dict[str, Any]) -> Placement:
+    """Return the namespace and the labels that Kustomize cannot be given yet."""
+    pairs = _pairs(options.get("commonLabels"))
+    labels = tuple(each for each in pairs if TEMPLATE.search("=".join(each)))
+    has_templates = options.get("labelIncludeTemplates") or not options.get("labelWithoutSelector")
+    namespace = _if_unrendered(options.get("namespace"))
+    return Placement(namespace, labels=labels, template_labels=labels if has_templates else ())
+
+
+def _if_unrendered(value: Any) -> str:
+    return value if isinstance(value, str) and TEMPLATE.search(value) else ""
+
+
+def _destination(spec: Any) -> str:
+    return str(nested_value(spec, "destination", "namespace") or "")
+
+
+def _pairs(labels: Any) -> Pairs:
+    items = labels.items() if isinstance(labels, dict) else ()
+    return tuple((key, str(value)) for key, value in items)
 
 
 def _common_labels(options: dict[str, Any]) -> dict[str, Any]:
     """Return the labels that an Application adds, except those that it has yet to render."""
     given = options.get("commonLabels")
     items = given.items() if isinstance(given, dict) else ()
-    pairs = {key: value for key, value in items if not _TEMPLATE.search(f"{key}={value}")}
+    pairs = {key: value for key, value in items if not TEMPLATE.search(f"{key}={value}")}
     if not pairs:
         return {}
     if not options.get("labelWithoutSelector"):
@@ -279,19 +351,20 @@ def _additions(options: Any, directory: Path, settings: dict[str, str]) -> dict[
     additions: dict[str, Any] = {"components": components, "patches": _list(options, "patches")}
     for name, kustomize_name in settings.items():
         value = nested_value(options, name)
-        if isinstance(value, str) and not _TEMPLATE.search(value):
+        if isinstance(value, str) and not TEMPLATE.search(value):
             additions[kustomize_name] = value
     return {name: value for name, value in additions.items() if value}
 
 
 def _may_exist(directory: Path, path: str) -> bool:
     # Unlike Path.exists(), this does not raise for an inaccessible or overlong path.
-    return bool(_TEMPLATE.search(path)) or os.path.exists(directory / path)  # noqa: PTH110
+    return bool(TEMPLATE.search(path)) or os.path.exists(directory / path)  # noqa: PTH110
 
 
 def _sources(mapping: dict[str, Any]) -> Iterator[dict[str, Any]]:
     """Yield the Argo CD sources with a path. Chart values have the same shape as Applications."""
-    for source in (mapping.get("source"), mapping.get("drySource"), *_list(mapping, "sources")):
+    dry_source = nested_value(mapping, "sourceHydrator", "drySource")
+    for source in (mapping.get("source"), dry_source, *_list(mapping, "sources")):
         if isinstance(source, dict) and isinstance(source.get("path"), str):
             fields = {name: source[name] for name in _SOURCE_FIELDS if name in source}
             yield fields | ({"plugin": True} if "plugin" in source else {})

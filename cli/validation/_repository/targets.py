@@ -13,6 +13,7 @@ from cli.validation._repository.applications import Application, Reading
 from cli.validation._repository.boundary import real_path
 from cli.validation._repository.files import read_text
 from cli.validation._repository.kustomizations import Kustomization, Reader
+from cli.validation._repository.placement import Placement
 from cli.validation._repository.tree import Tree, kustomization_file
 from cli.validation._repository.variables import Variables
 
@@ -30,6 +31,8 @@ class Target:
     is_certain: bool = True
     is_generated: bool = False
     """Whether Flux would write the kustomization, from the files that it finds."""
+    placements: tuple[Placement, ...] = (Placement(),)
+    """Applications that differ only in these share a target, which is validated once."""
 
     @property
     def is_as_written(self) -> bool:
@@ -113,7 +116,8 @@ def _generated_by_flux(application: Application, tree: Tree, reader: Reader) -> 
 
 def _target(application: Application, file: Path, kustomization: Kustomization) -> Target:
     deployers = application.deployers or frozenset({application.file})
-    return Target(file, kustomization, deployers, application.variables, application.is_certain)
+    found = Target(file, kustomization, deployers, application.variables, application.is_certain)
+    return replace(found, placements=application.placements)
 
 
 def _as_written(application: Application, files: Iterable[Path]) -> Target:

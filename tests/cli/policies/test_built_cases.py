@@ -19,6 +19,7 @@ from tests.builders.policy_manifests import (
     write,
 )
 from tests.cli.gitops.kustomize_app import COMPONENT
+from tests.cli.policies.runs import faults, run_case
 
 pytestmark = pytest.mark.usefixtures("standalone_kustomize")
 
@@ -33,19 +34,6 @@ def patch(kind, path, value):
 
 
 RELABEL = patch("Deployment", "/spec/template/metadata/labels/app", "shop")
-
-
-def run_case(usher, workloads="base/all.yaml", policies="base", **fields):
-    case = {"name": "web", "object": workloads, "selectedBy": ["protect"]} | fields
-    write("cases.yaml", {"policies": [policies], "cases": [case]})
-    return usher("test", "cases.yaml")
-
-
-def faults(usher, *arguments, **fields):
-    run = run_case(usher, *arguments, **fields)
-    lines = [line.strip() for line in run.stdout.splitlines()[1:-1]]
-    assert run.exit_code == (1 if lines else 0), run.stderr
-    return lines
 
 
 def overlay(folder, **fields):

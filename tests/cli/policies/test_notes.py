@@ -1,6 +1,5 @@
 """``usher validate`` applies the input's policies to its workloads."""
 
-import json
 from pathlib import Path
 
 import pytest
@@ -22,6 +21,7 @@ from tests.builders.policy_manifests import (
     workload,
     write,
 )
+from tests.cli.policies.runs import not_judged, notes, report
 from tests.examples.shell import ROOT
 
 STRICTEST = ("--strict", "--fail-on-warnings", "--fail-on-unchecked")
@@ -33,17 +33,6 @@ POD_NAME = "statefulset.kubernetes.io/pod-name"
 JOB_NAME = "batch.kubernetes.io/job-name"
 
 
-def report(usher, *flags, path=".", exit_code=0):
-    run = usher("validate", "-o", "json", *BUDGET, *flags, path)
-    assert run.exit_code == exit_code, run.stdout + run.stderr
-    return json.loads(run.stdout)
-
-
-def notes(usher, *flags, **options):
-    findings = report(usher, *flags, **options)["findings"]
-    return [each for each in findings if each["severity"] == "note" and not each["unchecked"]]
-
-
 def rules(usher, objects, *flags, **options):
     write("all.yaml", *objects)
     return [each["rule"] for each in notes(usher, *flags, **options)]
@@ -51,11 +40,6 @@ def rules(usher, objects, *flags, **options):
 
 def places(usher, **options):
     return [(each["file"], each["line"], each["rule"]) for each in notes(usher, **options)]
-
-
-def not_judged(usher, **options):
-    notices, start = report(usher, **options)["notices"], "selectors not judged for "
-    return [each.removeprefix(start) for each in notices if each.startswith(start)]
 
 
 def test_notes_name_the_objects_and_the_cause(usher):
