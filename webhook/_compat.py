@@ -132,4 +132,12 @@ ALIASES |= {
 # Private names in the pickles of released classes.
 ALIASES |= {"webhook.gate.decision:_WaitState": "webhook.gate._wait_state:WaitState"}
 
+# The modules of 0.9 that have moved.
+ALIASES |= {
+    "webhook._admitted": "webhook.gate._admitted",
+    "webhook._lookup_queue": "webhook.gate._lookup_queue",
+    "webhook._probe": "webhook.gate._probe",
+    "webhook.access": "webhook.gate._access",
+}
+
 install(ALIASES)

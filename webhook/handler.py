@@ -21,12 +21,12 @@ from rules.decode import DecodeError
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
-from webhook._lookup_queue import LookupQueue, lookup_seconds
 from webhook._oversized import HEAD_BYTES, deny_oversized
 from webhook._responder_keeper import ResponderKeeper
-from webhook.access import GateAuthenticator
 from webhook.content import JSON, content_encoding, gunzip
 from webhook.endpoints import MutatingEndpoint, PendingReview, ValidatingEndpoint
+from webhook.gate._access import GateAuthenticator
+from webhook.gate._lookup_queue import LookupQueue, lookup_seconds
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.limits import UID, ConnectionLimiter, OverloadedError

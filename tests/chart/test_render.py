@@ -33,7 +33,7 @@ from tools.generate.rendering import (
     pod_specs,
     render,
 )
-from webhook._lookup_queue import lookup_seconds
+from webhook.gate._lookup_queue import lookup_seconds
 from webhook.review import resource_plural
 
 pytestmark = pytest.mark.e2e

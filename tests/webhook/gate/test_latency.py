@@ -12,7 +12,7 @@ from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR
 from tests.fakes.gate_cluster import FAILOVER, under_way
 from tests.fakes.slow_gate_cluster import SlowWorld, run
-from webhook._lookup_queue import MAX_ACTIVE
+from webhook.gate._lookup_queue import MAX_ACTIVE
 
 RETRY_SECONDS = 5
 HELD = "ResponderPolicy jobs holds the pod"

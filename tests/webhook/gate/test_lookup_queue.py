@@ -9,8 +9,8 @@ import pytest
 from tests.fakes.gate_cluster import World, call, gated
 from tests.patience import PATIENCE
 from tests.webhook.running import eventually
-from webhook import _lookup_queue
-from webhook._lookup_queue import MAX_ACTIVE, LookupQueue, lookup_seconds
+from webhook.gate import _lookup_queue
+from webhook.gate._lookup_queue import MAX_ACTIVE, LookupQueue, lookup_seconds
 
 
 class ShedError(Exception):

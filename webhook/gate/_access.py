@@ -12,9 +12,9 @@ from typing import Final
 import structlog
 
 from rules.evaluate import Policy
-from webhook._admitted import label_if_admitted
-from webhook._probe import answer_probe, is_probe
 from webhook.endpoints import PendingReview
+from webhook.gate._admitted import label_if_admitted
+from webhook.gate._probe import answer_probe, is_probe
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.metrics import WebhookMetrics
