@@ -313,4 +313,9 @@ ALIASES |= {
     "cli.validation.run:read_stored": "cli.validation.run:read_old_objects",
 }
 
+# The modules of 0.9 that have moved.
+ALIASES |= {
+    "cli._finding_docs": "cli._forecast.finding_docs",
+}
+
 install(ALIASES)

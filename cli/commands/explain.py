@@ -8,8 +8,8 @@ from typing import Any, Final
 import click
 from msgspec import to_builtins
 
-from cli._finding_docs import finding_docs
 from cli._forecast.catalog import FINDINGS
+from cli._forecast.finding_docs import finding_docs
 from cli._tiers import HEADINGS, INTRODUCTIONS
 from cli.exits import InputError
 from cli.options import CONTEXT_SETTINGS, common_options, output_option

@@ -5,9 +5,9 @@ from typing import Final
 
 from markdown.extensions.toc import slugify
 
-from cli._finding_docs import finding_docs
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.finding import REMEDY_LABEL
+from cli._forecast.finding_docs import finding_docs
 from cli.reference import RuleDoc
 from tools import ROOT
 
