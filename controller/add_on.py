@@ -18,7 +18,11 @@ from cluster.controller_lease import LeaderRole
 from cluster.informer import Informer
 from cluster.recorder import Record
 from cluster.store import Change
-from controller._hold.checker import WaitChecker, WaitSettings, expired_waits_counter
+from controller._add_ons.hold_records.checker import (
+    WaitChecker,
+    WaitSettings,
+    expired_waits_counter,
+)
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.loop import Handler
 from controller.eviction.routing import WorkItem

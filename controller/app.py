@@ -29,9 +29,9 @@ from cluster.store import Change
 from cluster.work_queue import WorkQueue
 from controller._failure_reports import FailureReporter
 from controller._patch_limits import PatchLimitMonitor
-from controller._selected_labels import SelectedLabels
 from controller._upstream_probe import UpstreamProbe
 from controller.add_on import AddOn, AddOnContext
+from controller.eviction._selected_labels import SelectedLabels
 from controller.eviction.caches import (
     InformerCaches,
     PodCacheEntry,

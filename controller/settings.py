@@ -8,21 +8,21 @@ from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.leader_election import ElectionTimings
-from controller._autoscaler.add_on import AutoscalerAddOn
-from controller._autoscaler.warning import AutoscalerWarningAddOn
-from controller._availability.add_on import AvailabilityAddOn
-from controller._hold.checker import WaitSettings
+from controller._add_ons.cluster_autoscaler.add_on import AutoscalerAddOn
+from controller._add_ons.cluster_autoscaler.warning import AutoscalerWarningAddOn
+from controller._add_ons.gate_requests._absent import AbsentResponderAddOn
+from controller._add_ons.gate_requests.add_on import GateAddOn
+from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller._add_ons.hold_records.checker import WaitSettings
+from controller._add_ons.keep_available.add_on import AvailabilityAddOn
+from controller._add_ons.node_health.add_on import NodeHealthAddOn
+from controller._add_ons.node_health.reconciler import NodeHealthSettings
+from controller._add_ons.policy_status import PolicyReconciler
+from controller._add_ons.surge.add_on import SurgeAddOn
+from controller._add_ons.surge.reconciler import SurgeSettings
+from controller._add_ons.wait_responder.add_on import WaitAddOn
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.extensions import PlanningOptions
-from controller.gate._absent import AbsentResponderAddOn
-from controller.gate.add_on import GateAddOn
-from controller.gate.planning import IDLE_TIMEOUT
-from controller.node_health.add_on import NodeHealthAddOn
-from controller.node_health.reconciler import NodeHealthSettings
-from controller.policies import PolicyReconciler
-from controller.surge.add_on import SurgeAddOn
-from controller.surge.reconciler import SurgeSettings
-from controller.wait.add_on import WaitAddOn
 from rules._rule_parts.installation import Installation
 from rules._rule_parts.mutation import ApiMode
 

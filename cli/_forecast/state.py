@@ -20,7 +20,7 @@ from cluster._registration.faults import Fault
 from cluster._registration.probe import GateAnswer
 from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
-from controller.surge.deployments import AutoscalerObject, DeploymentObject
+from controller._add_ons.surge.deployments import AutoscalerObject, DeploymentObject
 from rules._drain.node import Node
 from rules._rule_parts.installation import SYSTEM_NAMESPACES
 from rules.api import EvictionRequest

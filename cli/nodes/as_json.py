@@ -4,8 +4,8 @@ import json
 from typing import Any
 
 from cli.nodes.forecast import NodeForecast
-from controller.node_health.planning.simulation import SimulatedEviction
-from controller.node_health.planning.zones import Zone, ZoneStatus
+from controller._add_ons.node_health.planning.simulation import SimulatedEviction
+from controller._add_ons.node_health.planning.zones import Zone, ZoneStatus
 from rules._text.times import format_time
 
 

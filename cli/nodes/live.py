@@ -18,7 +18,7 @@ from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
-from controller.node_health.planning.token_bucket import StoredBuckets
+from controller._add_ons.node_health.planning.token_bucket import StoredBuckets
 from rules._text.texts import printable
 from rules.api import API_VERSION
 from rules.decode import DecodeError, decode_model, load

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from cli._forecast.objects.pdb_index import pdb_index
 from cluster.key import Key
-from controller.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
-from controller.node_health.planning.zones import Node
+from controller._add_ons.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
+from controller._add_ons.node_health.planning.zones import Node
 from rules._drain.disruption.pdbs import (
     READY,
     DisruptionBudget,

@@ -7,7 +7,7 @@ from pydantic import Field
 
 from cli.durations import Duration
 from cli.settings.model import Option, Options
-from controller.node_health.planning.zones import DEFAULTS, ZoneRateLimits
+from controller._add_ons.node_health.planning.zones import DEFAULTS, ZoneRateLimits
 
 _NodesPerSecond: TypeAlias = Annotated[float, Field(ge=0, le=1000)]
 

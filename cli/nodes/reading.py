@@ -13,10 +13,10 @@ from cli.progress import with_progress_bar
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key
-from controller.node_health.planning.plan import NodeHealthSnapshot, request_name
-from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
-from controller.node_health.planning.token_bucket import StoredBuckets, from_lease_state
-from controller.node_health.planning.zones import Node, NodeObject
+from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
+from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
+from controller._add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
+from controller._add_ons.node_health.planning.zones import Node, NodeObject
 from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
 from rules._text.texts import printable
 from rules.api import GROUP, EvictionRequest

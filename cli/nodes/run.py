@@ -21,15 +21,19 @@ from cli.settings.model import Option
 from cli.settings.values import Now
 from cluster import clock
 from cluster.key import Key
-from controller.node_health.planning import simulation
-from controller.node_health.planning.plan import REQUESTER, EvictionTiming, plan_node_health
-from controller.node_health.planning.simulation import (
+from controller._add_ons.node_health.planning import simulation
+from controller._add_ons.node_health.planning.plan import (
+    REQUESTER,
+    EvictionTiming,
+    plan_node_health,
+)
+from controller._add_ons.node_health.planning.simulation import (
     Timeline,
     TimelineError,
     resolve_timeline,
     with_full_token_buckets,
 )
-from controller.node_health.planning.token_bucket import ZoneBucket
+from controller._add_ons.node_health.planning.token_bucket import ZoneBucket
 from rules._text.texts import printable
 
 _LATEST: Final = datetime.max.replace(tzinfo=UTC)

@@ -8,12 +8,12 @@ import click
 
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.pdbs import PdbBlockedPod
-from controller.node_health.planning.simulation import (
+from controller._add_ons.node_health.planning.simulation import (
     SimulatedEviction,
     SimulationResult,
     ZoneChange,
 )
-from controller.node_health.planning.zones import Zone, ZoneState
+from controller._add_ons.node_health.planning.zones import Zone, ZoneState
 from rules._text.texts import pluralize, printable
 from rules._text.times import format_time
 

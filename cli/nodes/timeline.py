@@ -5,8 +5,8 @@ from pydantic import Field, StrictFloat
 from cli.exits import InputError
 from cli.manifests.sources import Source
 from cluster.files.models import FileModel, Timestamp, load_model
-from controller.node_health.planning.simulation import HORIZON, Timeline, TimelineEvent
-from controller.node_health.planning.zones import Health
+from controller._add_ons.node_health.planning.simulation import HORIZON, Timeline, TimelineEvent
+from controller._add_ons.node_health.planning.zones import Health
 
 
 class NodeEvent(FileModel):

@@ -27,7 +27,7 @@ from cli.settings.values import Now
 from cli.validation.options import GuardOptions, Mutations, PolicyOptions
 from cluster.key import Key
 from cluster.kubeconfig import Kubeconfig
-from controller.node_health.planning.zones import ZoneRateLimits
+from controller._add_ons.node_health.planning.zones import ZoneRateLimits
 from rules.evaluate import Policy
 from rules.mutate import MUTATIONS
 

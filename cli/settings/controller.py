@@ -20,13 +20,13 @@ from cli.settings.values import HealthBind, HealthPort, Labels
 from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
-from controller._hold.checker import WaitSettings
+from controller._add_ons.gate_requests.planning import MIN_IDLE_TIMEOUT
+from controller._add_ons.hold_records.checker import WaitSettings
+from controller._add_ons.node_health.planning.plan import EvictionTiming
+from controller._add_ons.node_health.reconciler import NodeHealthSettings, validate_requester_name
+from controller._add_ons.surge.reconciler import SurgeSettings
 from controller.eviction.planning.extensions import PlanningOptions
-from controller.gate.planning import MIN_IDLE_TIMEOUT
-from controller.node_health.planning.plan import EvictionTiming
-from controller.node_health.reconciler import NodeHealthSettings, validate_requester_name
 from controller.settings import Settings
-from controller.surge.reconciler import SurgeSettings
 from rules._rule_parts.mutation import ApiMode
 from rules._text.times import format_duration
 
@@ -156,7 +156,7 @@ class SurgeOptions(Options):
         )
         if not self.surge:
             return settings
-        from controller.surge import responder  # noqa: PLC0415 - only --surge loads the SDK
+        from controller._add_ons.surge import responder  # noqa: PLC0415 - only --surge loads the SDK
 
         return replace(settings, respond=responder.run, pods=self.surge_pods or None)
 

@@ -153,9 +153,9 @@ ALIASES |= {
     "rules.policy._installation": "rules._rule_parts.installation",
     "rules._policy_until": "rules._model_parts.policy_until",
     "rules._drain.hold.conditions:ObservedPod": "rules._drain.hold.pod_view:ObservedPod",
-    "rules._drain.hold.conditions:WaitingPod": "controller.wait._legacy:WaitingPod",
+    "rules._drain.hold.conditions:WaitingPod": "controller._add_ons.wait_responder._legacy:WaitingPod",
     "rules._drain.hold.conditions:_ContainerStatus": "rules._drain.hold.conditions:ContainerStatus",
-    "rules._drain.wait:WaitingPod": "controller.wait._legacy:WaitingPod",
+    "rules._drain.wait:WaitingPod": "controller._add_ons.wait_responder._legacy:WaitingPod",
 }
 
 install(ALIASES)

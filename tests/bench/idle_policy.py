@@ -16,9 +16,9 @@ from cluster.client import Page
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS
+from controller._add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from controller.surge.reconciler import SurgeSettings
 from tests.controller import memory
 from tests.patience import PATIENCE
 from tools import ROOT

@@ -5,16 +5,16 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from cluster.key import Key
-from controller.eviction.planning.writes import Write, request_write
-from controller.node_health.planning.plan import (
+from controller._add_ons.node_health.planning.plan import (
     REQUESTER,
     NodeHealthPlan,
     NodeHealthSnapshot,
     request_key,
 )
-from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
-from controller.node_health.planning.token_bucket import CAPACITY, ZoneBucket
-from controller.node_health.planning.zones import EVICTION_RATE, Health, Node, Zone
+from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
+from controller._add_ons.node_health.planning.token_bucket import CAPACITY, ZoneBucket
+from controller._add_ons.node_health.planning.zones import EVICTION_RATE, Health, Node, Zone
+from controller.eviction.planning.writes import Write, request_write
 from rules.api import Intent, PodReference
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)

@@ -33,10 +33,15 @@ from cluster.resources import (
     LEASES,
     SECRETS,
 )
+from controller._add_ons.surge.model import (
+    FailureReason,
+    ReplacementProblem,
+    ReplicaOverride,
+    Surge,
+)
+from controller._add_ons.surge.registration import SurgePolicyManager
+from controller._add_ons.surge.store import SurgeStore
 from controller.eviction.planning.writes import eviction_write, request_write
-from controller.surge.model import FailureReason, ReplacementProblem, ReplicaOverride, Surge
-from controller.surge.registration import SurgePolicyManager
-from controller.surge.store import SurgeStore
 from rules._drain.hold.record import new_hold
 from rules.api import Intent, PodReference
 from rules.decode import decode_model

@@ -21,9 +21,9 @@ from cluster.client import PAGE_SIZE, Page
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
 from cluster.server_time import ServerTime
+from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from controller.node_health.reconciler import NodeHealthSettings
 from rules.api import API_VERSION, EVICTOR
 from tests.builders.served_objects import Document
 

@@ -13,8 +13,8 @@ from datetime import datetime
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from controller.node_health.planning.plan import REQUESTER
-from controller.node_health.planning.zones import REGION_LABEL, ZONE_LABEL, Health
+from controller._add_ons.node_health.planning.plan import REQUESTER
+from controller._add_ons.node_health.planning.zones import REGION_LABEL, ZONE_LABEL, Health
 from rules.api import API_VERSION, RESPONDERS_ANNOTATION
 from tests.controller.program import now_timestamp
 from tests.controlplane.availability import skip_or_fail

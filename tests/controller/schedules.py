@@ -22,11 +22,12 @@ from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
-from controller import app, policies
+from controller import app
+from controller._add_ons import policy_status as policies
+from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
 from controller.app import Controller, Settings
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
-from controller.gate.planning import IDLE_TIMEOUT
 from controller.metrics import Metrics
 from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 from rules._text.times import format_time

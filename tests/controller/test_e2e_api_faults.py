@@ -20,10 +20,10 @@ from cluster.key import Key
 from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NAMESPACES, PODS, Resource
 from cluster.store import Change, Store
+from controller._add_ons.surge.responder import SdkEvictionClient
 from controller.app import AGENT
 from controller.eviction.caches import PodCacheEntry, read_pod
 from controller.metrics import Metrics
-from controller.surge.responder import SdkEvictionClient
 from rules.api import EVICTOR
 from rules.policies import SURGE_RESPONDER
 from tests.controller.program import (

@@ -11,18 +11,18 @@ from msgspec.structs import replace
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
 from cluster.store import build_cache_entry
-from controller.eviction.caches import InformerCaches, request_cache_entry
-from controller.eviction.planning.writes import Write
-from controller.eviction.routing import GATE_REQUEST, WorkItem
-from controller.gate._legacy import withdrawal_event
-from controller.gate.planning import (
+from controller._add_ons.gate_requests._legacy import withdrawal_event
+from controller._add_ons.gate_requests.planning import (
     IDLE_TIMEOUT,
     NODE_CHECK_INTERVAL,
     GateRequestPlan,
     WithdrawalCause,
     plan_gate_request,
 )
-from controller.gate.reconciler import GateReconciler
+from controller._add_ons.gate_requests.reconciler import GateReconciler
+from controller.eviction.caches import InformerCaches, request_cache_entry
+from controller.eviction.planning.writes import Write
+from controller.eviction.routing import GATE_REQUEST, WorkItem
 from controller.metrics import Metrics
 from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,

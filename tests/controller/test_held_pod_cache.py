@@ -5,7 +5,7 @@ import asyncio
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.store import Store
-from controller._hold.pod_cache import HeldPodCache
+from controller._add_ons.hold_records.pod_cache import HeldPodCache
 
 KEY, UID = Key("shop", "web"), "uid-1"
 

@@ -6,11 +6,14 @@ from typing import Final, TypeVar
 
 import pytest
 
-from controller.eviction.planning.writes import EVICTION_REQUESTS
-from controller.node_health.planning.plan import plan_node_health
-from controller.node_health.planning.pods import NodePod, PodObject
-from controller.node_health.planning.simulation import NodeChange, SimulationResult, simulate
-from controller.node_health.planning.zones import (
+from controller._add_ons.node_health.planning.plan import plan_node_health
+from controller._add_ons.node_health.planning.pods import NodePod, PodObject
+from controller._add_ons.node_health.planning.simulation import (
+    NodeChange,
+    SimulationResult,
+    simulate,
+)
+from controller._add_ons.node_health.planning.zones import (
     DEFAULTS,
     Health,
     Node,
@@ -20,6 +23,7 @@ from controller.node_health.planning.zones import (
     ZoneState,
     assess_zones,
 )
+from controller.eviction.planning.writes import EVICTION_REQUESTS
 from rules._text.times import format_time
 from rules.decode import decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, snapshot, writes

@@ -7,12 +7,16 @@ from typing import Any, Final
 import pytest
 
 from cluster.key import Key
+from controller._add_ons.node_health.planning.plan import (
+    REQUESTER,
+    NodeHealthPlan,
+    plan_node_health,
+)
+from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
+from controller._add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
+from controller._add_ons.node_health.planning.zones import Health, Node
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
-from controller.node_health.planning.plan import REQUESTER, NodeHealthPlan, plan_node_health
-from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
-from controller.node_health.planning.token_bucket import WaitingNode, ZoneBucket
-from controller.node_health.planning.zones import Health, Node
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.evaluate import evaluate

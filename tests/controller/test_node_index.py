@@ -8,11 +8,11 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster.key import Key
 from cluster.store import Change, Entry
+from controller._add_ons.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
+from controller._add_ons.node_health.metrics import ZoneCollector
+from controller._add_ons.node_health.planning.plan import REQUESTER, plan_node_health, request_name
+from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node, Zone
 from controller.eviction.caches import PodCacheEntry, read_request, unpack_pod
-from controller.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
-from controller.node_health.metrics import ZoneCollector
-from controller.node_health.planning.plan import REQUESTER, plan_node_health, request_name
-from controller.node_health.planning.zones import CustomTaint, Health, Node, Zone
 from tests.builders import served_objects
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot
 from tests.builders.served_objects import NAMESPACE, Document, uid

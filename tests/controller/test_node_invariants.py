@@ -11,14 +11,14 @@ import pytest
 from hypothesis import Phase, find, given, settings
 from hypothesis import strategies as st
 
-from controller.node_health.planning.outage import Outage
-from controller.node_health.planning.plan import (
+from controller._add_ons.node_health.planning.outage import Outage
+from controller._add_ons.node_health.planning.plan import (
     NodeHealthPlan,
     NodeHealthSnapshot,
     plan_node_health,
 )
-from controller.node_health.planning.pods import NodeHealthRequest, PodIndex
-from controller.node_health.planning.token_bucket import (
+from controller._add_ons.node_health.planning.pods import NodeHealthRequest, PodIndex
+from controller._add_ons.node_health.planning.token_bucket import (
     CAPACITY,
     CLOCK_ERROR,
     StoredBuckets,
@@ -28,7 +28,7 @@ from controller.node_health.planning.token_bucket import (
     lease_state_json,
     to_lease_state,
 )
-from controller.node_health.planning.zones import Health, Node, Zone, ZoneRateLimits
+from controller._add_ons.node_health.planning.zones import Health, Node, Zone, ZoneRateLimits
 from rules.decode import decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 

@@ -21,16 +21,16 @@ from cluster.failures import (
     TooManyRequests,
     Unreachable,
 )
-from controller.eviction.routing import NODE_REQUEST, PLANNING
-from controller.eviction.writer import NotLeadingError
-from controller.node_health.planning.zones import (
+from controller._add_ons.node_health.planning.zones import (
     EVICTION_RATE,
     Health,
     ZoneRateLimits,
     assess_zones,
 )
-from controller.node_health.reconciler import TICK, NodeHealthSettings
-from controller.node_health.requests import REFUSED_SECONDS
+from controller._add_ons.node_health.reconciler import TICK, NodeHealthSettings
+from controller._add_ons.node_health.requests import REFUSED_SECONDS
+from controller.eviction.routing import NODE_REQUEST, PLANNING
+from controller.eviction.writer import NotLeadingError
 from tests.builders import served_objects
 from tests.builders.node_health import AT_ONCE, A, B
 from tests.builders.served_objects import uid

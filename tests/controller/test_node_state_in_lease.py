@@ -13,8 +13,8 @@ from cluster.event import EventLevel
 from cluster.key import Key
 from cluster.work_queue import WorkQueue
 from controller import app
+from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from controller.metrics import Metrics
-from controller.node_health.reconciler import NodeHealthSettings
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World
 

@@ -9,11 +9,11 @@ import pytest
 
 from cluster.failures import TooManyRequests
 from cluster.key import Key
-from controller.node_health.planning.plan import NodeHealthPlan, plan_node_health
-from controller.node_health.planning.pods import CompactToleration, NodePod, PodObject
-from controller.node_health.planning.simulation import NodeChange, simulate
-from controller.node_health.planning.zones import CustomTaint, Health, Node
-from controller.node_health.reconciler import NodeHealthSettings
+from controller._add_ons.node_health.planning.plan import NodeHealthPlan, plan_node_health
+from controller._add_ons.node_health.planning.pods import CompactToleration, NodePod, PodObject
+from controller._add_ons.node_health.planning.simulation import NodeChange, simulate
+from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node
+from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from rules.decode import decode_model
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import NODES, PODS_OF_A_NODE, Leader, World, virtual_clocks

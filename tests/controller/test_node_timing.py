@@ -8,10 +8,14 @@ from typing import Any, Final
 import pytest
 
 from cluster.failures import Forbidden, Unreachable
-from controller.node_health.planning.plan import EvictionTiming, NodeHealthPlan, plan_node_health
-from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
-from controller.node_health.planning.zones import CustomTaint, Health, Node
-from controller.node_health.reconciler import NodeHealthSettings
+from controller._add_ons.node_health.planning.plan import (
+    EvictionTiming,
+    NodeHealthPlan,
+    plan_node_health,
+)
+from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
+from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node
+from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_model

@@ -15,8 +15,8 @@ from cluster.client import Page
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from cluster.store import Store, build_cache_entry
+from controller._add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
 from controller.eviction.caches import read_pod
-from controller.policies import COUNT_SECONDS, PolicyReconciler
 from rules.api import RESPONDERS_ANNOTATION
 from tests.fakes import virtual_time
 

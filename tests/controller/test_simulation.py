@@ -5,9 +5,9 @@ from typing import Any, Final
 
 import pytest
 
-from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
-from controller.node_health.planning.pods import PodIndex
-from controller.node_health.planning.simulation import (
+from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
+from controller._add_ons.node_health.planning.pods import PodIndex
+from controller._add_ons.node_health.planning.simulation import (
     NodeChange,
     SimulationResult,
     Timeline,
@@ -16,7 +16,7 @@ from controller.node_health.planning.simulation import (
     simulate,
     with_full_token_buckets,
 )
-from controller.node_health.planning.zones import DEFAULTS, Health, Node, ZoneState
+from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Node, ZoneState
 from rules.decode import DecodeError, decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request, snapshot
 

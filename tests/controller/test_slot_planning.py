@@ -4,9 +4,13 @@ from datetime import timedelta
 
 import pytest
 
-from controller.gate._surge_line import MAX_OFFERS, NO_LINE, SurgeLine
-from controller.gate.planning import IDLE_TIMEOUT
-from controller.gate.queue_planning import GatedPod, QueueSnapshot, plan_queue_updates
+from controller._add_ons.gate_requests._surge_line import MAX_OFFERS, NO_LINE, SurgeLine
+from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller._add_ons.gate_requests.queue_planning import (
+    GatedPod,
+    QueueSnapshot,
+    plan_queue_updates,
+)
 from rules._drain.hold.limits import WaitDecision
 from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import GATE_REQUESTER

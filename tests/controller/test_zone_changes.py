@@ -6,9 +6,9 @@ from typing import Final
 
 import pytest
 
-from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
-from controller.node_health.planning.pods import PodIndex
-from controller.node_health.planning.zones import Health, Node, Zone
+from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
+from controller._add_ons.node_health.planning.pods import PodIndex
+from controller._add_ons.node_health.planning.zones import Health, Node, Zone
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 
 LONG_AGO: Final = START - 3600 * SECOND

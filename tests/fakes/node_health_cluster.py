@@ -21,18 +21,18 @@ from cluster.key import Key
 from cluster.resources import Resource
 from cluster.store import Change, Entry, build_cache_entry
 from cluster.work_queue import FIRST_BACKOFF
+from controller._add_ons.node_health import rate_limiter
+from controller._add_ons.node_health import reconciler as node_reconciler
+from controller._add_ons.node_health import requests as node_requests
+from controller._add_ons.node_health.planning.plan import REQUESTER
+from controller._add_ons.node_health.planning.pods import NodePod
+from controller._add_ons.node_health.planning.zones import Health, Node, Zone
+from controller._add_ons.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from controller.eviction.caches import InformerCaches, PodCacheEntry, read_request
 from controller.eviction.loop import retry_policy_for
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError, Writer
 from controller.metrics import Metrics
-from controller.node_health import rate_limiter
-from controller.node_health import reconciler as node_reconciler
-from controller.node_health import requests as node_requests
-from controller.node_health.planning.plan import REQUESTER
-from controller.node_health.planning.pods import NodePod
-from controller.node_health.planning.zones import Health, Node, Zone
-from controller.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from rules._text.times import format_time
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B
 from tests.builders.served_objects import Document, uid

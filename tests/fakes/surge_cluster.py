@@ -21,10 +21,10 @@ from cluster.resources import (
     REPLICA_SETS,
     Resource,
 )
+from controller._add_ons.surge.deployments import DELETION_COST
+from controller._add_ons.surge.model import ReplacementProblem
+from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.eviction.routing import WorkItem
-from controller.surge.deployments import DELETION_COST
-from controller.surge.model import ReplacementProblem
-from controller.surge.reconciler import SurgeReconciler, SurgeSettings
 
 NAMESPACE: Final = "shop"
 STATE_CONFIG_MAP: Final = Key("usher-system", "usher-controller-surge")

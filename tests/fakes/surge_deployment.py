@@ -4,8 +4,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from controller.surge._pdbs import PdbMargin
-from controller.surge.model import (
+from controller._add_ons.surge._pdbs import PdbMargin
+from controller._add_ons.surge.model import (
     Autoscaler,
     Deployment,
     FailureReason,
@@ -19,7 +19,7 @@ from controller.surge.model import (
     Surge,
     SurgePlan,
 )
-from controller.surge.plan import plan
+from controller._add_ons.surge.plan import plan
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 PATIENCE: Final = timedelta(minutes=10)

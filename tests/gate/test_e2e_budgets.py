@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 
-from controller.surge.registration import NAME as SURGE
+from controller._add_ons.surge.registration import NAME as SURGE
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
 from rules._lifecycle.progress import DEFERRED_MESSAGE
 from tests.e2e.waiting import eventually

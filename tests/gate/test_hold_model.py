@@ -13,16 +13,16 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.server_time import ServerTime
-from controller._availability import add_on as availability_add_on
-from controller._availability import plan as availability_plan
-from controller._availability import ties, workload_pass
-from controller._availability.shared_pdbs import SharedPdbs
-from controller.gate._surge_limiter import SurgeLimiter
-from controller.gate._surge_line import NO_LINE
-from controller.surge import plan as surge_plan
-from controller.surge._karpenter import marker
-from controller.surge._removal import RemovalChecker
-from controller.surge.model import Deployment
+from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
+from controller._add_ons.gate_requests._surge_line import NO_LINE
+from controller._add_ons.keep_available import add_on as availability_add_on
+from controller._add_ons.keep_available import plan as availability_plan
+from controller._add_ons.keep_available import ties, workload_pass
+from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
+from controller._add_ons.surge import plan as surge_plan
+from controller._add_ons.surge._karpenter import marker
+from controller._add_ons.surge._removal import RemovalChecker
+from controller._add_ons.surge.model import Deployment
 from rules._drain.hold import clock as product_clock
 from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait

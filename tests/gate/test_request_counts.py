@@ -12,7 +12,7 @@ from typing import NamedTuple
 import pytest
 
 from cluster._hold.nodes import NodeReader
-from controller.surge.reconciler import SurgeSettings
+from controller._add_ons.surge.reconciler import SurgeSettings
 from tests.fakes import stateful_set_cluster
 from tests.fakes.hold_cluster import BEGIN
 from tests.gate.model import availability_api, availability_model, usher

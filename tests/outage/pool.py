@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import yaml
 
-from controller.surge.registration import NAME, PRIORITY
+from controller._add_ons.surge.registration import NAME, PRIORITY
 from rules.api import RESPONDERS_ANNOTATION
 from tests.cli.check.pools import Pool
 from tests.controller.program import now_timestamp

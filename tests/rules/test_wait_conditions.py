@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from controller.wait.planning import next_responder_status
+from controller._add_ons.wait_responder.planning import next_responder_status
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
 from rules._drain.hold.limits import decide_wait, longest_wait
 from rules._drain.hold.record import Clocks

@@ -5,8 +5,13 @@ from itertools import pairwise
 
 import pytest
 
-from controller.wait._legacy import WaitDecision, WaitingPod, decide_wait, hold_pod_until_timeout
-from controller.wait.planning import next_responder_status
+from controller._add_ons.wait_responder._legacy import (
+    WaitDecision,
+    WaitingPod,
+    decide_wait,
+    hold_pod_until_timeout,
+)
+from controller._add_ons.wait_responder.planning import next_responder_status
 from rules._drain.hold.windows import next_open_time
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules._text.times import parse_time

@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from controller.surge._causes import find_expired_limit, time_to_limit
-from controller.surge._pdbs import without_surge
-from controller.surge.model import (
+from controller._add_ons.surge._causes import find_expired_limit, time_to_limit
+from controller._add_ons.surge._pdbs import without_surge
+from controller._add_ons.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
     Deployment,

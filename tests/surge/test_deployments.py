@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from controller.surge.deployments import (
+from controller._add_ons.surge.deployments import (
     DELETION_COST,
     DeploymentObject,
     ReplicaPod,
@@ -13,7 +13,7 @@ from controller.surge.deployments import (
     surge_blocker,
     unsupported_owner_problem,
 )
-from controller.surge.model import FailureReason
+from controller._add_ons.surge.model import FailureReason
 from rules.api import OwnerReference
 from rules.decode import decode_model
 from rules.policies import LabelSelector

@@ -23,13 +23,13 @@ from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import PODS
 from cluster.store import Store
 from cluster.work_queue import WorkQueue
+from controller._add_ons.surge import responder
+from controller._add_ons.surge.deployments import MetadataOnlyObject
+from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
+from controller._add_ons.surge.registration import NAME
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
-from controller.surge import responder
-from controller.surge.deployments import MetadataOnlyObject
-from controller.surge.reconciler import SurgeReconciler, SurgeSettings
-from controller.surge.registration import NAME
 from rules.api import EVICTOR
 from rules.decode import decode
 from tests.controller.program import Program, running, states

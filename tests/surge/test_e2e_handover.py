@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
-from controller.surge.deployments import DELETION_COST
-from controller.surge.registration import NAME
+from controller._add_ons.surge.deployments import DELETION_COST
+from controller._add_ons.surge.registration import NAME
 from tests.controller.program import reasons, states
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually

@@ -12,8 +12,8 @@ from cluster.controller_lease import UnelectedLeader
 from cluster.failures import Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS
-from controller.surge._karpenter.marker import KarpenterMarker
-from controller.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
+from controller._add_ons.surge._karpenter.marker import KarpenterMarker
+from controller._add_ons.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
 from rules._text.times import format_time

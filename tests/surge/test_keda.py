@@ -9,15 +9,15 @@ from msgspec.structs import replace
 
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS
-from controller.surge._keda import SCALED_OBJECTS, ScaledObject
-from controller.surge.model import (
+from controller._add_ons.surge._keda import SCALED_OBJECTS, ScaledObject
+from controller._add_ons.surge.model import (
     Autoscaler,
     Deployment,
     FailureReason,
     PodToReplace,
     ReplicaOverride,
 )
-from controller.surge.plan import plan
+from controller._add_ons.surge.plan import plan
 from tests.fakes.keda_cluster import HPA, WEB, KedaWorld, ManagedWorld, managed
 from tests.fakes.programs import keda
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, CrashError, Leader

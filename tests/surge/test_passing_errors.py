@@ -18,13 +18,13 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.store import Store
-from controller._availability.ties import TiedPods
-from controller.surge import reconciler
-from controller.surge._autoscaler_owner import read_autoscaler_owner
-from controller.surge._pod_states import PodStates
-from controller.surge.deployments import ReplicaPod, ReplicaPodSpec
-from controller.surge.reader import Reader
-from controller.surge.registration import SurgePolicyManager
+from controller._add_ons.keep_available.ties import TiedPods
+from controller._add_ons.surge import reconciler
+from controller._add_ons.surge._autoscaler_owner import read_autoscaler_owner
+from controller._add_ons.surge._pod_states import PodStates
+from controller._add_ons.surge.deployments import ReplicaPod, ReplicaPodSpec
+from controller._add_ons.surge.reader import Reader
+from controller._add_ons.surge.registration import SurgePolicyManager
 from rules._drain.hold.record import EvictionHold, WorkloadStatus
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 

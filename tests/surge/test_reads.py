@@ -15,9 +15,9 @@ from cluster.failures import Gone, NotFound, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, EVICTIONS, PODS
 from cluster.watch import WatchEvent
-from controller.surge.model import ReplicaOverride, Surge
-from controller.surge.responder import SdkEvictionClient
-from controller.surge.store import SurgeStore
+from controller._add_ons.surge.model import ReplicaOverride, Surge
+from controller._add_ons.surge.responder import SdkEvictionClient
+from controller._add_ons.surge.store import SurgeStore
 from rules.policies import SURGE_RESPONDER
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tests.surge.reconciling import start_turn

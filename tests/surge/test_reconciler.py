@@ -11,14 +11,14 @@ import pytest
 from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
-from controller.surge.model import (
+from controller._add_ons.surge.model import (
     FailureReason,
     Replacement,
     ReplacementProblem,
     ReplicaOverride,
     Surge,
 )
-from controller.surge.store import SurgeStore
+from controller._add_ons.surge.store import SurgeStore
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
@@ -170,7 +170,8 @@ def test_failure_reasons_are_all_known_to_earlier_releases():
 
 
 def test_surge_does_not_load_the_sdks_client():
-    code = "import sys, controller.surge.responder; sys.exit('kubernetes_asyncio' in sys.modules)"
+    module = "controller._add_ons.surge.responder"
+    code = f"import sys, {module}; sys.exit('kubernetes_asyncio' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)
 
 

@@ -10,7 +10,7 @@ import pytest
 from cluster.failures import ServerFailure
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
-from controller.surge.model import Autoscaler, SetReplicas
+from controller._add_ons.surge.model import Autoscaler, SetReplicas
 from rules._drain.hold.limits import WaitDecision
 from rules._text.times import parse_time
 from tests.fakes import surge_cluster as api

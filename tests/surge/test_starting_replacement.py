@@ -4,7 +4,12 @@ import random
 
 import pytest
 
-from controller.surge.model import Autoscaler, FailureReason, ReplacementProblem, TopologySpread
+from controller._add_ons.surge.model import (
+    Autoscaler,
+    FailureReason,
+    ReplacementProblem,
+    TopologySpread,
+)
 from tests.fakes.surge_deployment import PATIENCE, UNREADY, World
 from tests.surge.planner_scenes import HELD, NO_ROOM, REFUSED, break_pod, converge, surging
 

@@ -2,7 +2,7 @@
 
 import json
 
-from controller.surge.registration import NAME, PRIORITY
+from controller._add_ons.surge.registration import NAME, PRIORITY
 from rules.api import RESPONDERS_ANNOTATION
 from tests.e2e.waiting import eventually
 from tests.surge.bed import Shop

@@ -25,10 +25,10 @@ from cluster.failures import ClusterFailure
 from cluster.lookups import open_lookup_client
 from cluster.server_time import ServerTime
 from cluster.work_queue import WorkQueue
+from controller._add_ons.surge import responder as surge_responder
+from controller._add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from controller.surge import responder as surge_responder
-from controller.surge.reconciler import SurgeSettings
 from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement

@@ -25,13 +25,13 @@ from cli import clients
 from cli.commands import audit, check, pause, status
 from cli.settings.model import Options
 from cluster.client import Cluster
+from controller._add_ons.node_health.planning.plan import EvictionTiming
+from controller._add_ons.node_health.reconciler import NodeHealthSettings
+from controller._add_ons.surge import responder as surge_responder
+from controller._add_ons.surge.reconciler import SurgeSettings
+from controller._add_ons.wait_responder import _http_probe
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from controller.node_health.planning.plan import EvictionTiming
-from controller.node_health.reconciler import NodeHealthSettings
-from controller.surge import responder as surge_responder
-from controller.surge.reconciler import SurgeSettings
-from controller.wait import _http_probe
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.stateful_set_cluster import LEASE

@@ -1,7 +1,7 @@
 """The ``usher`` command, with probes sent to the test's server: fake pods have no real address."""
 
 from cli.main import main
-from controller.wait import _http_probe
+from controller._add_ons.wait_responder import _http_probe
 
 if __name__ == "__main__":
     assert callable(_http_probe._pod_address)

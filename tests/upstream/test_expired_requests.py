@@ -8,11 +8,11 @@ from msgspec import structs
 
 from cli._forecast.report.building import build_report
 from cluster.key import Key
+from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT, plan_gate_request
+from controller._add_ons.node_health.planning.plan import REQUESTER, request_name
 from controller.eviction.planning._expired_requests import time_until_withdrawal
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.restoration import plan_restoration
-from controller.gate.planning import IDLE_TIMEOUT, plan_gate_request
-from controller.node_health.planning.plan import REQUESTER, request_name
 from rules._lifecycle.request_metadata import (
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,

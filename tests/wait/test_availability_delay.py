@@ -6,7 +6,7 @@ import pytest
 
 from cluster.key import Key
 from cluster.store import Change, Store, build_cache_entry
-from controller._availability.add_on import AvailabilityAddOn
+from controller._add_ons.keep_available.add_on import AvailabilityAddOn
 from controller.eviction.caches import read_pod
 from rules._drain.hold.record import WorkloadStatus
 from tests.builders.holds import NEW, at

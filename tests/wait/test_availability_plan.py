@@ -4,9 +4,9 @@ from datetime import timedelta
 
 import pytest
 
-from controller._availability.plan import Applicant, Replica, Workload, plan_answers
+from controller._add_ons.keep_available.plan import Applicant, Replica, Workload, plan_answers
+from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller.eviction.planning._policy_responders import policy_responders
-from controller.wait._turns import WorkloadTurn
 from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB

@@ -13,11 +13,11 @@ from aiohttp import web
 from cluster.client import Cluster
 from cluster.event import EventLevel
 from cluster.kubeconfig import find_kubeconfig
-from controller._hold.checker import WaitSettings
+from controller._add_ons.hold_records.checker import WaitSettings
+from controller._add_ons.wait_responder import _http_probe, _prober
 from controller.app import Controller
 from controller.metrics import Metrics
 from controller.settings import Settings
-from controller.wait import _http_probe, _prober
 from tests.chart.registration import request_for
 from tests.e2e.times import now
 from tests.e2e.waiting import eventually, eventually_reach

@@ -6,8 +6,13 @@ import pytest
 from aiohttp import web
 from yarl import URL
 
-from controller.wait import _http_probe
-from controller.wait._http_probe import UnreachableEndpointError, ask, probe_session, probe_url
+from controller._add_ons.wait_responder import _http_probe
+from controller._add_ons.wait_responder._http_probe import (
+    UnreachableEndpointError,
+    ask,
+    probe_session,
+    probe_url,
+)
 from rules.policies import HttpGet
 
 PORTS = [

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from controller.wait._turns import WorkloadState, WorkloadTurn
+from controller._add_ons.wait_responder._turns import WorkloadState, WorkloadTurn
 from rules._drain.hold.record import PROBE_LIFETIME
 from tests.builders.wait_policies import START
 from tests.wait.times import at

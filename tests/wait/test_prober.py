@@ -9,9 +9,9 @@ import pytest
 from cluster.client import Page
 from cluster.key import Key
 from cluster.store import build_cache_entry
+from controller._add_ons.wait_responder._prober import Prober, _ProbedPod
+from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller.eviction.caches import InformerCaches, read_pod
-from controller.wait._prober import Prober, _ProbedPod
-from controller.wait._turns import WorkloadTurn
 from rules._drain.hold.record import LAPSE_TIME, EvictionHold
 from rules._rule_parts.mutation import ApiMode
 from tests.builders import served_objects

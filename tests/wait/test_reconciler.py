@@ -9,8 +9,8 @@ import pytest
 
 from cluster.failures import Forbidden
 from cluster.leader_election import ElectionTimings
-from controller._hold.checker import WaitSettings
-from controller.wait import _http_probe
+from controller._add_ons.hold_records.checker import WaitSettings
+from controller._add_ons.wait_responder import _http_probe
 from rules._lifecycle.controller_failure import controller_failure
 from rules.api import EvictionRequest
 from rules.decode import decode_model

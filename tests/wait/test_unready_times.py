@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.key import Key
-from controller._availability.unready import UnreadyTimes
+from controller._add_ons.keep_available.unready import UnreadyTimes
 from rules._text.times import format_time
 from tests.builders.holds import at
 

@@ -6,7 +6,7 @@ import pytest
 
 from cluster.key import Key
 from cluster.store import build_cache_entry
-from controller._availability.virtual_records import LostPods, count_lost_pods
+from controller._add_ons.keep_available.virtual_records import LostPods, count_lost_pods
 from controller.eviction.caches import read_pod
 from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules._drain.hold.record import EvictionHold

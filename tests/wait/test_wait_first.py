@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from controller._hold.checker import WaitSettings
+from controller._add_ons.hold_records.checker import WaitSettings
 from rules._lifecycle.states import sort_responders
 from rules.api import EVICTOR, MAX_POD_RESPONDERS, MAX_PRIORITY, Eviction
 from rules.decode import decode_model

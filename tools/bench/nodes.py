@@ -22,10 +22,19 @@ from rich.console import Console
 from rich.table import Table
 
 from cli.progress import with_progress_bar
-from controller.node_health.planning.plan import NodeHealthSnapshot, plan_node_health, request_key
-from controller.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex, PodObject
-from controller.node_health.planning.simulation import with_full_token_buckets
-from controller.node_health.planning.zones import (
+from controller._add_ons.node_health.planning.plan import (
+    NodeHealthSnapshot,
+    plan_node_health,
+    request_key,
+)
+from controller._add_ons.node_health.planning.pods import (
+    NodeHealthRequest,
+    NodePod,
+    PodIndex,
+    PodObject,
+)
+from controller._add_ons.node_health.planning.simulation import with_full_token_buckets
+from controller._add_ons.node_health.planning.zones import (
     DEFAULTS,
     READY,
     REGION_LABEL,

@@ -13,15 +13,15 @@ from prometheus_client.metrics import MetricWrapperBase
 from prometheus_client.registry import Collector
 
 from certs.metrics import AgentMetrics as CertificateMetrics
-from controller._hold.checker import expired_waits_counter
+from controller._add_ons.gate_requests.metrics import withdrawals_counter
+from controller._add_ons.hold_records.checker import expired_waits_counter
+from controller._add_ons.node_health.metrics import NodeMetrics, ZoneCollector
+from controller._add_ons.surge.metrics import SurgeMetrics
+from controller._add_ons.wait_responder.add_on import waiting_pods_gauge
 from controller._patch_limits import missing_policies_gauge
 from controller.eviction.caches import InformerCaches
-from controller.gate.metrics import withdrawals_counter
 from controller.metrics import Metrics as ControllerMetrics
-from controller.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.state_metrics import StateCollector as ControllerCollector
-from controller.surge.metrics import SurgeMetrics
-from controller.wait.add_on import waiting_pods_gauge
 from webhook.gate.metrics import GateMetrics
 from webhook.metrics import WebhookMetrics
 

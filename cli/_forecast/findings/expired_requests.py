@@ -6,8 +6,8 @@ from typing import Final
 
 from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
+from controller._add_ons.node_health.planning.plan import request_name
 from controller.eviction.planning._expired_requests import has_missed_deadline
-from controller.node_health.planning.plan import request_name
 from rules._lifecycle.request_metadata import allows_default_evictor, deadline_of
 from rules.api import EvictionRequest
 

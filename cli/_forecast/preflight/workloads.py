@@ -13,16 +13,16 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
-from controller.surge._claims import doubtful_claims
-from controller.surge.deployments import (
+from controller._add_ons.surge._claims import doubtful_claims
+from controller._add_ons.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
     DeploymentSpec,
     ReplicaPod,
     summarize_deployment,
 )
-from controller.surge.model import Deployment, PodToReplace
-from controller.surge.plan import plan
+from controller._add_ons.surge.model import Deployment, PodToReplace
+from controller._add_ons.surge.plan import plan
 from rules._drain.disruption.surge import (
     DEFAULT_SURGE_TIMEOUT,
     Claim,

@@ -31,7 +31,7 @@ from cluster.resources import (
     POLICIES,
     Resource,
 )
-from controller.surge.deployments import AutoscalerObject, DeploymentObject
+from controller._add_ons.surge.deployments import AutoscalerObject, DeploymentObject
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.hold.decoding import decode_hold
 from rules._drain.hold.node import DELETED_NODE, NodeState, node_state

@@ -7,7 +7,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.requests import COMMON_RESOURCES, Demand
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from controller.surge.deployments import SpreadConstraint
+from controller._add_ons.surge.deployments import SpreadConstraint
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules.api import ApiType
 from rules.decode import decode_model

@@ -5,7 +5,7 @@ import pytest
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.report.building import build_report
 from cli.status._remaining import remaining_pods
-from controller.surge.deployments import AutoscalerObject
+from controller._add_ons.surge.deployments import AutoscalerObject
 from rules._drain.node import Node
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER

@@ -12,7 +12,7 @@ from cli._forecast.objects.autoscalers import (
 )
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
-from controller.surge.deployments import DeploymentObject
+from controller._add_ons.surge.deployments import DeploymentObject
 from rules.decode import decode_model
 from tests.builders.forecast_objects import needs, sized
 from tests.builders.node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool

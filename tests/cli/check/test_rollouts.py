@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from cli._forecast.report.building import build_report
-from controller.surge.deployments import DeploymentObject, DeploymentSpec
+from controller._add_ons.surge.deployments import DeploymentObject, DeploymentSpec
 from rules.api import ObjectMeta
 from tools.generate.check_scene import cluster, node, pod, policy
 

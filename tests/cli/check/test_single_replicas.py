@@ -4,7 +4,7 @@ import pytest
 
 from cli._forecast.objects.quotas import ResourceQuota, usage
 from cli._forecast.report.building import build_report
-from controller.surge.deployments import DeploymentObject
+from controller._add_ons.surge.deployments import DeploymentObject
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
 from tests.builders.forecast_objects import OPERATOR, disk

@@ -4,7 +4,7 @@ import pytest
 
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.report.building import build_report
-from controller.surge.deployments import AutoscalerObject
+from controller._add_ons.surge.deployments import AutoscalerObject
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import OPERATOR

@@ -8,8 +8,13 @@ import random
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from controller.gate.planning import IDLE_TIMEOUT
-from controller.gate.queue_planning import GatedPod, QueueAction, QueueSnapshot, plan_queue_updates
+from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller._add_ons.gate_requests.queue_planning import (
+    GatedPod,
+    QueueAction,
+    QueueSnapshot,
+    plan_queue_updates,
+)
 from rules._drain.disruption.pdb_outlook import recount
 from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
 from rules._drain.disruption.slots import EvictionCandidate

@@ -18,12 +18,13 @@ from cluster import facts
 from cluster.key import Key
 from cluster.leader_election import ElectionTimings
 from cluster.work_queue import WorkQueue
-from controller import app, policies
-from controller._hold.checker import WaitSettings
+from controller import app
+from controller._add_ons import policy_status as policies
+from controller._add_ons.hold_records.checker import WaitSettings
+from controller._add_ons.surge import responder as surge_responder
+from controller._add_ons.surge.reconciler import SurgeSettings
+from controller._add_ons.wait_responder import _http_probe
 from controller.metrics import Metrics
-from controller.surge import responder as surge_responder
-from controller.surge.reconciler import SurgeSettings
-from controller.wait import _http_probe
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import NodeLink, instant
 from tests.fakes.stateful_set_cluster import HOLDS, Replica

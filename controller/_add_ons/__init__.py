@@ -1,0 +1,1 @@
+"""The controller's features beyond the eviction API. ``controller/settings.py`` starts them."""

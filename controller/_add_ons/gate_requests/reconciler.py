@@ -1,0 +1,159 @@
+"""Withdraw the gate's active EvictionRequests when their drain is abandoned."""
+
+from collections.abc import Callable, Mapping
+from datetime import timedelta
+from typing import Final
+
+import structlog
+
+from cluster._hold.events import HoldEvents
+from cluster._hold.nodes import NodeReader
+from cluster._reads import get_or_none
+from cluster.client import Cluster
+from cluster.key import Key
+from cluster.recorder import Record
+from cluster.resources import EVICTION_REQUESTS, PODS
+from cluster.store import Change, Entry
+from controller._add_ons.gate_requests.metrics import withdrawals_counter
+from controller._add_ons.gate_requests.planning import GateRequestPlan, plan_gate_request
+from controller.eviction.caches import InformerCaches, read_request
+from controller.eviction.loop import Handler
+from controller.eviction.planning.admission import to_admission_request
+from controller.eviction.planning.events import involved_objects
+from controller.eviction.planning.snapshot import Snapshot
+from controller.eviction.planning.writes import request_write
+from controller.eviction.routing import GATE_REQUEST, WorkItem, target_uid
+from controller.eviction.writer import Writer
+from controller.metrics import Metrics
+from rules._drain.hold.drain import WithdrawalCause, describe_withdrawal
+from rules._drain.node import NodeDrainState
+from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION, GATE_REQUESTER
+from rules.api import EvictionRequest, Intent, PodReference
+from rules.decode import Encoded
+
+_MANAGER: Final = "usher-controller-gate"
+"""The field manager of withdrawals."""
+
+_log = structlog.get_logger()
+
+
+class GateReconciler:
+    """Withdraws a gate request when its client stops retrying or its node is uncordoned."""
+
+    def __init__(  # noqa: PLR0913, PLR0917 - a released signature
+        self,
+        patience: timedelta,
+        cluster: Cluster,
+        view: InformerCaches,
+        writer: Writer,
+        learn: Callable[[Encoded], None],
+        record: Record,
+        metrics: Metrics,
+        add: Callable[[WorkItem, float], None],
+        nodes: NodeReader | None = None,
+    ) -> None:
+        """Create a reconciler that withdraws a request after ``patience`` without a retry.
+
+        ``learn`` caches a freshly read request; ``add`` queues an item after a delay in seconds.
+        """
+        self._idle_timeout = patience
+        self._cluster = cluster
+        self._cache = view
+        self._writer = writer
+        self._update_cache = learn
+        self._events = HoldEvents(record)
+        self.counter = withdrawals_counter(metrics.registry)
+        self._enqueue = add
+        self._nodes = nodes or NodeReader(cluster)
+
+    @property
+    def handlers(self) -> Mapping[str, Handler]:
+        return {GATE_REQUEST: self._reconcile}
+
+    async def withdraw_abandoned(self) -> None:
+        """Withdraw all abandoned gate requests now. Raises ClusterFailure and NotLeadingError."""
+        for entry in self._cache.requests:
+            if isinstance(entry.kept, EvictionRequest):
+                await self._reconcile(WorkItem(GATE_REQUEST, entry.key, target_uid(entry.kept)))
+
+    def enqueue_all(self) -> None:
+        """Queue a check of each active gate request for when it could count as abandoned."""
+        for entry in self._cache.requests:
+            self._enqueue_request(entry)
+
+    def request_changed(self, change: Change[EvictionRequest]) -> None:
+        if change.new is not None:
+            self._enqueue_request(change.new)
+
+    def _enqueue_request(self, entry: Entry[EvictionRequest]) -> None:
+        if isinstance(entry.kept, EvictionRequest):  # a request that has ended is compressed
+            plan = self._plan_now(entry.kept)
+            if plan != GateRequestPlan():
+                item = WorkItem(GATE_REQUEST, entry.key, target_uid(entry.kept))
+                self._enqueue(item, (plan.requeue_after or timedelta()).total_seconds())
+
+    async def _reconcile(self, item: WorkItem) -> timedelta | None:
+        """Withdraw the request if it is abandoned; otherwise return when to check again."""
+        entry = self._cache.requests.get(item.key)
+        if entry is None:
+            return None
+        plan = await self._plan_request(entry.value)
+        if plan.cause is None:
+            return plan.requeue_after
+        # The cache may not show the latest call yet.
+        if (document := await get_or_none(self._cluster, EVICTION_REQUESTS, item.key)) is None:
+            return None
+        self._update_cache(document)
+        request = read_request(document)
+        plan = await self._plan_request(request)
+        if plan.cause is None:
+            return plan.requeue_after
+        pod = request.spec.target.pod
+        # A client also stops retrying once its eviction has succeeded.
+        if pod is not None and await self._pod_exists_not_terminating(item.key.namespace, pod):
+            await self._withdraw(item.key, request, pod, plan.cause)
+        return None
+
+    async def _plan_request(self, request: EvictionRequest) -> GateRequestPlan:
+        plan = self._plan_now(request)
+        if not plan.node:
+            return plan
+        return self._plan_now(request, await self._nodes.drain_state(plan.node))
+
+    def _plan_now(
+        self, request: EvictionRequest, node_state: NodeDrainState | None = None
+    ) -> GateRequestPlan:
+        time = self._cluster.time
+        # A gate that has started after a jump may have recorded the call by either clock.
+        now = min(time.now(), time.reported_now())
+        return plan_gate_request(
+            request, now, self._idle_timeout, node_state, trusts_clock=time.is_settled
+        )
+
+    async def _pod_exists_not_terminating(self, namespace: str, pod: PodReference) -> bool:
+        if (document := await get_or_none(self._cluster, PODS, Key(namespace, pod.name))) is None:
+            return False
+        metadata = document["metadata"]
+        return metadata["uid"] == pod.uid and "deletionTimestamp" not in metadata
+
+    async def _withdraw(
+        self, key: Key, request: EvictionRequest, pod: PodReference, cause: WithdrawalCause
+    ) -> None:
+        """Withdraw the request. Raises Conflict if the gate has recorded a retry meanwhile."""
+        version = request.metadata.resource_version
+        write = request_write(key, pod, GATE_REQUESTER, Intent.WITHDRAWN, version)
+        snapshot = Snapshot(eviction_requests=(request,))
+        admission = to_admission_request(write, snapshot, self._cluster.time.now())
+        await self._writer.apply(write, admission, _MANAGER)
+        self.report_withdrawal(request, cause)
+
+    def report_withdrawal(self, request: EvictionRequest, cause: WithdrawalCause) -> None:
+        """Count and log a withdrawal, and record its Event."""
+        namespace, pod = request.metadata.namespace, request.spec.target.pod or PodReference()
+        self.counter.labels(cause).inc()
+        node = request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
+        reason = describe_withdrawal(cause, node, self._idle_timeout)
+        _log.info(f"The eviction was withdrawn: {reason}.", namespace=namespace, pod=pod.name)
+        eviction = self._cache.relevant_eviction(namespace, pod.uid)
+        if eviction is not None:
+            self._events.withdrawn(reason, involved_objects(eviction))

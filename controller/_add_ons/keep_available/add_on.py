@@ -1,0 +1,457 @@
+"""Answers ``keepAvailable`` in the records of the pods that drains are trying to evict."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from copy import deepcopy
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Final
+
+from cluster._hold.pdbs import read_pdbs
+from cluster._permissions import retry_until_decided
+from cluster.event import pod_reference
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.store import Change
+from controller._add_ons.desired_replicas import read_replicas
+from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
+from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
+from controller._add_ons.keep_available.plan import (
+    Applicant,
+    Replica,
+    Workload,
+    answer_during_surge,
+    plan_answers,
+)
+from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
+from controller._add_ons.keep_available.ties import TiedPods
+from controller._add_ons.keep_available.unready import UnreadyTimes
+from controller._add_ons.keep_available.virtual_records import (
+    LostPods,
+    count_lost_pods,
+    record_recovery,
+    virtual_cluster_pods,
+)
+from controller._add_ons.keep_available.workload_pass import Facts, HeldPod, Plan, Tie
+from controller._add_ons.wait_responder._turns import WorkloadTurn, last_turn_call
+from controller._add_ons.wait_responder._uncached import read_workload_pods
+from controller._add_ons.wait_responder._workloads import (
+    CachedPod,
+    WorkloadIndex,
+    is_replica,
+    template_of,
+    workload_key,
+)
+from controller.add_on import AddOn, AddOnContext
+from controller.eviction.caches import PodCacheEntry
+from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
+from controller.eviction.routing import WorkItem
+from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from rules._drain.disruption.virtual_clusters import host_owner_of
+from rules._drain.disruption.workload_protection import Protection, opts_out_of_surge
+from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
+from rules._drain.hold.phases import HoldInputs
+from rules._drain.hold.record import LAPSE_TIME, EvictionHold, is_recent
+from rules._drain.hold.responders import started_responders
+from rules._drain.hold.workload_answer import (
+    WorkloadAnswer,
+    availability_limit,
+    concerns_workload,
+    record_answer,
+    record_replacement,
+    wants_turn,
+)
+from rules.decode import DecodeError
+from rules.policies import SURGE_RESPONDER
+
+_WORK_ITEM_KIND: Final = "availability"
+_RESYNC: Final = timedelta(seconds=2)
+"""Turns must be renewed, and they lapse without any event."""
+_ARRIVAL_RESYNC: Final = timedelta(seconds=1)
+"""A pod that only awaits the drain's other calls must be free before its caller retries."""
+_DELAY_STEP_PODS: Final = 10
+_DELAY_STEP_SECONDS: Final = 0.05
+"""A pass visits every pod, so a larger workload collects its changes for longer."""
+_MAX_DELAY_SECONDS: Final = 0.5
+"""The gate waits 1.5 seconds for the answer to a pod's first call."""
+_ONLY_GOING_LAST: Final = (Protection.NONE, Protection.LAST)
+
+
+class AvailabilityAddOn(AddOn):
+    """Its work items are workloads, with ``Kind/name`` as the name in their key."""
+
+    def __init__(self, core: AddOnContext, *, has_surge: bool) -> None:
+        self.handlers = {_WORK_ITEM_KIND: self._reconcile}
+        self._core = core
+        self._has_surge = has_surge
+        self._holds = core.waits.holds
+        self._index = WorkloadIndex(core.view.pods)
+        self._records: defaultdict[Key, set[str]] = defaultdict(set)
+        """The names of the records that concern each workload."""
+        self._turns: dict[Key, WorkloadTurn] = {}
+        self._tied = TiedPods(core.cluster, core.waits.nodes, core.view.pods)
+        self._neighbors = Neighbors(core, self._tied)
+        self._shared_pdbs = SharedPdbs(core)
+        self._unready = UnreadyTimes(core.cluster)
+        self._is_running = False
+        self._holds.listeners.append(self._hold_changed)
+
+    async def run(self) -> None:
+        await self._holds.informer.catch_up()  # the previous leader's turns still count
+        self._is_running = True
+        for hold in self._holds:
+            self._hold_changed(Key(hold.metadata.namespace, hold.metadata.name))
+
+    def stop(self) -> None:
+        self._is_running = False
+        self._records.clear()
+        self._turns.clear()
+        self._neighbors.clear()
+        self._shared_pdbs.clear()
+        self._index.follow(())
+
+    def pod_changed(self, change: Change[PodCacheEntry]) -> None:
+        old, new = change
+        if old:
+            self._index.remove(old)
+        if new:
+            self._index.add(new)
+        before, after = (workload_key(pod) if pod and is_replica(pod) else None for pod in change)
+        if old and before and before != after and not self._is_replaced_by_surge(old):
+            self._index.note_departure(before)
+        if after and before != after:
+            self._index.note_arrival(after)
+        if new and new.value.health.is_ready and not (old and old.value.health.is_ready):
+            self._index.note_ready_pod(workload_key(new))
+        if old and old.value.health.is_ready:
+            self._unready.note_change(old, new)
+        # Its record may have come first, or be followed under another workload.
+        if new and (not old or workload_key(old) != workload_key(new)):
+            self._hold_changed(Key(new.key.namespace, new.uid))
+        for workload in self._records.keys() & {before, after}:
+            self._enqueue(workload, is_urgent=self._may_take_a_place(change))
+
+    def _may_take_a_place(self, change: Change[PodCacheEntry]) -> bool:
+        """Whether a ready pod is lost without a turn, so that another pod must lose its own."""
+        old, new = change
+        if old is None or not _is_serving(old):
+            return False
+        if new and _is_serving(new) and workload_key(new) == workload_key(old):
+            return False
+        hold = self._holds.get(old.key.namespace, old.uid)
+        return not (hold and hold.status.workload.has_turn(self._core.cluster.time.now()))
+
+    def _hold_changed(self, key: Key) -> None:
+        if not self._is_running:
+            return
+        self._neighbors.hold_changed(key)
+        if hold := self._holds.get(*key):
+            self._follow(hold)
+
+    def _follow(self, hold: EvictionHold) -> None:
+        if not concerns_workload(hold):
+            return
+        namespace, uid = hold.metadata.namespace, hold.metadata.name
+        pods = self._core.view.pods.find("uid", (namespace, uid))
+        is_called = bool(pods) and hold.is_open
+        name = pods[0].value.health.workload if is_called else hold.status.workload.name
+        if name:
+            self._records[Key(namespace, name)].add(uid)
+            self._enqueue(Key(namespace, name))
+
+    def pods_waiting_for(self, item: WorkItem) -> list[str]:
+        return [hold.metadata.name for hold in self._holds_of(item.key) if hold.is_waiting]
+
+    def _enqueue(self, workload: Key, *, is_urgent: bool = False) -> None:
+        steps = 0 if is_urgent else self._index.count_pods(workload) // _DELAY_STEP_PODS
+        delay = min(steps * _DELAY_STEP_SECONDS, _MAX_DELAY_SECONDS)
+        self._core.enqueue(WorkItem(_WORK_ITEM_KIND, workload, ""), delay)
+
+    async def _reconcile(self, item: WorkItem) -> timedelta | None:
+        """Raises ClusterFailure, DecodeError and NotLeadingError."""
+        key = item.key
+        inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
+        self._index.follow(self._records)
+        desired = await self._read_unready_pods(key) if inputs else None
+        if not self._holds_of(key):
+            self._turns.pop(key, None)
+            self._shared_pdbs.forget(key)
+            self._records.pop(key, None)
+            self._index.follow(self._records)
+            return None
+        pdbs = pdbs_in_namespace(self._core.view, key.namespace)
+        facts = Facts(self._index.replicas(key), pdbs, inputs, desired)
+        plan = await self._plan(key, facts)
+        if plan.leaving:
+            try:
+                plan = await self._plan(key, await self._read_uncached(key, facts, plan))
+            except (ClusterFailure, DecodeError) as error:
+                await self._publish_answers(plan.withheld(f"cannot read its state: {error}"))
+                raise
+        self._turns[key] = plan.turn
+        await self._publish_answers(plan)
+        await self._note_replacements(key, plan)
+        last = (uid for uid, each in plan.answers.items() if each.protection in _ONLY_GOING_LAST)
+        nodes = {plan.called[uid].hold.spec.node for uid in last}
+        return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
+
+    async def _plan(self, key: Key, facts: Facts) -> Plan:
+        """Answer for each pod that a drain calls for. Nothing is stored yet, not even a turn."""
+        own_pdbs = await self._read_own_pdbs(key, facts)
+        ties = await self._read_ties(key, facts)
+        # Nothing is awaited until the turns are taken, so the caches are read at one moment.
+        now, holds = self._core.cluster.time.now(), self._holds_of(key)
+        pods = {pod.uid: pod for pod in facts.replicas}
+        evicted = [hold for hold in holds if hold.metadata.name not in pods]
+        workload = self._workload(key, facts, holds)
+        called = {
+            uid: HeldPod(hold, facts.inputs[uid])
+            for hold in holds
+            if (uid := hold.metadata.name) in facts.inputs and uid in pods and hold.is_open
+        }
+        # A pod that is leaving keeps its last answer. One that surge is replacing may yet go down.
+        applicants = [
+            self._applicant(pods[uid], pod, own_pdbs, ties.get(uid, Tie()), now)
+            for uid, pod in called.items()
+            if not self._is_leaving(pods[uid])
+        ]
+        turn = deepcopy(self._turn_of(key, holds, now))
+        answers = plan_answers(workload, applicants, turn, now)
+        for uid in sorted(called.keys() - answers.keys()):
+            if called[uid].hold.status.workload.is_surged:
+                has_ended = called[uid].inputs.has_surge_ended
+                answers[uid] = answer_during_surge(workload, has_ended=has_ended)
+        neighbors = WorkloadNeighbors(self._neighbors, key)
+        for uid, answer in answers.items():
+            answers[uid] = await self._with_last_place(called[uid], answer, neighbors)
+        return Plan(now, workload, called, evicted, answers, turn)
+
+    async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
+        """Return the PDBs of the called pods that select no other workload."""
+        called = (p for p in facts.replicas if p.uid in facts.inputs and not self._is_leaving(p))
+        pdbs = {
+            pdb.metadata.name: pdb
+            for pod in called
+            for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
+        }
+        if not pdbs or self._has_one_replica(key, facts):
+            return []  # the protection of an only pod does not depend on its PDB
+        return [pdb for pdb in pdbs.values() if not await self._shared_pdbs.is_shared(key, pdb)]
+
+    async def _read_ties(self, key: Key, facts: Facts) -> dict[str, Tie]:
+        """Find the pods that can return only to a drained node. An only pod goes last anyway."""
+        if self._has_one_replica(key, facts):
+            return {}
+        pods = {pod.uid: pod for pod in facts.replicas if not self._is_leaving(pod)}
+        holds = {
+            uid: hold
+            for hold in self._holds_of(key)
+            if (uid := hold.metadata.name) in pods and uid in facts.inputs and hold.is_open
+            if is_on_drained_node(hold, facts.inputs[uid])
+        }
+        reads = (partial(self._tied.read, pods[uid]) for uid in holds)
+        await asyncio.gather(*map(retry_until_decided, reads))
+        ties, neighbors = {}, WorkloadNeighbors(self._neighbors, key)
+        for uid, hold in holds.items():
+            if uid in self._tied:
+                node = hold.spec.node
+                earlier, now = await neighbors.on(node, is_tied=True), self._core.cluster.time.now()
+                awaits = has_pod_to_await(hold, key.name, earlier, now)
+                ties[uid] = Tie(node, awaits or self._neighbors.are_calls_arriving(node))
+        return ties
+
+    def _has_one_replica(self, key: Key, facts: Facts) -> bool:
+        """Count the replicas that have yet to be recreated too."""
+        if len(facts.replicas) > 1:
+            return False
+        return self._workload(key, facts, self._holds_of(key)).size <= 1
+
+    async def _read_uncached(self, key: Key, cached: Facts, plan: Plan) -> Facts:
+        """Read again what lets the pods of ``plan.leaving`` go."""
+        leaving = plan.leaving.values()
+        if any(each.is_tied or each.protection is Protection.NONE for each in leaving):
+            await self._neighbors.refresh()
+        pdbs = cached.pdbs
+        if any(pdbs_for_pod(pod_for_pdb_check(pod), pdbs) for pod in cached.replicas):
+            pdbs = await read_pdbs(self._core.cluster, key.namespace)
+        listed = await read_workload_pods(self._core, key, cached.replicas)
+        replicas = [pod for pod in listed if is_replica(pod.entry)]
+        details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
+        doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
+        entries = [pod.entry for pod in replicas]
+        return cached._replace(replicas=entries, pdbs=pdbs, doubtful=doubtful)
+
+    def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
+        """Describe a workload from ``facts``, which may be newer than the cache."""
+        pods, cached = {pod.uid: pod for pod in facts.replicas}, self._index.replicas(key)
+        replicas = [self._replica(pod, facts.doubtful) for pod in pods.values()]
+        own = [hold for hold in holds if hold.status.workload.name == key.name]
+        sizes = [hold.status.workload.size for hold in own if hold.metadata.name not in pods]
+        lost = self._lost_before_upgrade(key, pods)
+        sizes.append(len(pods) + lost.without_replacement)
+        ready_before = _ready_before_turns(own, replicas)
+        if lost.without_ready_replacement:
+            ready = sum(each.is_available for each in replicas) + lost.without_ready_replacement
+            ready_before = max(ready_before, min(ready, max(sizes)))
+        opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
+        unseen = {each.uid for each in replicas if each.is_available}
+        unseen -= {pod.uid for pod in cached if pod.value.health.is_ready}
+        return Workload(
+            key.name,
+            replicas,
+            size=max(len(pods), len(cached) + self._index.missing(key), *sizes),
+            has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
+            has_newly_ready_pod=bool(unseen) or self._index.has_newly_ready_pod(key),
+            ready_before=ready_before,
+            desired=facts.desired,
+        )
+
+    def _lost_before_upgrade(self, key: Key, pods: dict[str, CachedPod]) -> LostPods:
+        host = Key(key.namespace, host_owner_of(key.name))
+        holds = (*self._holds_of(key), *self._holds_of(host)) if host != key else ()
+        evicted = (hold for hold in holds if hold.metadata.name not in pods)
+        return count_lost_pods(key, evicted, self._core.view.pods)
+
+    async def _read_unready_pods(self, key: Key) -> int | None:
+        """Read since when each is unready. In a rollout, return the desired replicas if known."""
+        pods = self._index.replicas(key)
+        unready = [pod for pod in pods if not pod.value.health.is_ready]
+        if len(pods) - len(unready) <= 1:  # the last ready pod gets no turn anyway
+            return None
+        for pod in unready:
+            await self._unready.read(pod)
+        if unready and self._has_surge and len(set(map(template_of, pods))) > 1:
+            return await read_replicas(self._core.cluster, *key)
+        return None
+
+    async def _with_last_place(
+        self, held: HeldPod, answer: WorkloadAnswer, neighbors: WorkloadNeighbors
+    ) -> WorkloadAnswer:
+        if not answer.may_go_last:
+            return answer
+        node = held.hold.spec.node
+        earlier = await neighbors.on(node, is_tied=answer.is_tied)
+        now = self._core.cluster.time.now()
+        are_calls_arriving = self._neighbors.are_calls_arriving(node)
+        last = plan_last_place(
+            held.hold, answer, held.inputs, earlier, now, are_calls_arriving=are_calls_arriving
+        )
+        return answer._replace(last=last)
+
+    async def _note_replacements(self, key: Key, plan: Plan) -> None:
+        workload = plan.workload
+        if not (evicted := [e for e in plan.evicted if e.status.workload.name == workload.name]):
+            return
+        replicas, available = len(workload.replicas), len(workload.available)
+        virtual_pods = virtual_cluster_pods(key, self._core.view.pods)
+        for hold in evicted:
+            before = hold.status.workload
+            if virtual_pods:
+                await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
+            elif not replicas:
+                await self._holds.update(hold, record_replacement)
+            elif replicas >= before.size:
+                is_ready = available >= min(before.ready, workload.size)
+                await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
+
+    def _holds_of(self, workload: Key) -> list[EvictionHold]:
+        """Return the records that still concern a workload, and forget the others."""
+        names = self._records.get(workload, set())
+        found = (self._holds.get(workload.namespace, name) for name in sorted(names))
+        holds = [hold for hold in found if hold and concerns_workload(hold)]
+        names.intersection_update(hold.metadata.name for hold in holds)
+        return holds
+
+    async def _read_inputs(self, hold: EvictionHold) -> HoldInputs:
+        waits, key = self._core.waits, Key(hold.metadata.namespace, hold.spec.pod.name)
+        pod = await waits.pods.get(key, hold.spec.pod.uid) if hold.is_open else None
+        return await waits.inputs(key, pod)
+
+    def _replica(self, pod: CachedPod, doubtful: Collection[str]) -> Replica:
+        if pod.uid in doubtful:
+            return Replica(
+                pod.key.name,
+                pod.uid,
+                is_available=False,
+                template=template_of(pod),
+                is_doubtful=True,
+            )
+        is_available = pod.value.health.is_ready and not self._is_leaving(pod)
+        return Replica(
+            pod.key.name, pod.uid, is_available, template_of(pod), self._unready.since(pod)
+        )
+
+    def _is_leaving(self, pod: CachedPod) -> bool:
+        namespace, waits = pod.key.namespace, self._core.waits
+        if pod.value.health.is_deleted or waits.has_disruption_started(namespace, pod.uid):
+            return True
+        eviction = waits.unfinished_eviction(namespace, pod.uid)
+        has_started = eviction is not None and SURGE_RESPONDER in started_responders(eviction)
+        return has_started and self._is_replaced_by_surge(pod)
+
+    def _is_replaced_by_surge(self, pod: CachedPod) -> bool:
+        hold = self._holds.get(pod.key.namespace, pod.uid)
+        return hold is not None and hold.status.workload.is_surged
+
+    def _applicant(
+        self,
+        pod: CachedPod,
+        held: HeldPod,
+        pdbs: Sequence[DisruptionBudget],
+        tie: Tie,
+        now: datetime,
+    ) -> Applicant:
+        return Applicant(
+            pod.key.name,
+            pod.uid,
+            wants_turn(held.hold, held.inputs, now),
+            last_turn_call(held.hold.status, now),
+            has_pdb=bool(pdbs_for_pod(pod_for_pdb_check(pod), pdbs)),
+            lists_surge=SURGE_RESPONDER in to_eviction_candidate(pod, now).responders,
+            first_call=held.hold.metadata.creation_timestamp,
+            at_most=availability_limit(held.inputs),
+            most_ready=held.hold.status.workload.ready,
+            tied_to=tie.node,
+            awaits_neighbors=tie.awaits_neighbors,
+        )
+
+    def _turn_of(self, key: Key, holds: list[EvictionHold], now: datetime) -> WorkloadTurn:
+        if key not in self._turns:
+            turn = self._turns[key] = WorkloadTurn(key.name)
+            for hold in holds:
+                pod, time = hold.spec.pod, hold.status.workload.turn_time
+                if time and is_recent(LAPSE_TIME, time, now):
+                    turn.note_yes(pod.name, pod.uid, last_turn_call(hold.status, now), now)
+                    turn.take(pod.name, pod.uid, time)
+        return self._turns[key]
+
+    async def _publish_answers(self, plan: Plan) -> None:
+        for uid, answer in sorted(plan.answers.items(), key=lambda each: not each[1].has_turn):
+            await self._publish(plan.called[uid], answer, plan.time)
+
+    async def _publish(self, held: HeldPod, answer: WorkloadAnswer, now: datetime) -> None:
+        change = partial(record_answer, answer=answer, inputs=held.inputs, now=now)
+        before, after = await self._holds.update(held.hold, change)
+        has_new_problem = after.status.workload.problem and not before.status.workload.problem
+        has_new_neighbor = _awaited_pod(after) and not _awaited_pod(before)
+        goes_last = answer.protection in _ONLY_GOING_LAST and has_new_neighbor
+        if goes_last or (answer.problem and has_new_problem and not answer.is_replaced):
+            pod = pod_reference(after.metadata.namespace, after.spec.pod)
+            self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+
+
+def _ready_before_turns(holds: list[EvictionHold], replicas: list[Replica]) -> int:
+    """Count the ready pods that a workload had before the turns that have been used."""
+    available = {each.uid for each in replicas if each.is_available}
+    answers = (hold.status.workload for hold in holds if hold.metadata.name not in available)
+    return max((each.ready for each in answers if each.awaits_replacement), default=0)
+
+
+def _is_serving(pod: CachedPod) -> bool:
+    return pod.value.health.is_ready and not pod.value.health.is_deleted
+
+
+def _awaited_pod(hold: EvictionHold) -> str:
+    last = hold.status.workload.last
+    return last.after if last else ""

@@ -1,0 +1,112 @@
+"""Finds out which policies and PDBs protect a Deployment's pods, for the planner."""
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from cluster.client import Cluster
+from cluster.key import Key
+from controller._add_ons.surge._pdbs import PdbMargin, without_surge
+from controller._add_ons.surge._pod_states import PodStates
+from controller._add_ons.surge._turn import WaitingTurn
+from controller._add_ons.surge.deployments import ReplicaPod
+from controller._add_ons.surge.model import PodToReplace, ReplacementPhase, Replica, Surge
+from controller._add_ons.surge.reader import ObservedDeployment, Reader
+from controller._add_ons.surge.store import SurgeStore
+from controller.eviction.routing import WorkItem
+from rules._drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+
+_ABANDONED: Final = "cluster-autoscaler has given up on the node, so a replacement could land on it"
+
+
+@dataclass
+class ProtectionReader:
+    _cluster: Cluster
+    _reader: Reader
+    _store: SurgeStore
+    _waiters: Mapping[str, WaitingTurn]
+    _states: PodStates | None
+    _find_hold: Callable[[Key, str], Awaitable[str]] | None
+
+    async def read_margins(self, item: WorkItem, observed: ObservedDeployment) -> list[PdbMargin]:
+        """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""
+
+        def stays(uid: str) -> bool:
+            states = self._states
+            return uid in self._waiters or not (states and states.has_slot(item.key.namespace, uid))
+
+        margins = self._reader.read_margins(observed, self._store.get)
+        return [each._replace(healthy=set(filter(stays, each.healthy))) async for each in margins]
+
+    async def find_held_new_pods(
+        self, surge: Surge | None, observed: ObservedDeployment, *, is_cache_enough: bool
+    ) -> set[str]:
+        """Return the replacements that a policy holds. Its clock starts when they are surplus."""
+        if not (surge and self._states):
+            return set()
+        starts = {e.pod: e.since for e in surge.replacements_in_phases(ReplacementPhase.SURPLUS)}
+        held, now = set(), self._cluster.time.now()
+        for pod in filter(surge.is_new_pod, observed.deployment.pods):
+            key = Key(observed.pods[pod.uid].metadata.namespace, pod.name)
+            since = starts.get(pod.uid, now)
+            if await self._states.find_hold(key, pod.uid, since, is_cache_enough=is_cache_enough):
+                held.add(pod.uid)
+        return held
+
+    async def read_replicas(
+        self, surge: Surge | None, observed: ObservedDeployment
+    ) -> Sequence[Replica]:
+        """Return the Deployment's pods. One that a drain may be evicting is not available."""
+        deployment = observed.deployment
+        if not (surge and self._states):
+            return deployment.pods
+        staying = [observed.pods[pod.uid] for pod in surge.pods_to_keep(deployment)]
+        doubtful = await self._states.find_doubtful(staying)
+        return [
+            pod._replace(is_available=False) if pod.uid in doubtful else pod
+            for pod in deployment.pods
+        ]
+
+    async def _is_abandoned(self, waiter: WaitingTurn, pod: ReplicaPod) -> bool:
+        """Whether cluster-autoscaler has given up on the node, and nobody has called since."""
+        states = self._states
+        called = states and states.last_autoscaler_call(pod.metadata.namespace, waiter.pod)
+        node, tolerations = pod.spec.node_name, pod.spec.tolerations
+        if not called or await self._reader.is_node_draining(node, tolerations):
+            waiter.abandoned_since = None
+            return False
+        waiter.abandoned_since = waiter.abandoned_since or self._cluster.time.now()
+        return called <= waiter.abandoned_since
+
+    async def describe_turn(
+        self,
+        waiter: WaitingTurn,
+        surge: Surge | None,
+        observed: ObservedDeployment,
+        *,
+        is_cache_enough: bool,
+    ) -> PodToReplace:
+        """Find out whether a wait policy holds the pod, and whether its PDB would."""
+        pod, deployment = observed.pods[waiter.pod], observed.deployment
+        key = Key(pod.metadata.namespace, pod.metadata.name)
+        if self._states and (is_cache_enough or await self._states.needs_only_a_replacement(pod)):
+            hold = await self._states.find_hold(key, waiter.pod, is_cache_enough=True)
+        else:
+            hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
+        needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
+        if await self._is_abandoned(waiter, pod) and not needs_replacement:
+            hold = hold or _ABANDONED
+        pdbs, checked = observed.pdbs, pod.for_pdb_check()
+        if surge:
+            original = surge.replicas.adopt_live_replicas(deployment.replicas).users
+            pdbs = without_surge(pdbs, deployment, original)
+        denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
+        waiter.refused_since = denial and (waiter.refused_since or self._cluster.time.now())
+        return PodToReplace(
+            waiter.pod,
+            waiter.since,
+            hold,
+            ", ".join(each.metadata.name for each in denial.budgets) if denial else "",
+            waiter.refused_since,
+            pod.is_out_of_service,
+        )

@@ -1,0 +1,76 @@
+"""A responder turn that waits for a replacement, and what it reports."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final, TypeAlias
+
+from msgspec.structs import replace
+
+from controller._add_ons.surge.model import FailureReason, ReplacementProblem
+from controller.eviction.routing import WorkItem
+from rules._lifecycle.states import HEARTBEAT_DEADLINE
+
+REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
+"""It is written with the turn's completion."""
+INTERIM_MESSAGES: Final = ("started", REPLACED_MESSAGE)
+"""Not worth a write of their own, because another follows at once. The first is the SDK's own."""
+_HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4
+
+ReportProgress: TypeAlias = Callable[[str], Awaitable[None]]
+"""Reports a progress message in the Eviction's status."""
+
+
+@dataclass(eq=False)
+class WaitingTurn:
+    """A responder turn that waits for its pod's replacement."""
+
+    pod: str
+    """The pod's UID."""
+    since: datetime
+    send_report: ReportProgress
+    result: asyncio.Future[ReplacementProblem | None]
+    item: WorkItem | None = None
+    """The Deployment's work queue item, once it is known."""
+    last_message: str = ""
+    last_error: str = ""
+    """Why surge's last request failed, until it reports a planned wait again."""
+    last_heartbeat: datetime | None = None
+    refused_since: datetime | None = None
+    """Since when a PDB would refuse the pod's eviction."""
+    abandoned_since: datetime | None = None
+    """Since when cluster-autoscaler no longer drains the pod's node."""
+    limit_text: str = ""
+    """If a policy has asked for the replacement, names its limit or surge's earlier timeout."""
+    is_replaced: bool = False
+    admitted_time: datetime | None = None
+    """When admission last allowed a dry run of the pod's eviction."""
+    unanswered_since: datetime | None = None
+    """Since when those dry runs have failed without a verdict."""
+    refusal: ReplacementProblem | None = None
+    """Why surge cannot remove the pod itself."""
+
+    async def report_progress(self, message: str) -> None:
+        """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
+        self.last_error = message
+        message += self.limit_text
+        if message != self.last_message:
+            self.last_message = message
+            await self.send_report(message)
+
+    async def send_heartbeat(self, message: str, now: datetime) -> None:
+        """Report a planned wait, and repeat it often enough to keep the turn."""
+        message += self.limit_text
+        self.last_error = ""
+        is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
+        if is_due or message != self.last_message:
+            self.last_message, self.last_heartbeat = message, now
+            await self.send_report(message)
+
+    def finish(self, problem: ReplacementProblem | None = None) -> None:
+        """End the turn. If time has run out while surge's requests failed, say why they did."""
+        if problem and problem.reason is FailureReason.NOT_READY and self.last_error:
+            problem = replace(problem, message=f"{problem.message}; last error: {self.last_error}")
+        if not self.result.done():
+            self.result.set_result(problem)

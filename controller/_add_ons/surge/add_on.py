@@ -1,0 +1,49 @@
+"""Attaches the surge responder to the controller."""
+
+from cluster.store import Change
+from controller._add_ons.surge._pod_states import PodStates
+from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
+from controller.add_on import AddOn, AddOnContext
+from controller.eviction.caches import PodCacheEntry
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules.decode import Encoded
+
+
+class SurgeAddOn(AddOn):
+    """Replaces a Deployment's pods before they are evicted."""
+
+    def __init__(self, settings: SurgeSettings, core: AddOnContext) -> None:
+        states = PodStates(core)
+        self._reconciler = SurgeReconciler(
+            settings,
+            core.cluster,
+            core.lead,
+            core.record,
+            core.metrics.registry,
+            core.enqueue,
+            states.find_hold,
+            states,
+            has_watch=True,
+            policies=core.policies,
+            nodes=core.waits.nodes,
+            reading_failures=core.metrics.reading_failures,
+        )
+        self.handlers = self._reconciler.handlers
+
+    async def run(self) -> None:
+        await self._reconciler.run_responder()
+
+    def stop(self) -> None:
+        self._reconciler.stop()
+
+    def on_pod_event(self, document: Encoded) -> None:
+        self._reconciler.on_pod_event(document)
+
+    def pod_changed(self, change: Change[PodCacheEntry]) -> None:
+        if change.old and not change.new:
+            self._reconciler.on_pod_deleted(change.old.uid)
+
+    def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
+        if entry := change.new or change.old:
+            versions = [each.value for each in change if each]
+            self._reconciler.on_pdb_change(entry.key.namespace, versions)

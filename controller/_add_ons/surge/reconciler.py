@@ -1,0 +1,556 @@
+"""Reconciles surging Deployments: read, plan, make one write, and repeat.
+
+Plans depend only on the cluster and the stored state, so a crash loses nothing. A Deployment is
+requeued when a turn starts or ends and when one of its pods or PDBs changes.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any, Final, TypeAlias
+
+import structlog
+from cachetools import LRUCache, TTLCache
+from msgspec.structs import replace
+from prometheus_client import CollectorRegistry, Counter
+
+from cluster._denials import reports_denial
+from cluster._hold.nodes import NodeReader
+from cluster._permissions import is_refusal_final, retry_until_decided
+from cluster._policy_cache import PolicyCache
+from cluster._verdict import is_denial
+from cluster.backoff import backoff_delays, retry_delay
+from cluster.client import Cluster
+from cluster.controller_lease import LeaderRole
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, TooManyRequests
+from cluster.key import Key
+from cluster.recorder import Record
+from controller._add_ons.surge import model
+from controller._add_ons.surge._awaited_evictions import AwaitedEvictions
+from controller._add_ons.surge._causes import (
+    describe_problems,
+    find_expired_limit,
+    time_to_limit,
+    timeout_time,
+)
+from controller._add_ons.surge._field_owners import field_owners
+from controller._add_ons.surge._karpenter.marker import KarpenterMarker
+from controller._add_ons.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
+from controller._add_ons.surge._pod_states import PodStates
+from controller._add_ons.surge._protection import ProtectionReader
+from controller._add_ons.surge._removal import RemovalChecker
+from controller._add_ons.surge._scaler import Scaler, WorkloadWrite, deployment_reference
+from controller._add_ons.surge._turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
+from controller._add_ons.surge.deployments import MetadataOnlyObject
+from controller._add_ons.surge.events import no_replacement_event, replacement_events
+from controller._add_ons.surge.metrics import SurgeMetrics
+from controller._add_ons.surge.model import (
+    PodToReplace,
+    ReplacementPhase,
+    ReplacementProblem,
+    SaveSurgeState,
+    SetReplicas,
+    Surge,
+    SurgePlan,
+)
+from controller._add_ons.surge.plan import plan
+from controller._add_ons.surge.reader import ObservedDeployment, Reader
+from controller._add_ons.surge.registration import SurgePolicyManager
+from controller._add_ons.surge.store import SurgeStore
+from controller.eviction.loop import PERMISSION_SECONDS, Handler
+from controller.eviction.planning.events import object_reference
+from controller.eviction.routing import SURGE, WorkItem
+from controller.eviction.writer import NotLeadingError
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules.decode import DecodeError, Encoded, decode
+
+RESYNC_INTERVAL: Final = timedelta(seconds=10)
+"""The resync interval, which catches timeouts and the changes that no watch reports."""
+_DEBOUNCE_SECONDS: Final = 0.2
+_PDB_DEBOUNCE_SECONDS: Final = 2.0
+_MIN_REMOVAL_TIMEOUT: Final = timedelta(seconds=30)
+"""The least time for a scale-down or an eviction. The slowest drain tool retries after 20 s."""
+
+_QUOTA_RELEASE_SECONDS: Final = 60.0
+"""How long after a pod's deletion a quota may still make room for a replacement."""
+_MAX_NAMESPACES: Final = 1024
+_MAX_DEPARTING_PODS: Final = 4096
+
+_log = structlog.get_logger()
+
+
+@dataclass(frozen=True)
+class SurgeSettings:
+    memory: Key
+    """The ConfigMap that stores the surges. The ClusterResponderPolicy has the same name."""
+    respond: "Respond | None" = None
+    """Runs the responder. None only restores the Deployments of unfinished surges."""
+    patience: timedelta = DEFAULT_SURGE_TIMEOUT
+    """How long a replacement may take to be available."""
+    has_autoscalers: bool = True
+    """Whether to raise the minimum of HorizontalPodAutoscalers and their KEDA ScaledObjects."""
+    pods: Mapping[str, str] | None = None
+    """The labels of the pods to register the responder for. None creates no policy."""
+    releases_replicas: bool = False
+    """Whether to give up field ownership of ``spec.replicas``. Needs ``patch`` on Deployments."""
+
+
+class SurgeReconciler:
+    """Scales Deployments up and back down to replace the pods to evict, on the leader only."""
+
+    def __init__(  # noqa: PLR0913 - a released signature
+        self,
+        settings: SurgeSettings,
+        cluster: Cluster,
+        lead: LeaderRole,
+        record: Record,
+        registry: CollectorRegistry,
+        add: Callable[[WorkItem, float], None],
+        find_hold: Callable[[Key, str], Awaitable[str]] | None = None,
+        states: PodStates | None = None,
+        *,
+        has_watch: bool = False,
+        reading_failures: Counter | None = None,
+        policies: PolicyCache | None = None,
+        nodes: NodeReader | None = None,
+    ) -> None:
+        """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay.
+
+        ``find_hold(pod, uid)`` returns why a wait policy holds the pod, or "". ``has_watch`` says
+        that the caller reports all events of pods and PDBs. Otherwise, every pass reads them.
+        """
+        self.reading_failures = reading_failures
+        """Counts the failures of the responder's own list and watch."""
+        self._has_watch = has_watch
+        self._states = states
+        self._settings = settings
+        self._cluster = cluster
+        self._leader = lead
+        self._record = record
+        self._metrics = SurgeMetrics(registry)
+        self._enqueue = add
+        self._store = SurgeStore(cluster, settings.memory)
+        nodes = nodes or NodeReader(cluster)
+        self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers, nodes=nodes)
+        self._observer = DeploymentObserver(
+            cluster, self._reader, has_autoscalers=settings.has_autoscalers
+        )
+        self._scaler = Scaler(
+            cluster, self._reader, self._observer, self._store, record, settings.releases_replicas
+        )
+        self._karpenter = KarpenterMarker(
+            cluster, nodes, lead, states, add, self._observer.note_written_pod
+        )
+        self._registration = SurgePolicyManager(
+            cluster, settings.memory.name, settings.pods, policies
+        )
+        self._waiters: dict[str, WaitingTurn] = {}
+        """By the UID of the pod."""
+        self._items: set[WorkItem] = set()
+        """The work queue items of the surging Deployments."""
+        self._protection = ProtectionReader(
+            cluster, self._reader, self._store, self._waiters, states, find_hold
+        )
+        removal_timeout = max(settings.patience, _MIN_REMOVAL_TIMEOUT)
+        self._removal = RemovalChecker(cluster, removal_timeout)
+        self._awaited = AwaitedEvictions(states, record, removal_timeout)
+        self._deletions: TTLCache[str, bool] = TTLCache(_MAX_NAMESPACES, _QUOTA_RELEASE_SECONDS)
+        """The namespaces in which a pod was terminating a moment ago."""
+        self._departing: LRUCache[str, WorkItem] = LRUCache(_MAX_DEPARTING_PODS)
+        """By pod UID, the Deployment whose scale-down deletes it. It outlasts reads in flight."""
+
+    @property
+    def handlers(self) -> Mapping[str, Handler]:
+        return {SURGE: self.run}
+
+    async def run_responder(self) -> None:
+        """Resume the stored surges and respond to Evictions until cancelled."""
+        await self._retry_until_success(self._store.load)
+        self._metrics.running.set(len(tuple(self._store)))
+        self._departing.clear()
+        for uid, stored in self._store:
+            item = WorkItem(SURGE, Key(stored.namespace, stored.name), uid)
+            self._departing.update(dict.fromkeys(stored.surge.departing_pods, item))
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self._keep_policy())
+            if self._settings.respond is not None:
+                group.create_task(self._settings.respond(self, self._cluster))
+            else:
+                self.resume()
+
+    async def _keep_policy(self) -> None:
+        await self._retry_until_success(self._registration.reconcile_policy)
+        while await self._registration.wait_until_missing():
+            _log.warning("surge's ClusterResponderPolicy was deleted; recreating it")
+            await self._retry_until_success(self._registration.reconcile_policy)
+
+    async def _retry_until_success(self, action: Callable[[], Awaitable[None]]) -> None:
+        for wait in backoff_delays():
+            try:
+                await retry_until_decided(action)
+            except Forbidden as failure:
+                if self._settings.respond is None and is_refusal_final(failure):
+                    return  # surge is disabled and lacks the permission, so it stored nothing
+                _log.warning(failure.explanation)
+                await asyncio.sleep(PERMISSION_SECONDS)
+            except ClusterFailure as failure:
+                _log.warning("cannot start the surge responder; retrying", error=str(failure))
+                await asyncio.sleep(retry_delay(failure, wait))
+            else:
+                return
+
+    def resume(self) -> None:
+        """Enqueue the Deployments with an unfinished surge, once all active turns have started."""
+        for uid, stored in self._store:
+            self._enqueue_deployment(WorkItem(SURGE, Key(stored.namespace, stored.name), uid))
+
+    def stop(self) -> None:
+        """Stop tracking Deployments after a pause or the loss of the Lease."""
+        self._items.clear()
+        self._observer.clear()
+        self._removal.clear()
+        self._awaited.clear()
+        self._scaler.interference.clear()
+        self._metrics.running.set(0)
+
+    def on_pod_event(self, document: Encoded) -> None:
+        """Requeue the pod's Deployment if it is surging."""
+        if not self._items:
+            return
+        try:
+            metadata = decode(MetadataOnlyObject, document).metadata
+        except DecodeError:
+            return  # the informer logs it
+        if metadata.deletion_timestamp:
+            self._deletions[metadata.namespace] = True
+        for item in self._observer.on_pod_event(metadata, document):
+            self._enqueue(item, _DEBOUNCE_SECONDS)
+
+    def on_pod_deleted(self, uid: str) -> None:
+        for item in self._observer.on_pod_deleted(uid):
+            self._enqueue(item, _DEBOUNCE_SECONDS)
+
+    def on_pdb_change(self, namespace: str, versions: Collection[DisruptionBudget] = ()) -> None:
+        """Requeue the Deployments whose pods the PDB, in any of its ``versions``, selects."""
+        for item in self._observer.on_pdb_change(namespace, versions):
+            self._enqueue(item, _PDB_DEBOUNCE_SECONDS)
+
+    def _enqueue_deployment(self, item: WorkItem) -> None:
+        self._items.add(item)
+        self._observer.invalidate(item)  # the watch may not have reported a new turn's pod yet
+        self._enqueue(item, 0.0)
+
+    # --- responder turns ------------------------------------------------------------------------
+
+    async def replace(
+        self, pod: Key, uid: str, since: datetime, tell: ReportProgress
+    ) -> ReplacementProblem | None:
+        """Replace a pod whose turn began at ``since``. Return None, or the cause of failure.
+
+        Failure and cancellation both undo the surge, but a failure spares a pod that is starting.
+        """
+        if await self._is_unneeded(pod, uid):
+            return None
+        waiter = WaitingTurn(uid, since, tell, asyncio.get_running_loop().create_future())
+        self._waiters[uid] = waiter
+        try:
+            problem = await self._wait_for_replacement(pod, waiter)
+        finally:
+            del self._waiters[uid]
+            if waiter.item:
+                self._enqueue(waiter.item, 0.0)
+        if problem:
+            self._metrics.given_up.labels(problem.reason).inc()
+            self._record(no_replacement_event(problem), [object_reference("v1", "Pod", pod, uid)])
+        elif waiter.is_replaced:
+            await tell(REPLACED_MESSAGE)
+            if self._states:
+                await self._states.await_quick_stop(pod.namespace, uid)
+        return problem
+
+    async def _is_unneeded(self, pod: Key, uid: str) -> bool:
+        delays = backoff_delays()
+        while self._states:
+            try:
+                return await self._states.is_unneeded(pod, uid)
+            except ClusterFailure as failure:
+                _log.warning("cannot read a pod's hold; retrying", pod=str(pod), error=str(failure))
+                await asyncio.sleep(retry_delay(failure, next(delays)))
+        return False
+
+    async def _wait_for_replacement(
+        self, pod: Key, waiter: WaitingTurn
+    ) -> ReplacementProblem | None:
+        replica_set = self._states.cached_owner(waiter.pod) if self._states else None
+        for wait in backoff_delays():
+            try:
+                owner = await self._reader.find_deployment(pod, waiter.pod, replica_set)
+            except NotFound:
+                return None  # the pod or its Deployment was deleted
+            except ClusterFailure as failure:
+                await waiter.report_progress(failure.explanation)
+                await asyncio.sleep(retry_delay(failure, wait))
+            else:
+                break
+        if isinstance(owner, ReplacementProblem):
+            return owner
+        waiter.item = WorkItem(SURGE, Key(pod.namespace, owner.name), owner.uid)
+        self._enqueue_deployment(waiter.item)
+        return await waiter.result
+
+    # --- reconciliation -------------------------------------------------------------------------
+
+    async def run(self, item: WorkItem) -> timedelta | None:
+        """Reconcile one Deployment and return when to requeue it.
+
+        Raises ClusterFailure and NotLeadingError.
+        """
+        if not self._has_watch:
+            self._observer.invalidate(item)
+        try:
+            while await self._apply_next_write(item):
+                pass
+            if self._leader.leads():
+                await self._store.restore_if_deleted()
+        except ClusterFailure as failure:
+            is_throttled = isinstance(failure, TooManyRequests) and not is_denial(failure)
+            if any(self._waiting_turns(item)) and not is_throttled:
+                self._enqueue(item, RESYNC_INTERVAL.total_seconds())  # a backoff outlasts timeouts
+            if not isinstance(failure, Conflict):
+                for waiter in self._waiting_turns(item):
+                    await waiter.report_progress(failure.explanation)
+            raise
+        if self._store.get(item.target) or any(self._waiting_turns(item)):
+            return RESYNC_INTERVAL
+        self._items.discard(item)
+        self._observer.forget(item)
+        self._removal.forget(item)
+        self._scaler.interference.pop(item, None)
+        return None
+
+    def _waiting_turns(self, item: WorkItem) -> Iterator[WaitingTurn]:
+        return (waiter for waiter in tuple(self._waiters.values()) if waiter.item == item)
+
+    async def _apply_next_write(self, item: WorkItem) -> bool:
+        """Plan and apply the next write of a Deployment's surge. Return False if there is none."""
+        surge = self._store.get(item.target)
+        if surge is None and not any(self._waiting_turns(item)):
+            return False
+        seen = await self._observer.observe(item, surge)
+        if seen is None:
+            for waiter in self._waiting_turns(item):
+                waiter.finish()
+            return False
+        planned = await self._plan(item, surge, seen)
+        write = planned.write
+        after = write.surge if isinstance(write, SaveSurgeState) else surge
+        # The dry runs come first, so that the read which allows a scale-down is the last step.
+        if after and await self._ask_admission(item, after, seen.observed):
+            return True
+        if seen.basis < _needed_basis(planned, seen):
+            self._observer.invalidate(item)
+            return True
+        self._note_departures(item, after, seen.observed)
+        try:
+            await self._report(item, planned, seen)
+            await self._change_workload(item, surge, write, seen)
+        except ClusterFailure as failure:
+            self._observer.invalidate(item)
+            if not (surge and self._handle_denial(item, surge, planned, failure)):
+                raise
+            return True
+        if isinstance(write, SaveSurgeState):
+            if after is None:
+                await self._scaler.release_field_ownership(item, surge, seen)
+            await self._save_surge(item, surge, after and _with_hpa_owners(after, seen.observed))
+        return write is not None
+
+    async def _change_workload(
+        self, item: WorkItem, surge: Surge | None, write: model.Write | None, seen: Observation
+    ) -> None:
+        await self._karpenter.prepare(item, write, surge, seen.observed.pods, self._waiters.keys())
+        if write is not None and not self._leader.leads():
+            raise NotLeadingError
+        if isinstance(write, WorkloadWrite):
+            await self._scaler.apply(item, surge, write, seen)
+
+    async def _ask_admission(
+        self, item: WorkItem, planned: Surge, observed: ObservedDeployment
+    ) -> bool:
+        namespace, waiters = item.key.namespace, self._waiters_for(observed)
+        try:
+            return await self._removal.ask_admission(
+                namespace, planned, observed.deployment, waiters
+            )
+        except ClusterFailure:
+            self._observer.invalidate(item)
+            raise
+
+    def _handle_denial(
+        self, item: WorkItem, surge: Surge, planned: SurgePlan, failure: ClusterFailure
+    ) -> bool:
+        """Let no turn wait for a write that is denied. Return whether to plan again."""
+        if not (isinstance(planned.write, WorkloadWrite) and is_denial(failure)):
+            return False
+        waiters = list(self._waiting_turns(item))
+        for waiter in waiters:
+            if problem := planned.given_up.get(waiter.pod):
+                waiter.finish(problem)
+        is_scaling = isinstance(planned.write, SetReplicas)
+        return is_scaling and self._removal.note_denied_scale_down(surge, waiters, failure)
+
+    def _waiters_for(self, observed: ObservedDeployment) -> list[WaitingTurn]:
+        """Return the turns of the Deployment's pods, also those that have yet to find it."""
+        return [self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()]
+
+    def _note_departures(
+        self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
+    ) -> None:
+        for uid in observed.pods:
+            self._departing.pop(uid, None)
+        self._departing.update(dict.fromkeys(surge.departing_pods if surge else (), item))
+
+    async def _plan(self, item: WorkItem, surge: Surge | None, seen: Observation) -> SurgePlan:
+        """Plan the Deployment's next write, and end the turns that are over."""
+        observed, owner = seen.observed, seen.owner
+        for waiter in self._waiting_turns(item):
+            if waiter.pod not in observed.pods:
+                waiter.is_replaced |= surge is not None and waiter.pod in surge.departing_pods
+                waiter.finish()
+        waiters = self._waiters_for(observed)
+        stuck = self._removal.check_scale_down(item, surge, observed.deployment, waiters)
+        # What protects a pod from a scale-down is read together with the Deployment.
+        is_uncached = seen.basis is Basis.NEW_READ and _has_pod_to_remove(surge, observed)
+        margins = await self._protection.read_margins(item, observed) if is_uncached else []
+        held = await self._protection.find_held_new_pods(
+            surge, observed, is_cache_enough=not is_uncached
+        )
+        turns = [
+            await self._protection.describe_turn(
+                each, surge, observed, is_cache_enough=not is_uncached
+            )
+            for each in waiters
+        ]
+        is_protected = has_pdb(observed.pods.values(), observed.pdbs) or held
+        needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
+        if seen.basis is Basis.NEW_READ and not needs_own_reads:
+            self._observer.allow_reuse(item)
+        turns = [t for t in turns if not await self._stop_at_limit(item, t, surge, observed)]
+        turns.sort(key=lambda turn: (turn.since, turn.pod))
+        replicas = await self._protection.read_replicas(surge, observed)
+        deployment = (
+            self._scaler.interference[item]
+            .observe(observed, owner.scaled_object)
+            ._replace(
+                pods=replicas,
+                obstacle=observed.deployment.obstacle or owner.obstacle or stuck,
+                last_failure=self._store.last_failure(item.target, observed.revision),
+                is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
+            )
+        )
+        now = self._cluster.time.now()
+        # No await until the departures are noted, or two Deployments could use the same margin.
+        taken = {uid for uid, other in self._departing.items() if other != item}
+        margins = [each._replace(healthy=each.healthy - taken) for each in margins]
+        return plan(
+            surge,
+            deployment,
+            turns,
+            now,
+            self._settings.patience,
+            held=held,
+            margins=margins,
+            scaled_object=owner.scaled_object,
+            evictable=set(self._awaited.find(surge, observed, self._waiters, now) if surge else ()),
+            refusals={each.pod: each.refusal for each in waiters if each.refusal},
+        )
+
+    async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
+        """Store a failure, report progress in the pods' Evictions, and hand pods over."""
+        observed, deployment = seen.observed, seen.observed.deployment
+        if planned.failure:
+            if not self._leader.leads():
+                raise NotLeadingError
+            await self._store.save_failure(item.target, observed.revision, planned.failure)
+        is_scaling = seen.basis is Basis.WATCH and len(deployment.pods) != deployment.replicas
+        if planned.write is not None or is_scaling:
+            return  # a message would be outdated in a moment
+        for uid, message in planned.progress.items():
+            if (waiter := self._waiters.get(uid)) is None:
+                continue
+            if (problem := planned.given_up.get(uid)) is None:
+                await waiter.send_heartbeat(message, self._cluster.time.now())
+            # Hand over only after the surge is undone or suspended, and the PDB has noticed.
+            elif not await self._reader.is_pdb_stale(observed.pods[uid], observed.pdbs):
+                waiter.finish(problem)
+
+    async def _stop_at_limit(
+        self, item: WorkItem, turn: PodToReplace, surge: Surge | None, observed: ObservedDeployment
+    ) -> bool:
+        """End a turn that ``keepAvailable`` has asked for, once that policy no longer waits."""
+        metadata, waiter = observed.pods[turn.pod].metadata, self._waiters.get(turn.pod)
+        key = Key(metadata.namespace, metadata.name)
+        decision = await self._states.policy_limit(key, turn.pod) if self._states else None
+        if decision is None or waiter is None:
+            return False
+        timeout = timeout_time(turn, surge, observed.deployment, self._settings.patience)
+        shown = decision.with_surge_timeout(timeout or self._removal.timeout_time(waiter))
+        waiter.limit_text = "" if turn.keeps_turn else shown.surge_limit_text
+        if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
+            self._enqueue(item, delay.total_seconds())
+        staying = surge.pods_to_keep(observed.deployment) if surge else []
+        last_reason = describe_problems(staying, observed.deployment)
+        if problem := find_expired_limit(turn, decision, last_reason):
+            waiter.finish(problem)
+        return problem is not None
+
+    def _is_rejection_final(self, namespace: str, deployment: model.Deployment) -> bool:
+        """Whether the API server will keep rejecting new pods, if it does now."""
+        if deployment.trouble is None or not reports_denial(deployment.trouble.message):
+            return False
+        if "quota" not in deployment.trouble.message:
+            return True
+        surges = (each.surge for _, each in self._store if each.namespace == namespace)
+        is_alone = sum(len(each.marked_pods) for each in surges) <= 1
+        return is_alone and namespace not in self._deletions
+
+    async def _save_surge(self, item: WorkItem, before: Surge | None, after: Surge | None) -> None:
+        await self._store.save(item.target, item.key, after)
+        self._metrics.running.set(len(tuple(self._store)))
+        if not (after and after.pod_uids(ReplacementPhase.ADDING)):
+            self._scaler.interference[item].problem = None
+        deployment = deployment_reference(item)
+        for replacement, event in replacement_events(before, after):
+            pod = Key(item.key.namespace, replacement.name)
+            self._record(event, [deployment, object_reference("v1", "Pod", pod, replacement.pod)])
+            if replacement.phase is ReplacementPhase.LEAVING:
+                self._scaler.interference.pop(item, None)
+                duration = self._cluster.time.now() - replacement.since
+                self._metrics.ready_seconds.observe(duration.total_seconds())
+
+
+Respond: TypeAlias = Callable[[SurgeReconciler, Cluster], Coroutine[Any, Any, None]]
+
+
+def _needed_basis(planned: SurgePlan, seen: Observation) -> Basis:
+    """Return how fresh an observation must be for surge to act on the plan made from it."""
+    if planned.write is None and planned.given_up:
+        return Basis.NEW_READ
+    has_autoscaler = seen.observed.autoscaler or seen.owner.scaled_object
+    if planned.write == SaveSurgeState(None) and not planned.failure:
+        # The replica count is restored already. An autoscaler has yet to get its field back.
+        return Basis.NEW_READ if has_autoscaler else Basis.WATCH
+    return Basis.WATCH if planned.write is None and not planned.failure else Basis.LAST_READ
+
+
+def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> bool:
+    replicas = observed.deployment.replicas
+    return len(observed.pods) > min(surge.replicas.users if surge else replicas, replicas)
+
+
+def _with_hpa_owners(surge: Surge, observed: ObservedDeployment) -> Surge:
+    """Store the field managers of ``minReplicas``, before surge's own write takes the field."""
+    owners = field_owners(observed.autoscaler, "minReplicas") if observed.autoscaler else ()
+    return replace(surge, min_replicas_owners=owners) if owners else surge
