@@ -16,9 +16,8 @@ import structlog
 from certs.agent import describe_failure
 from certs.injection import ConfigurationRef
 from certs.metrics import AgentMetrics
-from cluster._permissions import is_refusal_final, retry_until_decided
-from cluster._registration.client import RegistrationClient
-from cluster._registration.faults import (
+from cluster._installation.registration.client import RegistrationClient
+from cluster._installation.registration.faults import (
     NO_ANSWER,
     WRONG_SECRET,
     Fault,
@@ -26,13 +25,14 @@ from cluster._registration.faults import (
     find_faults,
     probe_fault,
 )
-from cluster._registration.probe import GateAnswer, Probe
-from cluster._registration.webhooks import (
+from cluster._installation.registration.probe import GateAnswer, Probe
+from cluster._installation.registration.webhooks import (
     START_WEBHOOK,
     ConfigurationKey,
     Webhook,
     WebhookConfiguration,
 )
+from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NAMESPACES

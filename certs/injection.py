@@ -14,8 +14,8 @@ from cryptography import x509
 
 from certs._gate_secret import wanted_path
 from certs.contents import decode_bundle, encode_bundle
+from cluster._installation.registration.webhooks import KINDS
 from cluster._reads import get_or_none
-from cluster._registration.webhooks import KINDS
 from cluster.client import Cluster, Document
 from cluster.key import Key
 from cluster.resources import Resource

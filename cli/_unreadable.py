@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import click
 
+from cluster._caches.store import decode_metadata
 from cluster.client import Cluster
 from cluster.resources import Resource
-from cluster.store import decode_metadata
 from rules._text.texts import printable
 from rules.api import ApiType
 from rules.decode import DecodeError, Encoded, decode

@@ -5,8 +5,8 @@ from contextlib import suppress
 from typing import Final
 
 from cli.status.leadership import Leadership
-from cluster._registration.probe import Probe, read_gate_answer
-from cluster._upstream import UpstreamState
+from cluster._installation.registration.probe import Probe, read_gate_answer
+from cluster._installation.upstream import UpstreamState
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import EVICTIONS

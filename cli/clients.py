@@ -13,9 +13,18 @@ import click
 
 from cli.exits import ClusterError, InputError
 from cli.settings.model import Option, Options
-from cluster._credential_failure import CredentialsUnavailable
-from cluster._denials import is_from_webhook
-from cluster._hidden_crds import HIDDEN_CRDS
+from cluster._connection.credential_failure import CredentialsUnavailable
+from cluster._connection.kubeconfig import (
+    DEFAULT_NAMESPACE,
+    ConfigurationError,
+    Impersonation,
+    Kubeconfig,
+    context_names,
+    find_kubeconfig,
+    own_namespace,
+)
+from cluster._responses.denials import is_from_webhook
+from cluster._responses.hidden_crds import HIDDEN_CRDS
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -25,15 +34,6 @@ from cluster.failures import (
     Rejected,
     TooManyRequests,
     Unauthenticated,
-)
-from cluster.kubeconfig import (
-    DEFAULT_NAMESPACE,
-    ConfigurationError,
-    Impersonation,
-    Kubeconfig,
-    context_names,
-    find_kubeconfig,
-    own_namespace,
 )
 from rules._text.texts import printable
 from rules.api import API_VERSION

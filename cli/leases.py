@@ -4,8 +4,8 @@ from typing import Annotated, Final
 
 from cli.settings.model import Option, Options
 from cli.settings.values import KEY
+from cluster._connection.kubeconfig import own_namespace
 from cluster.key import Key
-from cluster.kubeconfig import own_namespace
 
 _DEFAULT_NAMESPACE: Final = "kube-system"
 _CHART_NAMESPACE: Final = "usher-system"

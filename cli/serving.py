@@ -15,10 +15,10 @@ from cli._server import Server, run_server
 from cli.exits import InputError
 from cli.settings.serve import ServeOptions
 from cli.validation.skipped_guards import NEEDS, USER
+from cluster._admission.facts import Connect
+from cluster._connection.kubeconfig import ConfigurationError, Kubeconfig
+from cluster._process.listening import AddressError
 from cluster.clock import now
-from cluster.facts import Connect
-from cluster.kubeconfig import ConfigurationError, Kubeconfig
-from cluster.listening import AddressError
 from rules.mutate import MUTATIONS
 from webhook.handler import PATH
 from webhook.launch import launch
@@ -86,7 +86,7 @@ def _cluster_connector(options: ServeOptions) -> tuple[Connect, Kubeconfig | Non
         raise InputError(f"{error.message} {_OFFLINE_HINT}") from None
     context = kubeconfig.context if kubeconfig else ""
     _log.info("cluster", mode=mode, context=context, offline=False, off=[])
-    from cluster.lookups import open_lookup_client  # noqa: PLC0415 - offline servers need no client
+    from cluster._admission.lookups import open_lookup_client  # noqa: PLC0415 - offline servers need no client
 
     connect = partial(open_lookup_client, kubeconfig, options.common_labels)
 

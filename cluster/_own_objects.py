@@ -7,12 +7,12 @@ Every write passes through one method here, which adds the labels and explains a
 from collections.abc import Mapping
 from typing import Any, Final
 
-from cluster._denials import is_from_other_rule
+from cluster._connection.kubeconfig import Kubeconfig
+from cluster._connection.transport import HttpRequest
+from cluster._responses.denials import is_from_other_rule
 from cluster.client import Cluster
 from cluster.failures import Rejected
-from cluster.kubeconfig import Kubeconfig
 from cluster.resources import EVICTIONS
-from cluster.transport import HttpRequest
 
 COMMON_LABELS_ANNOTATION: Final = "usher.dev/common-labels"
 """The controller's ``--common-labels`` as a JSON object, on its Lease."""

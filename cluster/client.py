@@ -9,14 +9,14 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import aiohttp
 from msgspec import Raw, field
 
-from cluster._paging import PageTooLarge, next_limit, smaller_limit
+from cluster._connection.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
+from cluster._responses.decoding import RequestAttributes, decode, describe_error
+from cluster._responses.paging import PageTooLarge, next_limit, smaller_limit
+from cluster._responses.watch import WATCH_SECONDS, WatchEvent, read_events
 from cluster.backoff import jittered
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
-from cluster.responses import RequestAttributes, decode, describe_error
-from cluster.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
-from cluster.watch import WATCH_SECONDS, WatchEvent, read_events
 from rules.api import ApiType
 from rules.decode import Encoded
 

@@ -61,7 +61,7 @@ class Forbidden(ClusterFailure):
     was_granted: bool = field(default=False, compare=False, repr=False)
     """Whether this process has had the permission before."""
     refused_seconds: float = field(default=inf, compare=False, repr=False)
-    """How long such requests have been refused. :mod:`cluster._permissions` interprets both."""
+    """How long such requests have been refused. ``missing_permissions.py`` interprets both."""
 
     @property
     def explanation(self) -> str:

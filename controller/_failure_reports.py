@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import Final
 
-from cluster._permissions import is_refusal_new
+from cluster._caches.store import Change, Entry
+from cluster._responses.missing_permissions import is_refusal_new
 from cluster.event import Event, pod_reference
 from cluster.failures import (
     ClusterFailure,
@@ -23,7 +24,6 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
-from cluster.store import Change, Entry
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.planning.writes import status_write

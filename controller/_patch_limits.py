@@ -6,10 +6,10 @@ from typing import Final
 import structlog
 from prometheus_client import CollectorRegistry, Gauge
 
-from cluster._patch_limits import REMEDY, MissingPolicy, find_missing_policies
+from cluster._installation.patch_limits import REMEDY, MissingPolicy, find_missing_policies
+from cluster._process.metrics import MetricFactory
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.metrics import MetricFactory
 from controller.metrics import PREFIX
 
 _CHECK_SECONDS: Final = 300.0

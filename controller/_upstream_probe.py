@@ -12,7 +12,7 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from cluster._upstream import PROBE_REQUESTER
+from cluster._installation.upstream import PROBE_REQUESTER
 from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key

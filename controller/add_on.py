@@ -10,14 +10,14 @@ from functools import cached_property, partial
 from types import MappingProxyType
 from typing import Any
 
-from cluster._hold.events import HoldEvents
-from cluster._hold.store import HOLDS, HoldStore
-from cluster._policy_cache import PolicyCache
+from cluster._caches.informer import Informer
+from cluster._caches.policy_cache import PolicyCache
+from cluster._caches.store import Change
+from cluster._drain.hold.events import HoldEvents
+from cluster._drain.hold.store import HOLDS, HoldStore
+from cluster._leases.controller_lease import LeaderRole
 from cluster.client import Cluster
-from cluster.controller_lease import LeaderRole
-from cluster.informer import Informer
 from cluster.recorder import Record
-from cluster.store import Change
 from controller._add_ons.hold_records.checker import (
     WaitChecker,
     WaitSettings,

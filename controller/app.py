@@ -13,20 +13,20 @@ from typing import Any, Final, TypeAlias
 
 import structlog
 
-from cluster import _upstream
-from cluster._containment import FailureLog, restart_on_error
+from cluster._caches.informer import Informer
+from cluster._caches.store import Change
+from cluster._connection.kubeconfig import own_namespace
+from cluster._installation import upstream
+from cluster._leases.controller_lease import ControllerElector, LeaderRole, UnelectedLeader
 from cluster._own_objects import COMMON_LABELS_ANNOTATION, OwnObjectsClient
+from cluster._process.containment import FailureLog, restart_on_error
+from cluster._process.health import health_server
+from cluster._process.work_queue import WorkQueue
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.controller_lease import ControllerElector, LeaderRole, UnelectedLeader
 from cluster.failures import ClusterFailure
-from cluster.health import health_server
-from cluster.informer import Informer
-from cluster.kubeconfig import own_namespace
 from cluster.recorder import EventRecorder
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, PODS
-from cluster.store import Change
-from cluster.work_queue import WorkQueue
 from controller._failure_reports import FailureReporter
 from controller._patch_limits import PatchLimitMonitor
 from controller._upstream_probe import UpstreamProbe
@@ -245,7 +245,7 @@ class Controller:
             "usher.dev/surge": str(settings.has_surge).lower(),
             "usher.dev/annotate-held-nodes": str(settings.annotate_held_nodes).lower(),
             COMMON_LABELS_ANNOTATION: json.dumps(dict(settings.common_labels)),
-            _upstream.LEASE_KEY: self._stand_down.state.value,
+            upstream.LEASE_KEY: self._stand_down.state.value,
         }
         for add_on in self._add_ons:
             try:

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeAlias
 import structlog
 from prometheus_client import Gauge
 
-from cluster.controller_lease import LeaderRole, Pause
+from cluster._leases.controller_lease import LeaderRole, Pause
 
 _RELEASE_SECONDS: Final = 5.0
 _Work: TypeAlias = Callable[[], Coroutine[Any, Any, None]]

@@ -9,8 +9,8 @@ from typing import Final
 
 from prometheus_client import Counter, disable_created_metrics
 
-from cluster._containment import ContainedRegistry
-from cluster.metrics import MetricFactory, register_process_metrics
+from cluster._process.containment import ContainedRegistry
+from cluster._process.metrics import MetricFactory, register_process_metrics
 from controller.eviction.planning import measurements
 from controller.eviction.planning.measurements import REASONS, OutcomeLabel, ResponderLabel
 from rules._lifecycle.states import PROCESSED

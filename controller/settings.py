@@ -4,10 +4,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
+from cluster._connection.kubeconfig import Kubeconfig
+from cluster._leases.leader_election import ElectionTimings
 from cluster.event import EventLevel
 from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
-from cluster.leader_election import ElectionTimings
 from controller._add_ons.cluster_autoscaler.add_on import AutoscalerAddOn
 from controller._add_ons.cluster_autoscaler.warning import AutoscalerWarningAddOn
 from controller._add_ons.gate_requests._absent import AbsentResponderAddOn

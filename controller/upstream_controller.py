@@ -16,7 +16,7 @@ from typing import Final
 import structlog
 from prometheus_client import Gauge
 
-from cluster._upstream import UpstreamState
+from cluster._installation.upstream import UpstreamState
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key

@@ -4,7 +4,7 @@ from typing import Final
 
 from prometheus_client import Counter
 
-from cluster.metrics import MetricFactory
+from cluster._process.metrics import MetricFactory
 from rules._text.formats import is_dns_label
 
 MAX_SERIES: Final = 2000

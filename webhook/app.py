@@ -11,12 +11,17 @@ from typing import Any, Final
 import structlog
 from aiohttp import web
 
+from cluster._admission.facts import (
+    CachingStateFinder,
+    ClusterStateFinder,
+    Connect,
+    OfflineStateFinder,
+)
+from cluster._admission.lookups import LookupClient
+from cluster._process.health import application
 from cluster.clock import now
 from cluster.event import EventLevel
-from cluster.facts import CachingStateFinder, ClusterStateFinder, Connect, OfflineStateFinder
 from cluster.failures import ClusterFailure
-from cluster.health import application
-from cluster.lookups import LookupClient
 from cluster.recorder import EventRecorder
 from rules.evaluate import Policy
 from webhook.gate.endpoint import create_gate

@@ -13,7 +13,7 @@ from urllib.parse import parse_qs
 import structlog
 from aiohttp import web
 
-from cluster.facts import ClusterLookupError, ClusterStateFinder
+from cluster._admission.facts import ClusterLookupError, ClusterStateFinder
 from cluster.recorder import Record
 from rules._text.texts import printable, truncate
 from rules._text.times import parse_duration

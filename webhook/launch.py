@@ -11,8 +11,8 @@ from contextlib import ExitStack
 
 import structlog
 
-from cluster.facts import Connect
-from cluster.listening import listen
+from cluster._admission.facts import Connect
+from cluster._process.listening import listen
 from rules.evaluate import Policy
 from webhook.app import Server, Shutdown, serve_health
 from webhook.settings import WebhookSettings

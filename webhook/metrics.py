@@ -9,8 +9,8 @@ from typing import Final, TypeVar
 from aiohttp.web import HTTPException
 from prometheus_client import Counter, Histogram, disable_created_metrics
 
-from cluster._containment import ContainedRegistry
-from cluster.metrics import MetricFactory, register_process_metrics
+from cluster._process.containment import ContainedRegistry
+from cluster._process.metrics import MetricFactory, register_process_metrics
 from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS
 from rules.evaluate import Verdict

@@ -15,10 +15,10 @@ from cli._forecast.preflight.templates import Templates
 from cli._forecast.preflight.workloads import WorkloadObjects
 from cli._unreadable import UnreadableObject
 from cli.status.leadership import Leadership
-from cluster._patch_limits import MissingPolicy
-from cluster._registration.faults import Fault
-from cluster._registration.probe import GateAnswer
-from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
+from cluster._installation.patch_limits import MissingPolicy
+from cluster._installation.registration.faults import Fault
+from cluster._installation.registration.probe import GateAnswer
+from cluster._installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from controller._add_ons.surge.deployments import AutoscalerObject, DeploymentObject
 from rules._drain.node import Node

@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 
 from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
+from cluster._leases.controller_lease import PAUSED, PAUSED_TIME
 from cluster.client import Document
-from cluster.controller_lease import PAUSED, PAUSED_TIME
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from rules._text.times import ZERO

@@ -9,11 +9,11 @@ from typing import Final, NamedTuple
 from cli._running_controller.choice import FoundLeases, lease_name
 from cli.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
-from cluster._denials import is_from_other_rule
+from cluster._leases.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster._own_objects import RUNBOOK
-from cluster._permissions import retry_until_decided
+from cluster._responses.denials import is_from_other_rule
+from cluster._responses.missing_permissions import retry_until_decided
 from cluster.client import Cluster
-from cluster.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.resources import LEASES

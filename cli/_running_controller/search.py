@@ -5,13 +5,13 @@ from dataclasses import replace
 from typing import Final
 
 from cli._running_controller.choice import FoundLeases, is_controller_lease, registered_lease
-from cluster._lease_times import clock_error
+from cluster._leases.times import clock_error
 from cluster._reads import get_or_none, if_permitted
+from cluster._responses.decoding import decode
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
-from cluster.responses import decode
 from rules._text.texts import printable
 
 _NOT_OF_NODES: Final = "metadata.namespace!=kube-node-lease"

@@ -17,7 +17,7 @@ from cli.validation.notices import notices
 from cli.validation.options import GuardOptions
 from cli.validation.run import validate_file
 from cluster import clock
-from cluster.kubeconfig import Kubeconfig
+from cluster._connection.kubeconfig import Kubeconfig
 
 
 class AuditOptions(ClusterOptions, GuardOptions, ReportOptions, CommonLabelsOptions):

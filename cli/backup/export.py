@@ -14,8 +14,8 @@ import msgspec
 from cli.clients import ClusterOptions, connect, run
 from cli.exits import InputError
 from cli.progress import Count, progress_counter
-from cluster._upstream import PROBE_REQUESTER
-from cluster.kubeconfig import Kubeconfig
+from cluster._connection.kubeconfig import Kubeconfig
+from cluster._installation.upstream import PROBE_REQUESTER
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
 from rules._text.texts import pluralize
 from rules.api import API_VERSION

@@ -16,12 +16,12 @@ from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.manifests.sources import Source
 from cli.progress import progress_bar_if_piped
 from cli.recordings import read_lines, warn_empty_file
+from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_UNREADABLE
 from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning.restoration import (
     RestoreDecision,

@@ -13,8 +13,8 @@ from certs._monitor import RegistrationMonitor
 from certs.agent import Agent, AgentSettings
 from certs.store import DirectoryStore
 from cli.certs._location import StoreLocation
-from cluster._registration.client import RegistrationClient
-from cluster.health import health_server
+from cluster._installation.registration.client import RegistrationClient
+from cluster._process.health import health_server
 
 _log = structlog.get_logger()
 

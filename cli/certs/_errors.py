@@ -5,8 +5,8 @@ from typing import Final
 
 from cli.clients import explain_failure
 from cli.exits import ClusterError, InputError
+from cluster._connection.kubeconfig import ConfigurationError
 from cluster.failures import ClusterFailure, Conflict, NotFound
-from cluster.kubeconfig import ConfigurationError
 
 _DOCS_PAGE: Final = "docs/certificates.md"
 

@@ -5,8 +5,8 @@ from collections.abc import Coroutine
 from typing import Any, TypeVar
 
 from cli.certs._errors import explain_error
+from cluster._connection.kubeconfig import ConfigurationError
 from cluster.failures import ClusterFailure
-from cluster.kubeconfig import ConfigurationError
 
 ResultT = TypeVar("ResultT")
 

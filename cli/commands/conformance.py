@@ -16,8 +16,8 @@ from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.leases import LeaseOptions
 from cli.settings.model import Option, typed_command
 from cluster import clock
+from cluster._connection.kubeconfig import Kubeconfig
 from cluster.failures import Rejected
-from cluster.kubeconfig import Kubeconfig
 from rules._admission.responders import responder_list_error
 from rules.api import Pod, PodSpec
 from rules.guards import controller_fields, controller_objects

@@ -7,8 +7,8 @@ from cli._server import Server, run_server
 from cli.exits import InputError
 from cli.settings.controller import ControllerOptions
 from cli.settings.model import typed_command
-from cluster.kubeconfig import ConfigurationError
-from cluster.listening import AddressError
+from cluster._connection.kubeconfig import ConfigurationError
+from cluster._process.listening import AddressError
 from controller._launch import launch
 
 _EPILOG: Final = """\b

@@ -9,7 +9,7 @@ from cli.options import deprecated_option
 from cli.serving import serve
 from cli.settings.model import typed_command
 from cli.settings.serve import ServeOptions
-from cluster.kubeconfig import IN_POD, ConfigurationError, context_names
+from cluster._connection.kubeconfig import IN_POD, ConfigurationError, context_names
 
 _EPILOG: Final = """\b
 Examples:

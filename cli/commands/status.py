@@ -23,10 +23,10 @@ from cli.status.selecting import NODE, StatusQuery, resolve_pod_filter
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
 from cluster import clock
+from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
 from cluster.resources import NODES
 
 Show = Callable[[StatusCache[PartialPod], PodFilter], Awaitable[None]]

@@ -11,11 +11,11 @@ from typing import Final
 
 from cli.conformance.requirements import ProtocolViolation
 from cli.conformance.validation import EvictionRevision, find_protocol_violations
+from cluster._caches.informer import Informer
+from cluster._caches.store import Store, decode_metadata
 from cluster.client import Cluster
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTIONS
-from cluster.store import Store, decode_metadata
 from controller.eviction.ownership import MANAGER
 from controller.metrics import Metrics
 from rules.api import Eviction, ResponderStatus

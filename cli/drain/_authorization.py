@@ -10,9 +10,9 @@ from typing import Any
 import click
 
 from cli._forecast.objects.pods import DrainedPod
-from cluster._denials import is_from_gate
-from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
-from cluster._verdict import Verdict, verdict_of
+from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster._responses.denials import is_from_gate
+from cluster._responses.verdict import Verdict, verdict_of
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, TooManyRequests
 from rules._text.texts import printable

@@ -6,13 +6,13 @@ import msgspec
 
 from cli.exits import InputError
 from cli.pausing import find_lease
-from cluster._denials import is_from_other_rule
+from cluster._connection.kubeconfig import Kubeconfig
+from cluster._connection.transport import HttpRequest
+from cluster._leases.controller_lease import annotation
 from cluster._own_objects import COMMON_LABELS_ANNOTATION, OwnObjectsClient, writes_own_object
-from cluster.controller_lease import annotation
+from cluster._responses.denials import is_from_other_rule
 from cluster.failures import ClusterFailure, Rejected
 from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
-from cluster.transport import HttpRequest
 
 
 class DrainClient(OwnObjectsClient):

@@ -10,10 +10,10 @@ from contextlib import contextmanager
 from math import inf
 from typing import Final, NamedTuple, TypeVar
 
-from cluster._credential_failure import CredentialsUnavailable
-from cluster._denials import ADMISSION_NOT_READY
-from cluster._permissions import is_refusal_final, is_refusal_new
-from cluster._verdict import is_denial
+from cluster._connection.credential_failure import CredentialsUnavailable
+from cluster._responses.denials import ADMISSION_NOT_READY
+from cluster._responses.missing_permissions import is_refusal_final, is_refusal_new
+from cluster._responses.verdict import is_denial
 from cluster.backoff import TRANSIENT
 from cluster.failures import ClusterFailure, NotFound, Rejected, Unauthenticated
 

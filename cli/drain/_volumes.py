@@ -10,8 +10,8 @@ from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 from cli.drain.planning import DrainState
-from cluster._permissions import is_permission_missing
 from cluster._reads import list_decoded
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key

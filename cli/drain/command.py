@@ -12,8 +12,8 @@ from cli.clients import ClusterOptions, run
 from cli.drain._client import DrainClient
 from cli.drain.running import DrainRun
 from cli.drain.targets import Targets
+from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
-from cluster.kubeconfig import Kubeconfig
 
 Find = Callable[[Cluster], Awaitable[Targets]]
 

@@ -23,10 +23,10 @@ from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
-from cluster._hold.store import HoldStore
-from cluster._permissions import is_permission_missing
+from cluster._drain.hold.store import HoldStore
+from cluster._drain.then_evict import THEN_EVICT_ANNOTATION
 from cluster._reads import list_decoded
-from cluster._then_evict import THEN_EVICT_ANNOTATION
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected

@@ -30,10 +30,10 @@ from cli.drain.withdrawal import withdraw_requests
 from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
-from cluster._denials import is_from_other_rule
 from cluster._own_objects import RUNBOOK
-from cluster._permissions import is_permission_missing
 from cluster._reads import if_permitted
+from cluster._responses.denials import is_from_other_rule
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import EVICTIONS, PODS

@@ -14,8 +14,8 @@ from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import list_pods
-from cluster._hold.store import HoldStore
-from cluster._permissions import is_permission_missing
+from cluster._drain.hold.store import HoldStore
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.key import Key

@@ -12,11 +12,11 @@ from cli.clients import connect, explain_failure, run
 from cli.exits import ClusterError, InputError
 from cli.nodes.reading import ClusterState, ClusterStateBuilder
 from cli.progress import progress_counter
+from cluster._connection.kubeconfig import Kubeconfig
+from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION
 from cluster.client import Cluster
-from cluster.controller_lease import RATE_LIMITS_ANNOTATION
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
 from controller._add_ons.node_health.planning.token_bucket import StoredBuckets
 from rules._text.texts import printable

@@ -25,8 +25,8 @@ from cli.rbac.options import RbacOptions
 from cli.settings.model import Options, OptionsT
 from cli.settings.values import Now
 from cli.validation.options import GuardOptions, Mutations, PolicyOptions
+from cluster._connection.kubeconfig import Kubeconfig
 from cluster.key import Key
-from cluster.kubeconfig import Kubeconfig
 from controller._add_ons.node_health.planning.zones import ZoneRateLimits
 from rules.evaluate import Policy
 from rules.mutate import MUTATIONS

@@ -17,9 +17,9 @@ from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option, Options
 from cli.settings.values import HealthBind, HealthPort, Labels
+from cluster._leases.leader_election import ElectionTimings
 from cluster.event import EventLevel
 from cluster.key import Key
-from cluster.leader_election import ElectionTimings
 from controller._add_ons.gate_requests.planning import MIN_IDLE_TIMEOUT
 from controller._add_ons.hold_records.checker import WaitSettings
 from controller._add_ons.node_health.planning.plan import EvictionTiming

@@ -9,7 +9,7 @@ from typing import Final
 
 from cli._unreadable import list_readable
 from cli.status._summary import HELD_PODS
-from cluster._denials import is_from_other_rule
+from cluster._responses.denials import is_from_other_rule
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import EVENTS

@@ -8,7 +8,7 @@ from typing import Final
 from cli.status._upstream_evictor import AWAITING_EVICTOR
 from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
-from cluster._denials import is_from_gate
+from cluster._responses.denials import is_from_gate
 from cluster.failures import ClusterFailure
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
 from rules._drain.disruption.pdb_counts import clarify_counts

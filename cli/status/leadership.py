@@ -4,11 +4,11 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from cli._forecast.objects.settings import ControllerSettings, read_controller_settings
-from cluster._lease_times import parse_lease_time
+from cluster._connection.server_time import SETTLING
+from cluster._leases.controller_lease import STEADY_SINCE, Pause, read_pause_state
+from cluster._leases.times import parse_lease_time
 from cluster.client import Document
-from cluster.controller_lease import STEADY_SINCE, Pause, read_pause_state
 from cluster.key import Key
-from cluster.server_time import SETTLING
 from rules._text.times import add_duration
 
 _STOOD_DOWN: Final = "standing down: Kubernetes' own controller handles Evictions"

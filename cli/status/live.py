@@ -15,15 +15,15 @@ from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
-from cluster._hold.store import HOLDS
-from cluster._permissions import is_permission_missing
-from cluster._watch_check import WatchGroup
+from cluster._caches.informer import Informer
+from cluster._caches.store import Store
+from cluster._caches.watch_check import WatchGroup
+from cluster._drain.hold.store import HOLDS
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
-from cluster.store import Store
 from rules._drain.hold.decoding import decode_hold
 from rules._drain.hold.record import EvictionHold
 from rules.api import Eviction, EvictionRequest

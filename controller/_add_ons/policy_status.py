@@ -16,14 +16,14 @@ import msgspec
 import structlog
 from prometheus_client import Counter as CounterMetric
 
-from cluster._containment import FailureLog
-from cluster._policy_cache import PolicyCache
+from cluster._caches.informer import Informer
+from cluster._caches.policy_cache import PolicyCache
+from cluster._caches.store import Store
+from cluster._process.containment import FailureLog
 from cluster.backoff import jittered
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Forbidden, NotFound
-from cluster.informer import Informer
 from cluster.key import Key
-from cluster.store import Store
 from controller.add_on import AddOn
 from controller.eviction.caches import PodCacheEntry, unpack_pod
 from controller.eviction.ownership import MANAGER

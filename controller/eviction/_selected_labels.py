@@ -8,14 +8,14 @@ from typing import Final
 import structlog
 from cachetools import LRUCache
 
-from cluster._policy_cache import PolicyCache
+from cluster._caches.informer import Informer
+from cluster._caches.policy_cache import PolicyCache
+from cluster._caches.store import Change, Store
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import PODS
-from cluster.store import Change, Store
 from controller.eviction._pod_labels import PartialLabels
 from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.pdbs import DisruptionBudget

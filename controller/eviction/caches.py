@@ -14,8 +14,8 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from cluster._caches.store import Entry, Index, Store
 from cluster.key import Key
-from cluster.store import Entry, Index, Store
 from controller.eviction._large_values import short_owners, short_responders, short_text
 from controller.eviction._pod_labels import MAX_LABELS, reduce_labels
 from controller.eviction.compression import CompressedObject, pack_eviction, pack_request

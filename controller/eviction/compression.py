@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from cluster.store import CompactCachedObject
+from cluster._caches.store import CompactCachedObject
 from controller.eviction.planning import conditions
 from controller.eviction.planning.writes import request_reference
 from rules._lifecycle.request_metadata import is_done, wants_eviction

@@ -9,9 +9,9 @@ from typing import Final, NamedTuple, TypeAlias
 
 import structlog
 
+from cluster._process.work_queue import WorkQueue
 from cluster.backoff import retry_after
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
-from cluster.work_queue import WorkQueue
 from controller.eviction.routing import POOLS, WorkItem
 from controller.eviction.verification import UNPROVED_SECONDS, StaleCacheError
 from controller.eviction.writer import InvalidWriteError, NotLeadingError

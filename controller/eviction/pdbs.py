@@ -1,6 +1,6 @@
 """Look up cached pods and PodDisruptionBudgets in the form that the check of PDBs takes."""
 
-from cluster.store import Entry
+from cluster._caches.store import Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
 

@@ -6,9 +6,9 @@ from typing import Any, Final
 
 import structlog
 
+from cluster._caches.store import Entry
 from cluster.key import Key
 from cluster.recorder import Record
-from cluster.store import Entry
 from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import MANAGER
 from controller.eviction.plan import ReconcileKind, plan

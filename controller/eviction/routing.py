@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeVar
 
+from cluster._caches.store import Change, Entry
 from cluster.key import Key
-from cluster.store import Change, Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning._request_deadlines import records_then_evict

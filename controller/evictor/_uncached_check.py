@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from cluster._hold.pdbs import read_pdbs
+from cluster._drain.hold.pdbs import read_pdbs
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.key import Key

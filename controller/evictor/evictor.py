@@ -8,7 +8,7 @@ from functools import partial
 import msgspec
 import structlog
 
-from cluster._verdict import Verdict, verdict_of
+from cluster._responses.verdict import Verdict, verdict_of
 from cluster.backoff import jittered, retry_after
 from cluster.failures import (
     ClusterFailure,

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from cluster._hold.nodes import NodeReader
+from cluster._drain.hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key

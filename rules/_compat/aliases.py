@@ -4,7 +4,7 @@ Each top-level package lists its aliases in ``_compat.py``, as ``old: new``::
 
     "cluster.pauses": "cluster.backoff"                    a module or a whole package
     "webhook.review:encode": "webhook.response:encode"     a function, class or constant
-    "cluster.store:Store.old": "new"                       a method or attribute of that class
+    "rules.field:Path.old": "new"                          a method or attribute of that class
     "rules.api:ApiType.old": "rules._old:function"         a method that only old programs need
 
 A target is imported only when its alias is used. Type checkers do not see aliases, so mypy

@@ -6,7 +6,7 @@ from functools import partial, wraps
 
 import pytest
 
-from cluster.work_queue import WorkQueue
+from cluster._process.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
 from tests.fakes import virtual_time

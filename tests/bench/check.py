@@ -18,9 +18,9 @@ from rich.console import Console
 from cli._forecast.reading.client import CheckClient
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
+from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import _NODE_PAGE_SIZE, PAGE_SIZE
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
 from rules.api import RESPONDERS_ANNOTATION
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.times import ago

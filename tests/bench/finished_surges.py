@@ -33,8 +33,9 @@ LIMIT_MIB = 256
 """The chart's default memory limit for the controller."""
 _WAIT_RESPONDER = "wait.usher.dev/policy"
 _PROGRAM = """
-import pathlib, cluster.kubeconfig, kube_usher
-cluster.kubeconfig.SERVICE_ACCOUNT = pathlib.Path(__file__).parent
+import pathlib, kube_usher
+from cluster._connection import kubeconfig
+kubeconfig.SERVICE_ACCOUNT = pathlib.Path(__file__).parent
 kube_usher.main()
 """
 """``usher``, with a service account in its own folder. A kubeconfig would add some 50 MiB."""

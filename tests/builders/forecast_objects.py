@@ -3,7 +3,7 @@
 from msgspec import structs
 
 from cli._forecast.objects.storage import PersistentVolume
-from cluster._registration.webhooks import Webhook
+from cluster._installation.registration.webhooks import Webhook
 from controller._add_ons.surge.deployments import DeploymentObject
 from rules.api import Condition
 from rules.decode import decode_model

@@ -7,9 +7,9 @@ import pytest
 
 from certs._monitor import RegistrationMonitor
 from certs.injection import ConfigurationRef
-from cluster._registration.faults import NO_ANSWER
-from cluster._registration.probe import GateAnswer, Probe
-from cluster._registration.webhooks import KINDS, START_WEBHOOK
+from cluster._installation.registration.faults import NO_ANSWER
+from cluster._installation.registration.probe import GateAnswer, Probe
+from cluster._installation.registration.webhooks import KINDS, START_WEBHOOK
 from cluster.client import Page
 from cluster.failures import ClusterFailure, Forbidden, Unauthenticated
 

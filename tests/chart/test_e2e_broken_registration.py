@@ -11,9 +11,9 @@ from structlog.testing import capture_logs
 from certs._monitor import _CONFIRMATIONS, RegistrationMonitor
 from certs.injection import ConfigurationRef
 from certs.metrics import AgentMetrics
-from cluster._registration.client import RegistrationClient
-from cluster._registration.faults import Cause
-from cluster.kubeconfig import Impersonation, find_kubeconfig
+from cluster._connection.kubeconfig import Impersonation, find_kubeconfig
+from cluster._installation.registration.client import RegistrationClient
+from cluster._installation.registration.faults import Cause
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 from tests.chart.cluster import NAMESPACE, running_cluster
 from tests.chart.drain import Drain

@@ -6,8 +6,8 @@ import json
 import pytest
 from prometheus_client import CollectorRegistry
 
+from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import Cluster as Client
-from cluster.kubeconfig import find_kubeconfig
 from controller._patch_limits import PatchLimitMonitor
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster
 from tests.chart.holds import NO_DIALING

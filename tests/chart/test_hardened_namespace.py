@@ -2,10 +2,10 @@
 
 import pytest
 
+from cluster._connection.transport import HttpRequest
 from cluster._own_objects import writes_own_object
+from cluster._responses.decoding import RequestAttributes
 from cluster.resources import Resource
-from cluster.responses import RequestAttributes
-from cluster.transport import HttpRequest
 from rules.decode import decode
 from rules.policies import LabelSelector, selector_matches
 from tests.chart.parameters import parsed

@@ -3,9 +3,9 @@
 import pytest
 
 from cli.clients import explain_failure
+from cluster._responses.decoding import RequestAttributes, failure_from_status
 from cluster.failures import Unreachable
 from cluster.resources import EVICTIONS
-from cluster.responses import RequestAttributes, failure_from_status
 
 DENIED = 'admission webhook "rules.acme.io" denied the request: not today'
 

@@ -9,9 +9,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from cli._running_controller import pause
-from cluster.controller_lease import PAUSED
+from cluster._leases.controller_lease import PAUSED
+from cluster._leases.leader_election import format_micro_time
 from cluster.key import Key
-from cluster.leader_election import format_micro_time
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
 from rules.api import RESPONDERS_ANNOTATION
 from tests.controller.program import running

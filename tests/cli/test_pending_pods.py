@@ -7,7 +7,7 @@ import pytest
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.waits import predict_wait
 from cli._forecast.report.building import build_report
-from cluster.lookups import LookupClient
+from cluster._admission.lookups import LookupClient
 from rules._drain.hold.pod_view import is_at_work
 from rules.decode import decode_model
 from tools.generate.check_scene import cluster, policy

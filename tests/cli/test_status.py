@@ -15,7 +15,7 @@ from cli.status.leadership import read_leader_status
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import Overview, Phase, PodFilter, pod_evictions
 from cli.status.table import render
-from cluster.controller_lease import PAUSED, PAUSED_TIME
+from cluster._leases.controller_lease import PAUSED, PAUSED_TIME
 from cluster.key import Key
 from rules._lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,

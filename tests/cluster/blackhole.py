@@ -15,10 +15,10 @@ from tempfile import TemporaryDirectory
 from typing import IO, Final
 from unittest.mock import patch
 
-from cluster import _connection_pool
+from cluster._connection import pool
+from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import PODS
 
 _CLIENT, _SERVER, _PORT = "100.64.0.1", "100.64.0.2", 8080
@@ -58,7 +58,7 @@ def main() -> None:
         _ip("link", "set", _OTHER_END, "netns", str(server.pid))
         _tell(server.stdin, server.stdout)
         with (
-            patch.object(_connection_pool, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
+            patch.object(pool, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
             TemporaryDirectory() as folder,
         ):
             kubeconfig = Path(folder, "kubeconfig")

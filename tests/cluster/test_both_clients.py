@@ -18,11 +18,11 @@ from kubernetes_asyncio.config import incluster_config
 from usher_responder import connect, connection
 from usher_responder.evictions import ClusterError, ClusterEvictions
 
-from cluster import configuration
+from cluster._connection import configuration
+from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, UntrustedCertificate
 from cluster.key import Key
-from cluster.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.resources import EVICTIONS
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.fakes.programs.socks_proxy import socks_proxy

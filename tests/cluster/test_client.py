@@ -14,8 +14,11 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 
 from cli.clients import connect
-from cluster import clock, transport
-from cluster import watch as watch_module
+from cluster import clock
+from cluster._caches.store import decode_metadata
+from cluster._connection import transport
+from cluster._connection.kubeconfig import find_kubeconfig
+from cluster._responses import watch as watch_module
 from cluster.client import Cluster
 from cluster.failures import (
     ClusterFailure,
@@ -26,9 +29,7 @@ from cluster.failures import (
     WatchStalled,
 )
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import EVICTIONS, PODS
-from cluster.store import decode_metadata
 
 KEY: Final = Key("default", "pod-1-web")
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]

@@ -15,13 +15,13 @@ import pytest
 from aiohttp import web
 from cryptography import x509
 
-from cluster import configuration as module
-from cluster._credential_failure import CredentialsUnavailable
+from cluster._connection import configuration as module
+from cluster._connection.configuration import Configuration
+from cluster._connection.credential_failure import CredentialsUnavailable
+from cluster._connection.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.client import Cluster
-from cluster.configuration import Configuration
 from cluster.failures import Unauthenticated, Unreachable, UntrustedCertificate
 from cluster.key import Key
-from cluster.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.fakes.programs.scripts import write_launcher
@@ -345,7 +345,7 @@ async def test_failed_plugin_runs_again_only_after_a_pause(
     server: Server, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     now = 0.0
-    monkeypatch.setattr("cluster.configuration.monotonic", lambda: now)
+    monkeypatch.setattr("cluster._connection.configuration.monotonic", lambda: now)
     trusts(client, server.authority)
     use_token_plugin(client, "secret")
     async with Cluster(client.kubeconfig, "usher-test") as cluster:

@@ -6,13 +6,13 @@ import pytest
 from prometheus_client import Gauge
 from structlog.testing import capture_logs
 
-from cluster._containment import ContainedRegistry, restart_on_error
+from cluster._caches.informer import Informer
+from cluster._caches.store import Index, Store
+from cluster._process.containment import ContainedRegistry, restart_on_error
+from cluster._responses.watch import WatchEvent
 from cluster.client import Page
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import PODS
-from cluster.store import Index, Store
-from cluster.watch import WatchEvent
 from controller.metrics import Metrics
 from rules.decode import DecodeError
 from tests.fakes import virtual_time

@@ -18,13 +18,13 @@ from cli.audit.publishing import publish
 from cli.drain.spec import DrainSpec
 from cli.validation.findings import DocumentReport, FileReport, ObjectName, Report
 from cluster import _own_objects
-from cluster._hold.store import HoldStore
+from cluster._connection.kubeconfig import find_kubeconfig
+from cluster._drain.hold.store import HoldStore
+from cluster._leases.controller_lease import ControllerElector
+from cluster._leases.leader_election import ElectionTimings
 from cluster._own_objects import OwnObjectsClient
-from cluster.controller_lease import ControllerElector
 from cluster.failures import Conflict
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
-from cluster.leader_election import ElectionTimings
 from cluster.resources import (
     CLUSTER_POLICIES,
     CONFIG_MAPS,

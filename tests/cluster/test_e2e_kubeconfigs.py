@@ -16,10 +16,10 @@ import yaml
 from cli.clients import ClusterOptions, connect
 from cli.exits import InputError
 from cli.settings.model import typed_command
+from cluster._caches.store import decode_metadata
+from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.failures import ClusterFailure
-from cluster.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.resources import NAMESPACES, Resource
-from cluster.store import decode_metadata
 from tests.cluster.authority import Signed
 from tests.fakes.programs.socks_proxy import socks_proxy
 from tools.binaries.cache import CACHE_VARIABLE, cache_folder

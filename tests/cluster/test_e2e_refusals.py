@@ -16,8 +16,9 @@ from typing import Final
 import pytest
 import yaml
 
-from cluster._denials import reports_denial
-from cluster._verdict import Verdict, verdict_of
+from cluster._connection.kubeconfig import find_kubeconfig
+from cluster._responses.denials import reports_denial
+from cluster._responses.verdict import Verdict, verdict_of
 from cluster.client import Cluster as Client
 from cluster.failures import (
     ClusterFailure,
@@ -29,7 +30,6 @@ from cluster.failures import (
     Unauthenticated,
 )
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context
 from tests.controlplane.availability import skip_or_fail

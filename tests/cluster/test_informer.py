@@ -3,9 +3,9 @@
 import asyncio
 from types import SimpleNamespace
 
-from cluster.informer import Informer
+from cluster._caches.informer import Informer
+from cluster._caches.store import Store
 from cluster.resources import PODS
-from cluster.store import Store
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
 

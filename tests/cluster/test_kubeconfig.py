@@ -7,7 +7,7 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from cluster.kubeconfig import (
+from cluster._connection.kubeconfig import (
     ConfigurationError,
     Kubeconfig,
     context_settings,

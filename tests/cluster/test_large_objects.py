@@ -9,15 +9,16 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from cluster import _connection_pool, _paging, watch
-from cluster._nesting import without_deep_values
+from cluster._caches.store import decode_metadata
+from cluster._connection import pool
+from cluster._connection.kubeconfig import find_kubeconfig
+from cluster._leases.leader_election import ElectionTimings, LeaderElector
+from cluster._responses import paging, watch
+from cluster._responses.nesting import without_deep_values
 from cluster.client import PAGE_SIZE, Cluster
 from cluster.failures import ServerFailure
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
-from cluster.leader_election import ElectionTimings, LeaderElector
 from cluster.resources import PODS
-from cluster.store import decode_metadata
 from rules.decode import load
 from tests.patience import PATIENCE
 
@@ -72,7 +73,7 @@ class Pods:
 
 @pytest.mark.parametrize("is_cache_enough", [False, True])
 async def test_pages_shrink_for_large_objects_and_grow_again(connect, monkeypatch, is_cache_enough):
-    monkeypatch.setattr(_paging, "MAX_PAGE_BYTES", PAGE_BYTES)
+    monkeypatch.setattr(paging, "MAX_PAGE_BYTES", PAGE_BYTES)
     sizes = [0] * 600 + [10_000] * 50 + [3 * PAGE_BYTES] + [0] * 2000
     server = Pods(sizes)
     async with connect(server.handle) as cluster:
@@ -133,7 +134,7 @@ def test_cutting_deep_values_ignores_brackets_in_strings():
 
 
 async def test_lease_is_renewed_while_all_other_connections_are_busy(connect, monkeypatch):
-    monkeypatch.setattr(_connection_pool, "_MAX_CONNECTIONS", 1)
+    monkeypatch.setattr(pool, "_MAX_CONNECTIONS", 1)
     is_busy, may_answer = asyncio.Event(), asyncio.Event()
 
     async def handle(request):

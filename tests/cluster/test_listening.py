@@ -2,7 +2,7 @@
 
 import socket
 
-from cluster import listening
+from cluster._process import listening
 from tests.needs import needs_linux
 
 

@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from cluster._hold.nodes import LABEL_SECONDS, NodeReader
+from cluster._drain.hold.nodes import LABEL_SECONDS, NodeReader
 from cluster.failures import Forbidden, ServerFailure
 from rules._drain.node import NodeDrainState
 from rules._text.times import format_time

@@ -4,11 +4,11 @@ import json
 
 import pytest
 
+from cluster._connection.transport import Transport
 from cluster._own_objects import REMEDY, OwnObjectsClient
 from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS, EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
-from cluster.transport import Transport
 
 KEY = Key("shop", "web")
 TEAM = {"team": "platform"}

@@ -5,7 +5,8 @@ from contextlib import suppress
 
 import pytest
 
-from cluster._permissions import (
+from cluster._responses.decoding import RequestAttributes, failure_from_status
+from cluster._responses.missing_permissions import (
     PermissionHistory,
     is_permission_missing,
     is_refusal_final,
@@ -13,7 +14,6 @@ from cluster._permissions import (
 )
 from cluster.failures import ClusterFailure, Forbidden, ServerFailure
 from cluster.resources import POLICIES
-from cluster.responses import RequestAttributes, failure_from_status
 from tests.fakes import virtual_time
 
 STATUS = {"message": 'responderpolicies is forbidden: User "usher" cannot list resource'}

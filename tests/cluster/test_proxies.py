@@ -6,7 +6,7 @@ from typing import Final
 import pytest
 from usher_responder import _proxies
 
-from cluster import proxies
+from cluster._connection import proxy_environment as proxies
 
 PROXY: Final = "http://proxy.corp.example:3128"
 SERVICE: Final = "https://10.96.0.1:443"

@@ -11,13 +11,14 @@ from aiohttp import web
 from structlog.testing import capture_logs
 
 from cli.status.live import StatusCache
-from cluster import informer, transport
-from cluster._watch_check import check_watch
+from cluster._caches import informer
+from cluster._caches.store import Store
+from cluster._caches.watch_check import check_watch
+from cluster._connection import transport
+from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import PROBE, Cluster
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import NODES, PODS
-from cluster.store import Store
 from controller.metrics import Metrics
 from tests.patience import PATIENCE
 

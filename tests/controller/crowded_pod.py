@@ -8,11 +8,11 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
+from cluster._process.work_queue import WorkQueue
 from cluster.client import Page, WatchEvent
 from cluster.event import EventLevel
 from cluster.failures import NotFound
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, NODES, PODS, POLICIES
-from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
 from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION, QUEUED_ANNOTATION

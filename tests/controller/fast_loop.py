@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+from cluster._caches.store import build_cache_entry
+from cluster._process.work_queue import WorkQueue
 from cluster.event import Event, ObjectReference
-from cluster.store import build_cache_entry
-from cluster.work_queue import WorkQueue
 from controller.eviction.caches import InformerCaches, read_eviction, read_pod, read_request
 from controller.eviction.loop import Handler, WorkerLoop
 from controller.eviction.plan import EVICTOR as EVICTOR_WORK

@@ -17,10 +17,10 @@ from typing import Any, Final
 import msgspec
 from msgspec import Raw
 
+from cluster._connection.server_time import ServerTime
 from cluster.client import PAGE_SIZE, Page
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
-from cluster.server_time import ServerTime
 from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics

@@ -16,12 +16,13 @@ from typing import Any, Final
 import pytest
 from structlog.testing import capture_logs
 
-from cluster import backoff, informer
+from cluster import backoff
+from cluster._caches import informer
+from cluster._leases.leader_election import ElectionTimings
+from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
-from cluster.leader_election import ElectionTimings
-from cluster.work_queue import WorkQueue
 from controller import app
 from controller._add_ons import policy_status as policies
 from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT

@@ -7,11 +7,11 @@ from functools import partial
 
 import pytest
 
+from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
 from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES, EVICTION_REQUESTS
-from cluster.work_queue import WorkQueue
 from controller import app
 from controller._upstream_probe import MANAGER, NAME
 from controller.add_on import AddOn

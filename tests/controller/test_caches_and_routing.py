@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from cluster._caches.store import Change, Entry, build_cache_entry
 from cluster.key import Key
-from cluster.store import Change, Entry, build_cache_entry
 from controller.eviction.caches import (
     InformerCaches,
     read_eviction,

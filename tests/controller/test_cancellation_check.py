@@ -5,11 +5,11 @@ from typing import Any, Final
 
 import pytest
 
+from cluster._caches.store import build_cache_entry
 from cluster.client import Page
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
-from cluster.store import build_cache_entry
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.assumptions import RequestIsInactive
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError

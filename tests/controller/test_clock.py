@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 
 from cluster import clock
-from cluster import leader_election as lease_module
-from cluster.controller_lease import ControllerElector
+from cluster._connection.server_time import ServerTime
+from cluster._leases import leader_election as lease_module
+from cluster._leases.controller_lease import ControllerElector
+from cluster._leases.leader_election import ElectionTimings
+from cluster._process.work_queue import WorkQueue
 from cluster.failures import Rejected
 from cluster.key import Key
-from cluster.leader_election import ElectionTimings
 from cluster.resources import Resource
-from cluster.server_time import ServerTime
-from cluster.work_queue import WorkQueue
 from controller.eviction.loop import LONGEST_WAIT
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.deferral import defer_interim_status

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from cli.commands import controller
-from cluster.listening import AddressError
+from cluster._process.listening import AddressError
 from tests.cli.conftest import Usher
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster.store import build_cache_entry
+from cluster._caches.store import build_cache_entry
 from controller.eviction.caches import InformerCaches, eviction_cache_entry, read_request
 from rules._lifecycle.current_eviction import new_eviction_name, relevant_eviction
 from rules._lifecycle.request_metadata import QUEUED_ANNOTATION

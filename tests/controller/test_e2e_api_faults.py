@@ -12,14 +12,14 @@ import pytest
 from usher_responder.evictions import ClusterError
 
 from cluster import client as client_module
-from cluster import watch as watch_module
-from cluster._watch_check import WatchOutdated, check_watch
+from cluster._caches.informer import Informer
+from cluster._caches.store import Change, Store
+from cluster._caches.watch_check import WatchOutdated, check_watch
+from cluster._connection.kubeconfig import find_kubeconfig
+from cluster._responses import watch as watch_module
 from cluster.client import Cluster as Client
-from cluster.informer import Informer
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NAMESPACES, PODS, Resource
-from cluster.store import Change, Store
 from controller._add_ons.surge.responder import SdkEvictionClient
 from controller.app import AGENT
 from controller.eviction.caches import PodCacheEntry, read_pod

@@ -8,7 +8,7 @@ from uuid import UUID
 
 import pytest
 
-from cluster.controller_lease import RATE_LIMITS_ANNOTATION
+from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION
 from controller._add_ons.node_health.planning.zones import Health
 from rules.api import API_VERSION
 from tests.controller.node_bed import SILENT_RESPONDER, Bed, running_bed

@@ -5,7 +5,7 @@ from typing import Final
 
 import pytest
 
-from cluster.controller_lease import PAUSED
+from cluster._leases.controller_lease import PAUSED
 from rules.api import EVICTOR
 from tests.controller.program import LEASE, Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.api import MERGE_PATCH

@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from cluster.leader_election import ElectionTimings
+from cluster._leases.leader_election import ElectionTimings
 from rules.api import EVICTOR
 from tests.controller.program import LEASE, Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.cluster import Cluster

@@ -7,6 +7,7 @@ from typing import Any, Final
 import pytest
 from msgspec.structs import replace
 
+from cluster._caches.store import build_cache_entry
 from cluster.event import Event, ObjectReference
 from cluster.failures import (
     ClusterFailure,
@@ -21,7 +22,6 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
-from cluster.store import build_cache_entry
 from controller.eviction.caches import (
     InformerCaches,
     decode_pdb,

@@ -6,8 +6,8 @@ import pytest
 
 from certs.agent import failure_label
 from cluster import failures
+from cluster._process.work_queue import WorkQueue
 from cluster.key import Key
-from cluster.work_queue import WorkQueue
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster._caches.store import build_cache_entry
 from cluster.failures import (
     Conflict,
     Forbidden,
@@ -16,7 +17,6 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
-from cluster.store import build_cache_entry
 from controller import _failure_reports
 from controller._failure_reports import FailureReporter
 from controller.eviction.caches import InformerCaches, read_pod, request_cache_entry

@@ -8,7 +8,10 @@ import pytest
 import structlog
 from prometheus_client import CollectorRegistry, Counter
 
-from cluster import informer as informer_module
+from cluster._caches import informer as informer_module
+from cluster._caches.informer import Informer
+from cluster._caches.store import Change, Store
+from cluster._responses.decoding import RequestAttributes, failure_from_status
 from cluster.client import Page, WatchEvent
 from cluster.failures import (
     ClusterFailure,
@@ -24,10 +27,7 @@ from cluster.failures import (
     Unreachable,
     WatchStalled,
 )
-from cluster.informer import Informer
 from cluster.resources import EVICTIONS, PODS
-from cluster.responses import RequestAttributes, failure_from_status
-from cluster.store import Change, Store
 from controller.eviction.loop import PERMISSION_SECONDS, REJECTED_RETRY_SECONDS, retry_policy_for
 from rules.decode import DecodeError
 from tests.patience import PATIENCE

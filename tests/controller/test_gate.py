@@ -8,9 +8,9 @@ from typing import Any, Final
 import pytest
 from msgspec.structs import replace
 
+from cluster._caches.store import build_cache_entry
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
-from cluster.store import build_cache_entry
 from controller._add_ons.gate_requests._legacy import withdrawal_event
 from controller._add_ons.gate_requests.planning import (
     IDLE_TIMEOUT,

@@ -2,9 +2,9 @@
 
 import asyncio
 
+from cluster._caches.store import Store
 from cluster.failures import NotFound
 from cluster.key import Key
-from cluster.store import Store
 from controller._add_ons.hold_records.pod_cache import HeldPodCache
 
 KEY, UID = Key("shop", "web"), "uid-1"

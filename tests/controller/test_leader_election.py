@@ -8,11 +8,10 @@ from typing import Any
 
 import pytest
 
-from cluster import leader_election as lease_module
-from cluster.controller_lease import PAUSED, ControllerElector, Pause, with_annotation
-from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
-from cluster.key import Key
-from cluster.leader_election import (
+from cluster._connection.server_time import ServerTime
+from cluster._leases import leader_election as lease_module
+from cluster._leases.controller_lease import PAUSED, ControllerElector, Pause, with_annotation
+from cluster._leases.leader_election import (
     ElectionTimings,
     LeaseObservation,
     can_acquire,
@@ -20,7 +19,8 @@ from cluster.leader_election import (
     format_micro_time,
     observe_lease,
 )
-from cluster.server_time import ServerTime
+from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
+from cluster.key import Key
 from tests.fakes.virtual_time import patch_sleep
 from tests.patience import PATIENCE
 

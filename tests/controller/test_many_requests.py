@@ -8,9 +8,9 @@ from typing import Any, Final
 import msgspec
 
 from cli.plan.index import DumpIndex
+from cluster._caches.store import Change, build_cache_entry
+from cluster._process.work_queue import WorkQueue
 from cluster.key import Key
-from cluster.store import Change, build_cache_entry
-from cluster.work_queue import WorkQueue
 from controller.eviction.caches import (
     MAX_REQUESTS,
     InformerCaches,

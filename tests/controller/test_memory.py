@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgspec
 import pytest
 
-from cluster.store import build_cache_entry
+from cluster._caches.store import build_cache_entry
 from controller.eviction.caches import (
     InformerCaches,
     eviction_cache_entry,

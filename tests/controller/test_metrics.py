@@ -8,11 +8,11 @@ from typing import Any, Final
 import pytest
 from prometheus_client import CollectorRegistry
 
+from cluster._caches.store import build_cache_entry
+from cluster._connection.transport import NO_ANSWER
+from cluster._process.work_queue import WorkQueue
 from cluster.failures import Forbidden
 from cluster.key import Key
-from cluster.store import build_cache_entry
-from cluster.transport import NO_ANSWER
-from cluster.work_queue import WorkQueue
 from controller.eviction.caches import (
     InformerCaches,
     eviction_cache_entry,

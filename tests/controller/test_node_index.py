@@ -6,8 +6,8 @@ from typing import Any, Final
 import pytest
 from prometheus_client import CollectorRegistry, generate_latest
 
+from cluster._caches.store import Change, Entry
 from cluster.key import Key
-from cluster.store import Change, Entry
 from controller._add_ons.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
 from controller._add_ons.node_health.metrics import ZoneCollector
 from controller._add_ons.node_health.planning.plan import REQUESTER, plan_node_health, request_name

@@ -8,10 +8,10 @@ from functools import partial
 
 import pytest
 
-from cluster.controller_lease import RATE_LIMITS_ANNOTATION, annotation, with_annotation
+from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation, with_annotation
+from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
 from cluster.key import Key
-from cluster.work_queue import WorkQueue
 from controller import app
 from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from controller.metrics import Metrics

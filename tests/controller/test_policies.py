@@ -10,11 +10,11 @@ import structlog
 from prometheus_client import Counter
 from structlog.testing import capture_logs
 
-from cluster._policy_cache import PolicyCache
+from cluster._caches.policy_cache import PolicyCache
+from cluster._caches.store import Store, build_cache_entry
 from cluster.client import Page
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
-from cluster.store import Store, build_cache_entry
 from controller._add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
 from controller.eviction.caches import read_pod
 from rules.api import RESPONDERS_ANNOTATION

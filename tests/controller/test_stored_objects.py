@@ -8,12 +8,12 @@ from datetime import timedelta
 import pytest
 from structlog.testing import capture_logs
 
+from cluster._connection.server_time import ServerTime
+from cluster._responses.watch import WatchEvent
 from cluster.client import Page
 from cluster.failures import NotFound, Unreachable
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, LEASES, PODS, POLICIES
-from cluster.server_time import ServerTime
-from cluster.watch import WatchEvent
 from controller import app
 from controller.add_on import AddOn
 from controller.eviction._pod_labels import MAX_LABELS

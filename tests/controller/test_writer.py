@@ -7,9 +7,9 @@ from typing import Any, Final
 import pytest
 from structlog.testing import capture_logs
 
+from cluster._connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound, Rejected
 from cluster.key import Key
-from cluster.server_time import ServerTime
 from controller.eviction.planning.writes import (
     EVICTION_REQUESTS,
     EVICTIONS,

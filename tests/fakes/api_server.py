@@ -19,8 +19,9 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec import Raw
 
+from cluster._connection.server_time import ServerTime
+from cluster._leases.controller_lease import PAUSED
 from cluster.client import Page, WatchEvent
-from cluster.controller_lease import PAUSED
 from cluster.failures import (
     Conflict,
     NotFound,
@@ -32,7 +33,6 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import LEASES, Resource
-from cluster.server_time import ServerTime
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from tests.builders.served_objects import NAMESPACE, Document

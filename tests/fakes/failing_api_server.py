@@ -5,12 +5,12 @@ import json
 from collections.abc import AsyncGenerator, Callable, Mapping
 from typing import Any
 
+from cluster._connection.server_time import ServerTime
 from cluster.client import Page
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import PODS as PODS_RESOURCE
 from cluster.resources import Resource
-from cluster.server_time import ServerTime
 from controller.eviction.planning.writes import Write
 from rules.api import EVICTOR
 from tests.builders.served_objects import Document

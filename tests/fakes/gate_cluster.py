@@ -11,11 +11,11 @@ from typing import Any, Final
 
 from msgspec import Raw
 
-from cluster._hold.store import HOLDS
+from cluster._admission.lookups import LookupClient
+from cluster._drain.hold.store import HOLDS
 from cluster.client import Page, WatchEvent
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected, Unreachable
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import (
     DISRUPTION_BUDGETS,
     EVICTION_REQUESTS,

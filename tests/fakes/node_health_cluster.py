@@ -16,11 +16,11 @@ from typing import Any, Final, NamedTuple
 import pytest
 
 from cluster import clock
+from cluster._caches.store import Change, Entry, build_cache_entry
+from cluster._process.work_queue import FIRST_BACKOFF
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import Resource
-from cluster.store import Change, Entry, build_cache_entry
-from cluster.work_queue import FIRST_BACKOFF
 from controller._add_ons.node_health import rate_limiter
 from controller._add_ons.node_health import reconciler as node_reconciler
 from controller._add_ons.node_health import requests as node_requests

@@ -8,9 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster.facts import CachingStateFinder
+from cluster._admission.facts import CachingStateFinder
+from cluster._admission.lookups import LookupClient
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import NODES, PODS, POLICIES
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy

@@ -6,11 +6,11 @@ from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
 
+from cluster._admission.facts import CachingStateFinder
+from cluster._admission.lookups import LookupClient
 from cluster.client import Page
-from cluster.facts import CachingStateFinder
 from cluster.failures import Conflict
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import EVENTS, LEASES
 from rules._text.times import format_time
 from rules.evaluate import Policy

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from prometheus_client import CollectorRegistry
 
+from cluster._leases.controller_lease import UnelectedLeader
 from cluster.client import Document, Page
-from cluster.controller_lease import UnelectedLeader
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import (

@@ -12,7 +12,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from cluster.server_time import ServerTime
+from cluster._connection.server_time import ServerTime
 from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
 from controller._add_ons.gate_requests._surge_line import NO_LINE
 from controller._add_ons.keep_available import add_on as availability_add_on

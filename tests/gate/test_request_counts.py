@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
-from cluster._hold.nodes import NodeReader
+from cluster._drain.hold.nodes import NodeReader
 from controller._add_ons.surge.reconciler import SurgeSettings
 from tests.fakes import stateful_set_cluster
 from tests.fakes.hold_cluster import BEGIN

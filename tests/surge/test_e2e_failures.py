@@ -16,13 +16,13 @@ from prometheus_client import CollectorRegistry
 from cli.conformance.running import run_scenarios
 from cli.conformance.scenario_run import ResponderUnderTest
 from cluster import client
-from cluster.controller_lease import UnelectedLeader
-from cluster.informer import Informer
+from cluster._caches.informer import Informer
+from cluster._caches.store import Store
+from cluster._connection.kubeconfig import find_kubeconfig
+from cluster._leases.controller_lease import UnelectedLeader
+from cluster._process.work_queue import WorkQueue
 from cluster.key import Key
-from cluster.kubeconfig import find_kubeconfig
 from cluster.resources import PODS
-from cluster.store import Store
-from cluster.work_queue import WorkQueue
 from controller._add_ons.surge import responder
 from controller._add_ons.surge.deployments import MetadataOnlyObject
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._hold.nodes import NodeReader
-from cluster.controller_lease import UnelectedLeader
+from cluster._drain.hold.nodes import NodeReader
+from cluster._leases.controller_lease import UnelectedLeader
 from cluster.failures import Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS

@@ -6,8 +6,9 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from cluster import _permissions
-from cluster._hold.nodes import NodeReader
+from cluster._caches.store import Store
+from cluster._drain.hold.nodes import NodeReader
+from cluster._responses import missing_permissions
 from cluster.failures import (
     Forbidden,
     Rejected,
@@ -17,7 +18,6 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
-from cluster.store import Store
 from controller._add_ons.keep_available.ties import TiedPods
 from controller._add_ons.surge import reconciler
 from controller._add_ons.surge._autoscaler_owner import read_autoscaler_owner
@@ -58,7 +58,7 @@ pytestmark = pytest.mark.parametrize("error", ERRORS.values(), ids=ERRORS)
 
 @pytest.fixture(autouse=True)
 def _retry_at_once(monkeypatch):
-    monkeypatch.setattr(_permissions, "_RETRY_SECONDS", 0)
+    monkeypatch.setattr(missing_permissions, "_RETRY_SECONDS", 0)
     monkeypatch.setattr(reconciler, "retry_delay", lambda *_: 0)
 
 

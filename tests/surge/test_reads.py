@@ -11,10 +11,10 @@ from usher_responder.evictions import ClusterError, MissingError
 from usher_responder.protocol import State, state_of, status_patch
 from usher_responder.testing import FakeEvictions
 
+from cluster._responses.watch import WatchEvent
 from cluster.failures import Gone, NotFound, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, EVICTIONS, PODS
-from cluster.watch import WatchEvent
 from controller._add_ons.surge.model import ReplicaOverride, Surge
 from controller._add_ons.surge.responder import SdkEvictionClient
 from controller._add_ons.surge.store import SurgeStore

@@ -11,7 +11,7 @@ from certs.agent import Agent, AgentSettings
 from certs.injection import CaBundleClient, ConfigurationRef
 from certs.renewal import Lifetimes
 from certs.store import SecretStore
-from cluster._registration.client import RegistrationClient
+from cluster._installation.registration.client import RegistrationClient
 from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 from tests.fakes.hold_cluster import instant

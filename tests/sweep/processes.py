@@ -18,13 +18,14 @@ from cli.clients import connect
 from cli.drain.options import DrainOptions
 from cli.drain.running import DrainRun
 from cli.drain.targets import find_nodes
-from cluster import clock, transport
+from cluster import clock
+from cluster._admission.facts import CachingStateFinder
+from cluster._admission.lookups import open_lookup_client
+from cluster._connection import transport
+from cluster._connection.server_time import ServerTime
+from cluster._process.work_queue import WorkQueue
 from cluster.client import Cluster
-from cluster.facts import CachingStateFinder
 from cluster.failures import ClusterFailure
-from cluster.lookups import open_lookup_client
-from cluster.server_time import ServerTime
-from cluster.work_queue import WorkQueue
 from controller._add_ons.surge import responder as surge_responder
 from controller._add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings

@@ -8,7 +8,7 @@ from http import HTTPStatus
 import msgspec
 from multidict import CIMultiDict
 
-from cluster.configuration import ConnectionSettings
+from cluster._connection.configuration import ConnectionSettings
 from tests.fakes.hold_cluster import BEGIN, instant
 from tests.sweep.messages import parse_request
 from tests.sweep.watches import Watch
@@ -17,7 +17,7 @@ ADDRESS = "http://api.invalid"
 
 
 class FixedConfiguration:
-    """Stands in for ``cluster.configuration.Configuration``, and reads no file."""
+    """Stands in for the client's ``Configuration``, and reads no file."""
 
     proxy = None
     _SETTINGS = ConnectionSettings(ADDRESS, "", None, None, None)

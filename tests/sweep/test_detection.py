@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from certs.injection import CaBundleClient
-from cluster._policy_lookups import PolicyLookups
+from cluster._admission.lookups import LookupClient
+from cluster._admission.policy_lookups import PolicyLookups
 from cluster.failures import Forbidden
-from cluster.lookups import LookupClient
 from cluster.resources import Resource
 from controller.app import Controller
 from tests.sweep.admission import Admission

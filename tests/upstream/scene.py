@@ -8,7 +8,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from cluster._upstream import LEASE_KEY
+from cluster._installation.upstream import LEASE_KEY
 from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from tests.cli.check.bed import ranked
 from tests.controller.program import states

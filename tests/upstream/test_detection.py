@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._upstream import UpstreamState
+from cluster._installation.upstream import UpstreamState
 from cluster.failures import Forbidden, NotFound, Unreachable
 from cluster.resources import CLUSTER_ROLES
 from controller._upstream_probe import UpstreamProbe

@@ -14,8 +14,8 @@ from cli.drain.spec import DrainSpec
 from cli.status.formatting import describe_leader, describe_state, status_message
 from cli.status.leadership import read_leader_status
 from cli.status.overview import pod_evictions
-from cluster._upstream import LEASE_KEY
-from cluster.controller_lease import PAUSED
+from cluster._installation.upstream import LEASE_KEY
+from cluster._leases.controller_lease import PAUSED
 from cluster.failures import Forbidden
 from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
 from rules._rule_parts.mutation import ApiMode

@@ -4,8 +4,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from cluster._caches.store import Change, Store, build_cache_entry
 from cluster.key import Key
-from cluster.store import Change, Store, build_cache_entry
 from controller._add_ons.keep_available.add_on import AvailabilityAddOn
 from controller.eviction.caches import read_pod
 from rules._drain.hold.record import WorkloadStatus

@@ -10,7 +10,7 @@ from functools import partial
 
 import pytest
 
-from cluster.controller_lease import PAUSED
+from cluster._leases.controller_lease import PAUSED
 from rules._drain.hold.node import RECLAIM_TAINTS
 from rules._lifecycle.old_hold_format import (
     HELD_LABEL,

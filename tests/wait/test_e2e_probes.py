@@ -10,9 +10,9 @@ from datetime import timedelta
 import pytest
 from aiohttp import web
 
+from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import Cluster
 from cluster.event import EventLevel
-from cluster.kubeconfig import find_kubeconfig
 from controller._add_ons.hold_records.checker import WaitSettings
 from controller._add_ons.wait_responder import _http_probe, _prober
 from controller.app import Controller

@@ -6,9 +6,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from cluster._caches.store import build_cache_entry
 from cluster.client import Page
 from cluster.key import Key
-from cluster.store import build_cache_entry
 from controller._add_ons.wait_responder._prober import Prober, _ProbedPod
 from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller.eviction.caches import InformerCaches, read_pod

@@ -7,8 +7,8 @@ from datetime import timedelta
 
 import pytest
 
+from cluster._leases.leader_election import ElectionTimings
 from cluster.failures import Forbidden
-from cluster.leader_election import ElectionTimings
 from controller._add_ons.hold_records.checker import WaitSettings
 from controller._add_ons.wait_responder import _http_probe
 from rules._lifecycle.controller_failure import controller_failure

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from cluster._caches.store import build_cache_entry
 from cluster.key import Key
-from cluster.store import build_cache_entry
 from controller._add_ons.keep_available.virtual_records import LostPods, count_lost_pods
 from controller.eviction.caches import read_pod
 from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION

@@ -8,7 +8,7 @@ import pytest
 from aiohttp import web
 
 from cli import logs
-from cluster.facts import OfflineStateFinder
+from cluster._admission.facts import OfflineStateFinder
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
 from tests.webhook.running import JSON, Answer, Running, running

@@ -19,8 +19,8 @@ import uvloop
 from prometheus_client.parser import text_string_to_metric_families
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
-from cluster.listening import listen
-from cluster.lookups import LookupClient
+from cluster._admission.lookups import LookupClient
+from cluster._process.listening import listen
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
 from tests.patience import PATIENCE

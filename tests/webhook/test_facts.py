@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
+from cluster._admission.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
+from cluster._admission.lookups import LookupClient
 from cluster.backoff import retry_delay
-from cluster.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
 from cluster.failures import ClusterFailure, Forbidden, ServerFailure, TooManyRequests, Unreachable
-from cluster.lookups import LookupClient
 from rules.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
@@ -162,7 +162,7 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
         told.append(retry_delay(failure, wait))
         return 0
 
-    monkeypatch.setattr("cluster.facts.retry_delay", skip)
+    monkeypatch.setattr("cluster._admission.facts.retry_delay", skip)
     return told
 
 

@@ -69,8 +69,8 @@ def site(
 ) -> Iterator[Running]:
     """A server in front of the cluster. It waits for a new read in each lookup."""
     for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
-        monkeypatch.setattr(f"cluster.facts.{memory}", 0)
-    monkeypatch.setattr("cluster._policy_lookups._WAIT_SECONDS", PATIENCE)
+        monkeypatch.setattr(f"cluster._admission.facts.{memory}", 0)
+    monkeypatch.setattr("cluster._admission.policy_lookups._WAIT_SECONDS", PATIENCE)
     with running(tmp_path_factory.mktemp("site"), cluster=cluster) as site:
         yield site
 
@@ -281,7 +281,7 @@ def test_policies_and_api_mode_are_cached_but_pods_are_not(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
-        monkeypatch.setattr(f"cluster.facts.{memory}", 3600)
+        monkeypatch.setattr(f"cluster._admission.facts.{memory}", 3600)
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     with running(tmp_path, cluster=cluster) as site:
         first = changed(site, new_pod())

@@ -5,9 +5,14 @@ import json
 
 import pytest
 
-from cluster.facts import MODE_SECONDS, POLICY_SECONDS, CachingStateFinder, ClusterLookupError
+from cluster._admission.facts import (
+    MODE_SECONDS,
+    POLICY_SECONDS,
+    CachingStateFinder,
+    ClusterLookupError,
+)
+from cluster._admission.lookups import LookupClient
 from cluster.failures import TooManyRequests
-from cluster.lookups import LookupClient
 from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS
 from rules.request import User
 from tests.fakes import virtual_time

@@ -36,7 +36,7 @@ def test_replay_gives_the_answers_of_a_recording(
     tmp_path: Path, usher: Usher, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for memory in ("ALLOWED_SECONDS", "DENIED_SECONDS", "POD_SECONDS"):
-        monkeypatch.setattr(f"cluster.facts.{memory}", 0)
+        monkeypatch.setattr(f"cluster._admission.facts.{memory}", 0)
     cluster, recording = CaseCluster(), tmp_path / "recording.jsonl"
     cases = load_cases()
     with running(tmp_path, cluster=cluster, record=recording) as site:

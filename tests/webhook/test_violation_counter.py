@@ -2,7 +2,7 @@
 
 from prometheus_client import CollectorRegistry
 
-from cluster.metrics import MetricFactory
+from cluster._process.metrics import MetricFactory
 from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.builders.reviews import eviction_request, review

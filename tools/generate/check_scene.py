@@ -14,8 +14,8 @@ from cli._forecast.report.building import build_report
 from cli._forecast.report.model import Report
 from cli._forecast.state import ClusterState
 from cli.status.leadership import read_leader_status
-from cluster._registration.probe import GateAnswer, Probe
-from cluster._registration.webhooks import Webhook
+from cluster._installation.registration.probe import GateAnswer, Probe
+from cluster._installation.registration.webhooks import Webhook
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.node import Node
 from rules.api import RESPONDERS_ANNOTATION

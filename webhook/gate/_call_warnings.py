@@ -1,6 +1,6 @@
 """Emit the warning Events of a ``pods/eviction`` call that do not depend on a write."""
 
-from cluster._hold.events import HoldEvents
+from cluster._drain.hold.events import HoldEvents
 from cluster.event import Event, pod_reference
 from cluster.recorder import Record
 from webhook.gate._findings import EvictionCall, Findings

@@ -20,12 +20,12 @@ from functools import partial
 from time import monotonic
 from typing import Final
 
-from cluster._hold.nodes import NodeReader
-from cluster._hold.pdbs import read_pdb_problem
-from cluster._permissions import is_permission_missing
-from cluster._policy_cache import PolicyCache, WaitPolicies
+from cluster._admission.facts import ClusterLookupError
+from cluster._caches.policy_cache import PolicyCache, WaitPolicies
+from cluster._drain.hold.nodes import NodeReader
+from cluster._drain.hold.pdbs import read_pdb_problem
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster
-from cluster.facts import ClusterLookupError
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from rules._drain.disruption.tolerations import Toleration

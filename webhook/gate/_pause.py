@@ -9,12 +9,12 @@ from typing import Final
 
 import structlog
 
-from cluster._lease_memory import LeaseMemory
-from cluster._lease_times import clock_error, renew_time
-from cluster._permissions import is_permission_missing
+from cluster._leases.controller_lease import read_pause_state
+from cluster._leases.memory import LeaseMemory
+from cluster._leases.times import clock_error, renew_time
 from cluster._reads import get_or_none
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster, Document
-from cluster.controller_lease import read_pause_state
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import LEASES

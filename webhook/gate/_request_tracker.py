@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TypeAlias
 
-from cluster._hold.events import HoldEvents
+from cluster._drain.hold.events import HoldEvents
 from cluster.event import pod_reference
 from cluster.recorder import Record
 from rules._lifecycle.states import EVICTION_INVALID

@@ -14,15 +14,15 @@ import structlog
 from cachetools import TTLCache
 from prometheus_client import Counter
 
-from cluster._keyed_locks import KeyedLocks
-from cluster._permissions import is_refusal_final
+from cluster._admission.facts import EVICTEE_SECONDS
+from cluster._admission.lookups import LookupClient
+from cluster._caches.informer import Informer
+from cluster._caches.keyed_locks import KeyedLocks
+from cluster._caches.store import Index, Store
+from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster
-from cluster.facts import EVICTEE_SECONDS
 from cluster.failures import Forbidden
-from cluster.informer import Informer
-from cluster.lookups import LookupClient
 from cluster.resources import DISRUPTION_BUDGETS, PODS
-from cluster.store import Index, Store
 from rules._rule_parts.mutation import ApiMode
 from rules.api import ApiType
 from rules.decode import decode

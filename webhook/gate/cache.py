@@ -7,12 +7,12 @@ from typing import Any, NamedTuple, TypeAlias
 from msgspec.structs import replace
 from prometheus_client import Counter
 
-from cluster._hold.store import HoldStore
+from cluster._caches.informer import Informer
+from cluster._caches.store import Change, Entry, Index, Store
+from cluster._drain.hold.store import HoldStore
 from cluster.client import Cluster
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
-from cluster.store import Change, Entry, Index, Store
 from rules._drain.hold.clock import running_waits
 from rules._drain.hold.record import EvictionHold
 from rules._drain.hold.requests import first_hold, has_old_hold

@@ -8,14 +8,14 @@ from typing import Final, NamedTuple
 
 import structlog
 
-from cluster._hold.nodes import NodeReader
-from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
-from cluster._policy_cache import PolicyCache
-from cluster._then_evict import CallMetadata
+from cluster._admission.facts import CachingStateFinder, ClusterStateFinder
+from cluster._admission.lookups import LookupClient
+from cluster._caches.policy_cache import PolicyCache
+from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster._drain.hold.nodes import NodeReader
+from cluster._drain.then_evict import CallMetadata
 from cluster.client import Cluster
 from cluster.event import EventLevel
-from cluster.facts import CachingStateFinder, ClusterStateFinder
-from cluster.lookups import LookupClient
 from cluster.recorder import EventRecorder
 from rules._lifecycle.delete_options import DeleteOptions
 from rules.api import ApiType, PodReference

@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from cluster._hold.nodes import NodeReader
+from cluster._admission.lookups import LookupClient
+from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import PODS
 from rules._drain.disruption.tolerations import SpecWithTolerations, Toleration
 from rules.api import ApiType

@@ -9,7 +9,7 @@ from cli._forecast.prediction.pods import subject_of
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cli._forecast.scheduling.replacements import Shortage
 from cli._unreadable import UnreadableObject
-from cluster._registration.probe import Probe
+from cluster._installation.registration.probe import Probe
 
 _REPORT: Final = "This report"
 ROOM: Final = "Free room"

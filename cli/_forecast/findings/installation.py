@@ -10,11 +10,11 @@ from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli._forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from cli._missing_api import MISSING_API
 from cli.status.formatting import describe_leader
-from cluster._hidden_crds import HIDDEN_CRDS
-from cluster._patch_limits import REMEDY
-from cluster._registration.faults import NO_ANSWER, WRONG_SECRET
-from cluster._registration.probe import Probe
-from cluster._registration.webhooks import START_WEBHOOK
+from cluster._installation.patch_limits import REMEDY
+from cluster._installation.registration.faults import NO_ANSWER, WRONG_SECRET
+from cluster._installation.registration.probe import Probe
+from cluster._installation.registration.webhooks import START_WEBHOOK
+from cluster._responses.hidden_crds import HIDDEN_CRDS
 
 GATE: Final = "The gate"
 CONTROLLER: Final = "The controller"

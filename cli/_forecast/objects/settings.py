@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from cluster._upstream import UpstreamState, read_upstream_state
+from cluster._installation.upstream import UpstreamState, read_upstream_state
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT
 from rules._drain.hold.node import RECLAIM_TAINTS
 from rules._text.durations import to_timedelta

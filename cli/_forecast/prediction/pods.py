@@ -17,7 +17,7 @@ from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.results import PreflightResult, check_pod
 from cli._forecast.preflight.waits import gets_surge, selecting_policies
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
-from cluster._registration.probe import Probe
+from cluster._installation.registration.probe import Probe
 from rules._drain.disruption.workload_protection import is_service
 from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy

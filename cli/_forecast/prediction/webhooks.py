@@ -8,7 +8,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.state import ClusterState
-from cluster._registration.webhooks import Webhook, WebhookRule
+from cluster._installation.registration.webhooks import Webhook, WebhookRule
 from cluster.key import Key
 from rules.policies import selector_matches
 

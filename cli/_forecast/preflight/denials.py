@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import DeniedReplacement, PreflightContext
 from cli._forecast.preflight.templates import Replacement, Templates
-from cluster._registration.webhooks import Webhook
+from cluster._installation.registration.webhooks import Webhook
 from cluster.key import Key
 from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
 from rules._admission.responders import responders_of

@@ -29,17 +29,22 @@ from cli._unreadable import collect_unreadable, list_readable
 from cli._upstream import why_upstream_is_unknown
 from cli.exits import InputError
 from cli.status.leadership import Leadership
-from cluster._hold.store import HOLDS
+from cluster._connection.transport import HttpRequest
+from cluster._drain.hold.store import HOLDS
+from cluster._installation.registration.client import RegistrationClient
+from cluster._installation.registration.faults import find_faults
+from cluster._installation.registration.probe import GateAnswer, Probe
+from cluster._installation.registration.webhooks import (
+    KINDS,
+    ConfigurationKey,
+    Webhook,
+    WebhookConfiguration,
+)
 from cluster._reads import if_permitted
-from cluster._registration.client import RegistrationClient
-from cluster._registration.faults import find_faults
-from cluster._registration.probe import GateAnswer, Probe
-from cluster._registration.webhooks import KINDS, ConfigurationKey, Webhook, WebhookConfiguration
+from cluster._responses.decoding import RequestAttributes
 from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, Resource
-from cluster.responses import RequestAttributes
-from cluster.transport import HttpRequest
 from controller.eviction.planning._deadline_failures import deadline_failure_time
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._rule_parts.mutation import ApiMode

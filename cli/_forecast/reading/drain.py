@@ -15,10 +15,10 @@ from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
 from cli._unreadable import list_readable
+from cluster._installation.registration.client import probe_gate
+from cluster._installation.registration.probe import Probe
+from cluster._installation.registration.webhooks import KINDS, WebhookConfiguration
 from cluster._reads import get_or_none, if_permitted
-from cluster._registration.client import probe_gate
-from cluster._registration.probe import Probe
-from cluster._registration.webhooks import KINDS, WebhookConfiguration
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.key import Key

@@ -16,7 +16,7 @@ from cli._forecast.preflight.waits import selecting_policies
 from cli._forecast.preflight.workloads import WorkloadObjects, volumes_by_claim
 from cli._unreadable import list_readable, read_each
 from cli.drain.targets import list_pods
-from cluster._hold.store import HOLDS
+from cluster._drain.hold.store import HOLDS
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound

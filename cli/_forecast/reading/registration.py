@@ -5,11 +5,11 @@ from itertools import pairwise
 from typing import Any, Final
 
 from cli._unreadable import list_readable
-from cluster._patch_limits import MissingPolicy, find_missing_policies
+from cluster._installation.patch_limits import MissingPolicy, find_missing_policies
+from cluster._installation.registration.client import RegistrationClient
+from cluster._installation.registration.faults import Registration
+from cluster._installation.registration.webhooks import ConfigurationKey, Webhook
 from cluster._reads import if_permitted
-from cluster._registration.client import RegistrationClient
-from cluster._registration.faults import Registration
-from cluster._registration.webhooks import ConfigurationKey, Webhook
 from cluster.failures import Forbidden
 from cluster.resources import DEPLOYMENTS, MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 from rules.api import ApiType

@@ -23,8 +23,8 @@ from cli._forecast.preflight.denials import (
 from cli._forecast.preflight.templates import PodOwner, Templates, owner_resource
 from cli._forecast.state import GATE_WEBHOOKS
 from cli._unreadable import list_readable, read_each
+from cluster._installation.registration.webhooks import Webhook, WebhookConfiguration
 from cluster._reads import if_permitted
-from cluster._registration.webhooks import Webhook, WebhookConfiguration
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import VALIDATING_CONFIGURATIONS, Resource

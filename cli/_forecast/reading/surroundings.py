@@ -16,9 +16,9 @@ from cli._forecast.reading.preflight import list_volumes, list_workloads
 from cli._forecast.reading.scheduling import with_templates_and_storage
 from cli._forecast.state import ClusterState
 from cli._unreadable import list_readable
-from cluster._hold.store import HOLDS
+from cluster._drain.hold.store import HOLDS
+from cluster._installation.registration.client import SERVICES
 from cluster._reads import if_permitted
-from cluster._registration.client import SERVICES
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key

@@ -16,8 +16,8 @@ from cli.certs.storage import StorageOptions
 from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings.model import Option, typed_command
 from cli.settings.values import HealthBind
+from cluster._installation.registration.client import RegistrationClient
 from cluster._own_objects import OwnObjectsClient
-from cluster._registration.client import RegistrationClient
 
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
 

@@ -3,8 +3,8 @@
 from datetime import timedelta
 from typing import Final
 
+from cluster._caches.store import Change, Entry
 from cluster.event import Event
-from cluster.store import Change, Entry
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.planning.events import involved_objects
 from controller.eviction.routing import WorkItem, target_uid

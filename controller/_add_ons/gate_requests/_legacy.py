@@ -2,8 +2,8 @@
 
 from datetime import timedelta
 
-from cluster._hold.events import withdrawn_event
-from cluster._hold.nodes import NodeReader
+from cluster._drain.hold.events import withdrawn_event
+from cluster._drain.hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.event import Event
 from cluster.failures import ClusterFailure

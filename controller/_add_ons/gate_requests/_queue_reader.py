@@ -10,12 +10,12 @@ from typing import Final, NamedTuple
 import structlog
 from cachetools import TTLCache
 
-from cluster._hold.pdbs import read_pdbs
+from cluster._caches.store import Entry, build_cache_entry
+from cluster._drain.hold.pdbs import read_pdbs
 from cluster._reads import get_or_none
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import PODS
-from cluster.store import Entry, build_cache_entry
 from controller._add_ons.desired_replicas import read_replicas
 from controller._add_ons.gate_requests.queue_inputs import (
     PdbStatusCorrector,

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
+from cluster._caches.store import Change, decode_metadata
 from cluster.resources import EVICTION_REQUESTS
-from cluster.store import Change, decode_metadata
 from controller._add_ons.gate_requests.queue_reconciler import GATE_SLOTS, GateQueueReconciler
 from controller._add_ons.gate_requests.reconciler import GateReconciler
 from controller._add_ons.hold_records.reconciler import GATE_HOLD, HoldReconciler

@@ -2,7 +2,7 @@
 
 from prometheus_client import CollectorRegistry, Counter
 
-from cluster.metrics import MetricFactory
+from cluster._process.metrics import MetricFactory
 from controller.metrics import PREFIX
 from rules._drain.hold.drain import WithdrawalCause
 

@@ -6,8 +6,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from cluster._caches.store import Change, Entry
 from cluster.key import Key
-from cluster.store import Change, Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget

@@ -9,11 +9,11 @@ from typing import Final, NamedTuple
 
 import structlog
 
+from cluster._caches.store import Change
 from cluster.event import Event, pod_reference
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
-from cluster.store import Change
 from controller._add_ons.gate_requests._grants import grants_to_confirm
 from controller._add_ons.gate_requests._queue_reader import FreshFacts, QueueReader
 from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter

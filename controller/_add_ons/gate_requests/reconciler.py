@@ -6,14 +6,14 @@ from typing import Final
 
 import structlog
 
-from cluster._hold.events import HoldEvents
-from cluster._hold.nodes import NodeReader
+from cluster._caches.store import Change, Entry
+from cluster._drain.hold.events import HoldEvents
+from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import EVICTION_REQUESTS, PODS
-from cluster.store import Change, Entry
 from controller._add_ons.gate_requests.metrics import withdrawals_counter
 from controller._add_ons.gate_requests.planning import GateRequestPlan, plan_gate_request
 from controller.eviction.caches import InformerCaches, read_request

@@ -9,13 +9,13 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry, Counter
 
-from cluster._hold.events import HoldEvents
-from cluster._hold.nodes import NodeReader
-from cluster._hold.pdbs import read_pdb_problem
-from cluster._hold.store import HoldStore, write_problem
-from cluster._permissions import is_permission_missing
-from cluster._policy_cache import PolicyCache
+from cluster._caches.policy_cache import PolicyCache
+from cluster._drain.hold.events import HoldEvents
+from cluster._drain.hold.nodes import NodeReader
+from cluster._drain.hold.pdbs import read_pdb_problem
+from cluster._drain.hold.store import HoldStore, write_problem
 from cluster._reads import get_or_none
+from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure

@@ -16,10 +16,10 @@ from typing import Final, Protocol
 
 from cachetools import LRUCache, TTLCache
 
-from cluster._hold.nodes import NodeReader
-from cluster._hold.store import HoldStore
+from cluster._caches.store import Change, Store
+from cluster._drain.hold.nodes import NodeReader
+from cluster._drain.hold.store import HoldStore
 from cluster.key import Key
-from cluster.store import Change, Store
 from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.pdbs import READY
 from rules._drain.disruption.tolerations import Toleration

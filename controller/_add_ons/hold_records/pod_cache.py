@@ -6,13 +6,13 @@ from typing import Final, NamedTuple
 
 from cachetools import TTLCache
 
-from cluster._keyed_locks import KeyedLocks
+from cluster._admission.lookups import LookupClient
+from cluster._caches.keyed_locks import KeyedLocks
+from cluster._caches.store import Store, decode_metadata, parse_resource_version
 from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import PODS
-from cluster.store import Store, decode_metadata, parse_resource_version
 from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.tolerations import SpecWithTolerations, Toleration
 from rules.api import ApiType, ObjectMeta, OwnerReference

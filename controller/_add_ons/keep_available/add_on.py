@@ -8,12 +8,12 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
 
-from cluster._hold.pdbs import read_pdbs
-from cluster._permissions import retry_until_decided
+from cluster._caches.store import Change
+from cluster._drain.hold.pdbs import read_pdbs
+from cluster._responses.missing_permissions import retry_until_decided
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.store import Change
 from controller._add_ons.desired_replicas import read_replicas
 from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors

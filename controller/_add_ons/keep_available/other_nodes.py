@@ -5,8 +5,8 @@ from math import inf
 from time import monotonic
 from typing import Final
 
-from cluster._hold.nodes import LABEL_SECONDS, NodeReader
-from cluster.store import Store
+from cluster._caches.store import Store
+from cluster._drain.hold.nodes import LABEL_SECONDS, NodeReader
 from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.volume_ties import (
     KnownNodes,

@@ -6,14 +6,14 @@ from typing import Any, Final, NamedTuple
 import structlog
 from cachetools import LRUCache
 
-from cluster._hold.nodes import NodeReader
-from cluster._permissions import is_refusal_final
+from cluster._caches.store import Store
+from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none
+from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import PODS, Resource
-from cluster.store import Store
 from controller._add_ons.keep_available.other_nodes import OtherNodes
 from controller._add_ons.wait_responder._workloads import CachedPod
 from controller.eviction.caches import PodCacheEntry

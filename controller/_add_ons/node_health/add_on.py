@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from cluster.controller_lease import RATE_LIMITS_ANNOTATION
-from cluster.store import Change
+from cluster._caches.store import Change
+from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION
 from controller._add_ons.node_health.index import with_node_and_tolerations
 from controller._add_ons.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from controller.add_on import AddOn, AddOnContext

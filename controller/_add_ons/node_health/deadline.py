@@ -8,9 +8,9 @@ from contextlib import suppress
 
 import structlog
 
+from cluster._caches.informer import Informer
 from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import NODES

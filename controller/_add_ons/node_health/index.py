@@ -7,9 +7,9 @@ from collections import defaultdict
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 
+from cluster._caches.store import Change, Entry, Store
 from cluster.event import ObjectReference
 from cluster.key import Key
-from cluster.store import Change, Entry, Store
 from controller._add_ons.node_health.planning.outage import Outage
 from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller._add_ons.node_health.planning.pods import (

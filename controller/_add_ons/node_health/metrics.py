@@ -8,7 +8,7 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from cluster.metrics import MetricFactory
+from cluster._process.metrics import MetricFactory
 from controller._add_ons.node_health.planning.plan import NodeHealthPlan
 from controller._add_ons.node_health.planning.zones import Zone, ZoneState
 from controller.metrics import PREFIX

@@ -13,14 +13,14 @@ from typing import Final
 from uuid import UUID
 
 from cluster import clock
+from cluster._caches.informer import Informer
+from cluster._caches.store import Change
+from cluster._leases.controller_lease import LeaderRole
 from cluster.client import Cluster
-from cluster.controller_lease import LeaderRole
 from cluster.failures import NotFound
-from cluster.informer import Informer
 from cluster.key import Key
 from cluster.recorder import Record
 from cluster.resources import NODES
-from cluster.store import Change
 from controller._add_ons.node_health.deadline import OverduePodDeleter
 from controller._add_ons.node_health.index import NodeHealthIndex, read_node
 from controller._add_ons.node_health.metrics import NodeMetrics, ZoneCollector

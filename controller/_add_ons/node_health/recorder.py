@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 import structlog
 
-from cluster.controller_lease import LeaderRole
+from cluster._leases.controller_lease import LeaderRole
 from cluster.event import Event, ObjectReference
 from cluster.recorder import Record
 from controller._add_ons.node_health.index import NodeHealthIndex

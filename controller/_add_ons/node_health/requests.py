@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 import structlog
 
 from cluster import clock
+from cluster._caches.store import Entry
 from cluster.failures import (
     ClusterFailure,
     Forbidden,
@@ -20,7 +21,6 @@ from cluster.failures import (
     ServerFailure,
     Unreachable,
 )
-from cluster.store import Entry
 from controller._add_ons.node_health.index import NodeHealthIndex, as_node_health_request
 from controller._add_ons.node_health.metrics import NodeMetrics
 from controller._add_ons.node_health.planning.plan import NodeHealthPlan, PodBatch, request_key

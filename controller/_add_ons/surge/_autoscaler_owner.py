@@ -3,7 +3,7 @@
 from contextlib import suppress
 from typing import NamedTuple
 
-from cluster._permissions import is_refusal_final
+from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from cluster._denials import reports_denial
+from cluster._responses.denials import reports_denial
 from controller._add_ons.surge._handover import STARTING
 from controller._add_ons.surge.model import (
     Deployment,

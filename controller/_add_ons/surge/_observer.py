@@ -10,8 +10,8 @@ from datetime import datetime, timedelta
 from enum import IntEnum, auto
 from typing import Final, NamedTuple
 
+from cluster._caches.store import parse_resource_version
 from cluster.client import Cluster
-from cluster.store import parse_resource_version
 from controller._add_ons.surge._autoscaler_owner import AutoscalerOwner, read_autoscaler_owner
 from controller._add_ons.surge.deployments import (
     DeploymentObject,

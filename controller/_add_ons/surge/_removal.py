@@ -9,9 +9,9 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from cluster._denials import reports_denial
-from cluster._permission_check import PERMISSION_CHECK_ANNOTATION
-from cluster._verdict import Verdict, is_denial, verdict_of
+from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster._responses.denials import reports_denial
+from cluster._responses.verdict import Verdict, is_denial, verdict_of
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key

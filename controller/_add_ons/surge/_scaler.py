@@ -4,7 +4,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from cluster._verdict import Verdict, is_denial, verdict_of
+from cluster._responses.verdict import Verdict, is_denial, verdict_of
 from cluster.client import Cluster
 from cluster.event import ObjectReference
 from cluster.failures import ClusterFailure, Forbidden

@@ -1,6 +1,6 @@
 """Attaches the surge responder to the controller."""
 
-from cluster.store import Change
+from cluster._caches.store import Change
 from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.add_on import AddOn, AddOnContext

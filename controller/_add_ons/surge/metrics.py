@@ -4,7 +4,7 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry
 
-from cluster.metrics import MetricFactory
+from cluster._process.metrics import MetricFactory
 from controller._add_ons.surge.model import FailureReason
 from controller.metrics import PREFIX
 

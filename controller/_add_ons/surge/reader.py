@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 import structlog
 from cachetools import LRUCache, TTLCache
 
-from cluster._hold.nodes import NodeReader
-from cluster._permissions import is_refusal_final
+from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none, list_decoded
+from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key

@@ -15,14 +15,14 @@ from cachetools import LRUCache, TTLCache
 from msgspec.structs import replace
 from prometheus_client import CollectorRegistry, Counter
 
-from cluster._denials import reports_denial
-from cluster._hold.nodes import NodeReader
-from cluster._permissions import is_refusal_final, retry_until_decided
-from cluster._policy_cache import PolicyCache
-from cluster._verdict import is_denial
+from cluster._caches.policy_cache import PolicyCache
+from cluster._drain.hold.nodes import NodeReader
+from cluster._leases.controller_lease import LeaderRole
+from cluster._responses.denials import reports_denial
+from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
+from cluster._responses.verdict import is_denial
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.controller_lease import LeaderRole
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, TooManyRequests
 from cluster.key import Key
 from cluster.recorder import Record

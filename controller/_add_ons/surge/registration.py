@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
-from cluster._permissions import is_refusal_final
-from cluster._policy_cache import PolicyCache
+from cluster._caches.policy_cache import PolicyCache
+from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key

@@ -15,13 +15,13 @@ from usher_responder._summary import Summary, summarize
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError
 from usher_responder.protocol import Document, State, field_manager, responder_status, status_patch
 
-from cluster._watch_check import EtcdUnavailable, check_watch, watch_connection
+from cluster._caches.store import parse_resource_version
+from cluster._caches.watch_check import EtcdUnavailable, check_watch, watch_connection
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Gone, NotFound, TooManyRequests
 from cluster.key import Key
 from cluster.resources import EVICTIONS
-from cluster.store import parse_resource_version
 from controller._add_ons.surge._turn import INTERIM_MESSAGES
 from controller._add_ons.surge.reconciler import SurgeReconciler
 from controller._add_ons.surge.registration import NAME

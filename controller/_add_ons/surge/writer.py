@@ -5,7 +5,7 @@ from typing import Final
 
 import structlog
 
-from cluster._verdict import is_denial
+from cluster._responses.verdict import is_denial
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure
 from cluster.key import Key

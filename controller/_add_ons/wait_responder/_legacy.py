@@ -7,11 +7,11 @@ from typing import Final, NamedTuple
 
 from prometheus_client import Counter
 
-from cluster._hold.nodes import NodeReader
-from cluster._policy_cache import PolicyCache
+from cluster._admission.lookups import LookupClient
+from cluster._caches.policy_cache import PolicyCache
+from cluster._drain.hold.nodes import NodeReader
 from cluster.client import Cluster
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from rules._drain.hold import limits
 from rules._drain.hold.record import Clocks
 from rules._drain.wait import condition

@@ -14,9 +14,9 @@ from typing import Any, Final
 import aiohttp
 import structlog
 
+from cluster._admission.lookups import LookupClient
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import PODS
 from controller._add_ons.hold_records.checker import WaitChecker
 from controller._add_ons.wait_responder import _http_probe

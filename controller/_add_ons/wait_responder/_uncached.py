@@ -3,9 +3,9 @@
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from cluster._caches.store import build_cache_entry
 from cluster.key import Key
 from cluster.resources import PODS
-from cluster.store import build_cache_entry
 from controller._add_ons.wait_responder._workloads import CachedPod, template_of, workload_key
 from controller.add_on import AddOnContext
 from controller.eviction.caches import read_pod

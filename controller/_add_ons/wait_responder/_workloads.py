@@ -6,8 +6,8 @@ from typing import Final, TypeAlias
 
 from cachetools import TTLCache
 
+from cluster._caches.store import Entry, Store
 from cluster.key import Key
-from cluster.store import Entry, Store
 from controller.eviction._pod_labels import TEMPLATE_LABELS
 from controller.eviction.caches import PodCacheEntry
 from rules._drain.disruption.workload_protection import counts_as_replica

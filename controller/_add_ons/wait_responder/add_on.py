@@ -5,8 +5,8 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry, Gauge
 
+from cluster._caches.store import Change, Entry, decode_metadata
 from cluster.key import Key
-from cluster.store import Change, Entry, decode_metadata
 from controller._add_ons.hold_records.checker import WaitSettings
 from controller._add_ons.wait_responder._prober import Prober
 from controller._add_ons.wait_responder.planning import next_responder_status

@@ -7,7 +7,7 @@ from msgspec import structs
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.report.building import build_report
 from cli.status._remaining import remaining_pods
-from cluster._registration.webhooks import Webhook, WebhookRule
+from cluster._installation.registration.webhooks import Webhook, WebhookRule
 from rules._drain.node import Node
 from rules.decode import decode_model
 from rules.policies import LabelSelector, ResponderPolicy

@@ -7,8 +7,8 @@ import pytest
 
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
-from cluster._registration.probe import GateAnswer, Probe
-from cluster._upstream import UpstreamState
+from cluster._installation.registration.probe import GateAnswer, Probe
+from cluster._installation.upstream import UpstreamState
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment

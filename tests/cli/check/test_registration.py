@@ -4,9 +4,9 @@ import pytest
 
 from cli._forecast.reading.registration import _agent_flags, _Deployment, _host_names
 from cli._forecast.report.building import build_report
-from cluster._registration.faults import Cause, Registration, Service, find_faults
-from cluster._registration.probe import GateAnswer
-from cluster._registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
+from cluster._installation.registration.faults import Cause, Registration, Service, find_faults
+from cluster._installation.registration.probe import GateAnswer
+from cluster._installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from cluster.resources import VALIDATING_CONFIGURATIONS
 from rules.decode import decode

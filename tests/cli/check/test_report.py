@@ -10,9 +10,9 @@ from cli._forecast.objects.settings import ControllerSettings
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli.status.leadership import Leadership, read_leader_status
-from cluster._registration.probe import GateAnswer, Probe, read_gate_answer
-from cluster._registration.webhooks import Webhook
-from cluster.controller_lease import PAUSED
+from cluster._installation.registration.probe import GateAnswer, Probe, read_gate_answer
+from cluster._installation.registration.webhooks import Webhook
+from cluster._leases.controller_lease import PAUSED
 from rules.api import MIRROR_ANNOTATION
 from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
 from tests.cli.check.printing import printed

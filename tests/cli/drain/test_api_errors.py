@@ -7,7 +7,7 @@ import pytest
 
 from cli.drain.options import DryRun
 from cli.exits import ClusterError
-from cluster._credential_failure import CredentialsUnavailable
+from cluster._connection.credential_failure import CredentialsUnavailable
 from cluster.failures import ClusterFailure, Forbidden, Unauthenticated, Unreachable
 from tests.fakes.drain_api_server import (
     FORBIDDEN,

@@ -20,7 +20,7 @@ from cli._forecast.preflight.check import DeniedReplacement, DrainEffect
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from cli.status.leadership import read_leader_status
-from cluster._registration.probe import GateAnswer, Probe
+from cluster._installation.registration.probe import GateAnswer, Probe
 from rules.api import Condition
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER

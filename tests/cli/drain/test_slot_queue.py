@@ -8,7 +8,7 @@ import pytest
 from cli.drain._slot_queue import ANSWER_TIME, SlotQueue
 from cli.drain.spec import DrainSpec
 from cli.status.leadership import Leadership
-from cluster.controller_lease import Pause
+from cluster._leases.controller_lease import Pause
 from cluster.key import Key
 from rules._lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,

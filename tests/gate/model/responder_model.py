@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
+from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
-from cluster.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
 from rules._text.times import format_time

@@ -14,10 +14,10 @@ from cachetools import TTLCache
 
 from cli.status.as_json import overview_json
 from cli.status.from_dump import overview_of_dump
-from cluster import facts
+from cluster._admission import facts
+from cluster._leases.leader_election import ElectionTimings
+from cluster._process.work_queue import WorkQueue
 from cluster.key import Key
-from cluster.leader_election import ElectionTimings
-from cluster.work_queue import WorkQueue
 from controller import app
 from controller._add_ons import policy_status as policies
 from controller._add_ons.hold_records.checker import WaitSettings

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from cluster._permissions import PermissionHistory
-from cluster.controller_lease import PAUSED
+from cluster._leases.controller_lease import PAUSED
+from cluster._responses.decoding import RequestAttributes, failure_from_status
+from cluster._responses.missing_permissions import PermissionHistory
 from cluster.resources import LEASES, PODS, POLICIES
-from cluster.responses import RequestAttributes, failure_from_status
 from tests.fakes.slow_gate_cluster import SlowWorld, run
 
 DENIAL = {"message": 'resource is forbidden: User "usher" cannot read it'}

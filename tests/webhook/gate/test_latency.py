@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from cluster._hold.store import HOLDS
+from cluster._drain.hold.store import HOLDS
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NODES, POLICIES
 from rules._text.times import format_time, parse_time
 from rules.api import EVICTOR

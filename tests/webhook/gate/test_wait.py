@@ -6,8 +6,8 @@ from math import inf
 
 import pytest
 
-from cluster import informer
-from cluster._hold.store import HOLDS
+from cluster._caches import informer
+from cluster._drain.hold.store import HOLDS
 from cluster.failures import Forbidden
 from cluster.resources import (
     CLUSTER_POLICIES,

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from functools import partial
 from typing import Any, Final
 
-from cluster.facts import ClusterLookupError
+from cluster._admission.facts import ClusterLookupError
 
 WRITE_WAIT_SECONDS: Final = 1.0
 """How long a call waits for its write, so that its answer can report a failure."""

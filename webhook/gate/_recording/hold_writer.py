@@ -8,9 +8,9 @@ from typing import Final
 import structlog
 from cachetools import TTLCache
 
-from cluster._hold.events import HoldEvents
-from cluster._hold.nodes import NodeReader
-from cluster._hold.store import HoldStore, write_problem
+from cluster._drain.hold.events import HoldEvents
+from cluster._drain.hold.nodes import NodeReader
+from cluster._drain.hold.store import HoldStore, write_problem
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.recorder import Record

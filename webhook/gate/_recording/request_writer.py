@@ -10,10 +10,10 @@ from typing import Any
 
 import structlog
 
-from cluster._hold.nodes import NodeReader
+from cluster._admission.facts import EVICTEE_SECONDS, WARNING_SECONDS, ClusterStateFinder
+from cluster._drain.hold.nodes import NodeReader
 from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
 from cluster.client import Cluster
-from cluster.facts import EVICTEE_SECONDS, WARNING_SECONDS, ClusterStateFinder
 from cluster.failures import ClusterFailure, Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS

@@ -8,11 +8,11 @@ from typing import Final
 import structlog
 from cachetools import TTLCache
 
-from cluster._hold.nodes import LABEL_SECONDS, NodeReader
-from cluster._permissions import is_refusal_final
-from cluster._verdict import is_denial
+from cluster._drain.hold.nodes import LABEL_SECONDS, NodeReader
+from cluster._leases.controller_lease import LeaderRole
+from cluster._responses.missing_permissions import is_refusal_final
+from cluster._responses.verdict import is_denial
 from cluster.client import Cluster
-from cluster.controller_lease import LeaderRole
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import PODS

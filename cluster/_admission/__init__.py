@@ -1,0 +1,1 @@
+"""Looks up the cluster state that admission decisions depend on."""

@@ -1,0 +1,1 @@
+"""Informers, and the caches that they keep up to date."""

@@ -1,0 +1,1 @@
+"""Reaches an API server: kubeconfig files, credentials, TLS, proxies and HTTP."""

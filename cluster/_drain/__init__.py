@@ -1,0 +1,1 @@
+"""What the gate, the controller and the commands share about a drain."""

@@ -1,0 +1,1 @@
+"""Checks whether the cluster is set up as Usher needs it."""

@@ -1,0 +1,1 @@
+"""Leader election, and the state that the controller stores in its Lease."""

@@ -1,0 +1,1 @@
+"""What a server process needs beside the client: health, metrics and background work."""

@@ -1,0 +1,1 @@
+"""Reads what an API server answers, and decides what a refusal means."""
