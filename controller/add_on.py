@@ -1,7 +1,7 @@
 """The interface between the controller's core and an optional feature.
 
-To add a feature, subclass :class:`AddOn` in a package of its own, give its settings a field in
-:class:`controller.settings.Settings`, and list it in ``create_enabled_add_ons``.
+To add a feature, subclass :class:`AddOn` in a new package of ``_add_ons/``, give its settings
+a field in :class:`controller.settings.Settings`, and list it in ``create_enabled_add_ons``.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
