@@ -2,6 +2,7 @@
 
 import argparse
 import asyncio
+import os
 import re
 import sys
 import tomllib
@@ -41,7 +42,7 @@ async def install(version: str, prefix: Path) -> None:
     print(f"installed Python {python.version} ({python.build}) for the version '{version}'")
 
 
-if __name__ == "__main__":
+def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.pythons", description=__doc__)
     parser.add_argument("version", help="oldest, image, newest, or a minor version such as 3.12")
     parser.add_argument("prefix", type=Path, help="the directory to install into")
@@ -49,4 +50,14 @@ if __name__ == "__main__":
     try:
         asyncio.run(install(arguments.version, arguments.prefix.resolve()))
     except (GatewayError, InstallerError, SolverError) as error:
-        sys.exit(f"error: cannot install the Python version '{arguments.version}': {error}")
+        message = f"error: cannot install the Python version '{arguments.version}': {error}"
+        print(message, file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    exit_code = main()
+    sys.stdout.flush()
+    # On a busy machine, a thread of rattler still runs when Python shuts down, and crashes it.
+    os._exit(exit_code)
