@@ -356,22 +356,28 @@ def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
             return {each: eventually(each.shown_limits, each.namespace)[0] for each in runners}
 
         old = start("old")
-        assert "usher.dev/queued-time" in str(cluster.call("GET", [*old][-1].requests))
+        old_usher = [*old][-1]
+        assert "usher.dev/queued-time" in str(cluster.call("GET", old_usher.requests))
+        # The drain of 0.3 kept its clock on its own request, where a tenant could write one too.
+        restarted = {old_usher} if chart == CHART_05C503A4 else set()
         release.upgrade({"extraEnv": []})
         cluster.await_rollout()
         for runner, limit in old.items():
             eventually(runner.held, f"{runner.namespace} has a record")
-            assert runner.gate_limit() == runner.hold_statuses()["runner"]["limitTime"] == limit
-            assert set(runner.shown_limits()) == {limit}
+            enforced = runner.gate_limit()
+            assert enforced == runner.hold_statuses()["runner"]["limitTime"]
+            assert enforced > limit if runner in restarted else enforced == limit
+            assert set(runner.shown_limits()) <= {limit, enforced}
 
         new = start("new")
+        restarted |= new.keys()
         release.helm("rollback", RELEASE)
         cluster.await_rollout()
         for runner, limit in (old | new).items():
             assert runner.names() == {"runner"}
             shown = runner.shown_limits()
             assert min(shown) == limit
-            assert max(shown) == limit or runner in new, "only a newer hold starts again"
+            assert max(shown) == limit or runner in restarted, "no other hold starts again"
             runner.finish()
         for runner in old | new:
             runner.wait_until_gone()
