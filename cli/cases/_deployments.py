@@ -4,7 +4,6 @@ import os
 import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
@@ -86,12 +85,12 @@ class Deployments:
             root = path.parent
         found = [each for each in self._targets_below(root) if _uses(each, path)] if root else []
         guessed = [each for each in found if not each.is_certain]
-        certain = [_with_guessed_placements(each, guessed) for each in found if each.is_certain]
-        return certain or [each for each in guessed if each.is_as_written]
+        certain = [each for each in found if each.is_certain]
+        return [target for each in certain for target in _or_guessed(each, guessed)] or guessed
 
     def _discover(self, root: Path) -> list[Target]:
         targets = Discovery(Tree(root), Reader(), {}).targets(self._builder)
-        wanted = (each for each in targets if each.is_certain or any(map(any, each.placements)))
+        wanted = (each for each in targets if each.is_certain or _changes_objects(each))
         return [each for each in wanted if not each.kustomization.is_component]
 
     def _in_target(
@@ -130,14 +129,15 @@ class Deployments:
                 yield from self._in_target(base, path, [manifest])
 
 
-def _with_guessed_placements(target: Target, guessed: Iterable[Target]) -> Target:
+def _changes_objects(target: Target) -> bool:
+    return bool(target.kustomization.additions) or any(map(any, target.placements))
+
+
+def _or_guessed(target: Target, guessed: Iterable[Target]) -> list[Target]:
     """If nothing is known to deploy a kustomization, a path with a variable may mean it."""
     directory = target.kustomization.directory
     same = [each for each in guessed if each.kustomization.directory == directory]
-    if target.deployers or not same:
-        return target
-    placements = dict.fromkeys(found for each in same for found in each.placements)
-    return replace(target, deployers=same[0].deployers, placements=tuple(placements))
+    return same if same and not target.deployers else [target]
 
 
 def _read_manifests(path: Path) -> list[Manifest]:

@@ -73,6 +73,15 @@ def test_namespaces_of_two_applications(usher, deploy, of_workload, of_policy, e
 
 
 @pytest.mark.parametrize("deploy", TOOLS)
+@pytest.mark.parametrize(("of_policy", "expected"), [("shop", ""), ("platform", UNPROTECTED)])
+def test_namespace_of_an_application_whose_path_has_a_variable(usher, deploy, of_policy, expected):
+    kustomization("base", DEPLOYMENT)
+    kustomization("rules/prod", PROTECT)
+    write("apps.yaml", deploy("base", "shop"), deploy("rules/${ENV}", of_policy))
+    assert_fault(faults(usher, policies="rules/prod"), expected)
+
+
+@pytest.mark.parametrize("deploy", TOOLS)
 def test_objects_that_are_deployed_together_share_any_namespace(usher, deploy):
     kustomization("base", policy(WEB, FAILOVER, namespace=""), DEPLOYMENT)
     write("apps.yaml", deploy("base", "${A}"), deploy("base", "${B}"))
