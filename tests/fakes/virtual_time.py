@@ -18,6 +18,9 @@ ResultT = TypeVar("ResultT")
 
 _START = 1000.0
 """The start time in seconds. It is not zero, so that no code can treat it as special."""
+_ITERATIONS_PER_NANOSECOND = 100_000
+"""asyncio runs a timer up to a nanosecond early. Code that then sets it again needs time to pass,
+even if the loop is never idle."""
 
 
 class _Selector(selectors.SelectSelector):
@@ -26,10 +29,14 @@ class _Selector(selectors.SelectSelector):
     def __init__(self) -> None:
         super().__init__()
         self.now = _START
+        self._busy_iterations = 0
 
     def select(self, timeout: float | None = None) -> list[Any]:
         if timeout is None:
             raise RuntimeError("everybody waits for somebody else")
+        self._busy_iterations = 0 if timeout > 0 else self._busy_iterations + 1
+        if self._busy_iterations == _ITERATIONS_PER_NANOSECOND:
+            self._busy_iterations, timeout = 0, 1e-9
         self.now += max(timeout, 0.0)
         return []
 
