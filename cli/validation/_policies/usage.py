@@ -49,7 +49,7 @@ class PolicyUsage:
         for policy, reason in self._doubts.items():
             if policy not in self._used and policy not in already_named:
                 not_judged[reason][str(policy.manifest.name)] = None
-        # Whoever validates only some loose policies expects no verdict on their selectors.
+        # If the input has only policy files, the user expects no verdict on their selectors.
         is_verdict_expected = any(each.workloads or each.is_deployed for each in self._groups)
         for policy in self._unused():
             group = self._group_of[policy]
