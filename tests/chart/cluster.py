@@ -18,7 +18,7 @@ import yaml
 from tests.chart.sandbox import ROOT, why_not
 from tests.controlplane.availability import skip_or_fail
 from tests.e2e.waiting import eventually
-from tools.controlplane import ControlPlane, Mode, NoToolchainError, binary_path
+from tools.controlplane import ControlPlane, Mode, binary_path
 from tools.controlplane.process import ChildProcess
 
 CHART: Final = ROOT / "charts" / "usher"
@@ -246,8 +246,6 @@ def running_cluster(
         plane.start_controller_manager()
         cluster.start_kubelet()
         yield cluster
-    except NoToolchainError as error:
-        skip_or_fail(str(error))
     finally:
         cluster.stop_kubelet()
         plane.stop()
