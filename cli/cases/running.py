@@ -28,6 +28,8 @@ class Result:
     name: str
     faults: tuple[str, ...]
     """The unmet expectations. Empty if the case passed."""
+    warnings: tuple[str, ...] = ()
+    """What the verdict assumes or leaves out. A warning fails no case."""
 
 
 def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> Iterator[Result]:

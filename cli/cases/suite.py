@@ -29,11 +29,15 @@ def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
 
 
 def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
-    failures = [(file, each) for file, found in results.items() for each in found if each.faults]
-    for file, result in failures:
-        yield f"{file}: {click.style('failed', fg='red')}: {printable(result.name)}"
+    cases = [(file, each) for file, found in results.items() for each in found]
+    for file, result in cases:
+        if result.faults or result.warnings:
+            verdict = click.style("failed", fg="red") if result.faults else "passed"
+            yield f"{file}: {verdict}: {printable(result.name)}"
         yield from (f"    {fault}" for fault in result.faults)
-    total, failed = sum(map(len, results.values())), len(failures)
+        for warning in result.warnings:
+            yield f"    {click.style('warning', fg='yellow')}: {printable(warning)}"
+    total, failed = len(cases), sum(bool(result.faults) for _, result in cases)
     yield f"{pluralize(total, 'case')}: {total - failed} passed, {failed} failed"
 
 
@@ -47,6 +51,8 @@ def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
             yield f"    <testcase name={xml_attr(result.name)} classname={xml_attr(file)}>"
             for fault in result.faults:
                 yield f"      <failure message={xml_attr(fault)}>{xml_text(fault)}</failure>"
+            for warning in result.warnings:
+                yield f"      <system-out>warning: {xml_text(warning)}</system-out>"
             yield "    </testcase>"
         yield "  </testsuite>"
     yield "</testsuites>"

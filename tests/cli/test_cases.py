@@ -6,6 +6,8 @@ from xml.etree import ElementTree as ET
 import pytest
 import xmlschema
 
+from cli.cases import suite
+from cli.cases.running import Result
 from tests.builders.yaml_manifests import ROLE
 from tests.cli.conftest import Usher
 from tests.cli.output_schemas import SCHEMAS
@@ -99,6 +101,19 @@ def test_failing_case_exits_1_and_appears_in_junit(
     junit = usher("test", "-o", "junit", "tests/cases.yaml").stdout
     xmlschema.XMLSchema(str(SCHEMAS / "junit-10.xsd")).validate(junit)
     assert ET.fromstring(junit).findall(".//failure")
+
+
+@pytest.mark.parametrize(("faults", "verdict"), [((), "passed"), (("a fault",), "failed")])
+@pytest.mark.usefixtures("folder")
+def test_warning_appears_in_each_format_and_fails_no_case(usher, monkeypatch, faults, verdict):
+    monkeypatch.setattr(suite, "run_cases", lambda *_: [Result("web", faults, ("a <doubt>",))])
+    run = usher("test", "tests/cases.yaml")
+    first, *_, last, _ = run.stdout.splitlines()
+    assert (first, last) == (f"tests/cases.yaml: {verdict}: web", "    warning: a <doubt>")
+    assert run.exit_code == len(faults)
+    junit = usher("test", "-o", "junit", "tests/cases.yaml").stdout
+    xmlschema.XMLSchema(str(SCHEMAS / "junit-10.xsd")).validate(junit)
+    assert ET.fromstring(junit).findtext(".//testcase/system-out") == "warning: a <doubt>"
 
 
 @pytest.mark.parametrize(
