@@ -28,6 +28,7 @@ from tests.chart.released import (
     CHART_773FA55D,
     CHART_29065D37,
     CHART_A20CA2D8,
+    CHART_CB082FC9,
 )
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
@@ -223,7 +224,7 @@ def released_source(chart):
 
 def _from_last_release_and(*older):
     """Run a test with each of these charts. The default run takes only the last release."""
-    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), CHART_6DAC9BEA]
+    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), CHART_CB082FC9]
     return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
 
 
@@ -337,6 +338,7 @@ class _BusyRunner(Pods):
     CHART_773FA55D,
     CHART_9C0103E5,
     CHART_29065D37,
+    CHART_6DAC9BEA,
 )
 def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
@@ -466,7 +468,9 @@ class _Replicas(Pods):
         }
 
 
-@_from_last_release_and(CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5, CHART_29065D37)
+@_from_last_release_and(
+    CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5, CHART_29065D37, CHART_6DAC9BEA
+)
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source
 ):

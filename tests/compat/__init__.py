@@ -21,6 +21,7 @@ RELEASES = (
     "9c0103e5",
     "29065d37",
     "6dac9bea",
+    "cb082fc9",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

@@ -1,4 +1,4 @@
-"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 11).
+"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 12).
 
 Each release's webhook and controller wrote holds.jsonl on a real API server, with
 ``annotateHeldNodes`` on. The file also has the pods, nodes, policies and requests. Each pod has a
@@ -65,6 +65,7 @@ SNAPSHOTS = (
     Snapshot("9c0103e5/holds.jsonl", "crd-1-30-1", parse_time("2026-12-29T15:47:31Z")),
     Snapshot("29065d37/holds.jsonl", "crd-1-30-1", parse_time("2026-12-31T11:28:16Z")),
     Snapshot.load("6dac9bea/holds.jsonl"),
+    Snapshot.load("cb082fc9/holds.jsonl"),
 )
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 

@@ -11,7 +11,13 @@ from controller.surge.memory import Memory
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
 from tests.compat.recorded_objects import stored
-from tests.compat.recorded_workloads import FORMAT_9, FORMAT_10, FORMAT_11, since_format_8
+from tests.compat.recorded_workloads import (
+    FORMAT_9,
+    FORMAT_10,
+    FORMAT_11,
+    FORMAT_12,
+    since_format_8,
+)
 from tests.fakes.keda_cluster import ManagedWorld
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 
@@ -135,7 +141,7 @@ async def test_surge_finishes_with_the_replacement_that_an_earlier_release_start
     ("deployment", "own"), [("marked", {}), ("guarded", {DO_NOT_DISRUPT: "1s"})]
 )
 @pytest.mark.parametrize(
-    "snapshot", [FORMAT_9, FORMAT_10, FORMAT_11], ids=lambda each: each.release
+    "snapshot", [FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12], ids=lambda each: each.release
 )
 async def test_canceled_stored_surge_removes_its_mark_for_karpenter(snapshot, deployment, own):
     world = RecordedSurge(snapshot, deployment)

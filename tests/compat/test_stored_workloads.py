@@ -1,10 +1,10 @@
-"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 11).
+"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 12).
 
 Format 7 is format 6 plus ``keepAvailable``, the holds' ``status.workload`` and surge's field
 owners. Format 8 adds the holds' last place and count of ready pods, and surge's scale-up delay.
 Format 9 adds surge's mark for Karpenter. Format 10 adds tied pods, the workloads of virtual
 clusters, and the controller's failure condition. Format 11 adds the common labels, and surge's
-handover of a pod that it may not remove.
+handover of a pod that it may not remove. Format 12 adds the gate's record of ``--then-evict``.
 
 Each release's webhook and controller wrote workloads.jsonl on a real API server, and
 test_stored_surges.py takes over its surges. Each workload was healthy, on a node of its own, when
@@ -37,9 +37,13 @@ Format 10 and later also have these:
 - ``virtual``: like ``waiting``, but the pods were created with vcluster's owner and annotations.
 - ``failing``, in failure.jsonl: a ResourceQuota forbids the Eviction of a pod with a responder.
 
-Only format 11 has this one:
+Format 11 and later also have this one:
 
 - ``banned``: the replacement is ready, but an admission policy denies surge's dry-run eviction.
+
+Only format 12 has this one:
+
+- ``forced``, in forced.jsonl: ``--then-evict`` has skipped a responder, and a PDB blocks the pod.
 """
 
 import asyncio
@@ -52,6 +56,7 @@ from cluster.key import Key
 from controller.eviction.planning.writes import status_write
 from controller.surge.reconciler import SurgeSettings
 from rules._lifecycle.controller_failure import FAILURE_CONDITION, controller_failure
+from rules._lifecycle.request_metadata import THEN_EVICT_CALL_ANNOTATION
 from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
@@ -64,6 +69,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_9,
     FORMAT_10,
     FORMAT_11,
+    FORMAT_12,
     RETRY_SECONDS,
     Drain,
     since_format_8,
@@ -75,13 +81,16 @@ FORMAT_7 = Snapshot("a20ca2d8/workloads.jsonl", "crd-1-30-4", parse_time("2026-1
 FAILURES = (
     Snapshot("29065d37/failure.jsonl", "crd-1-30-3", parse_time("2026-12-31T11:28:30Z")),
     Snapshot.load("6dac9bea/failure.jsonl"),
+    Snapshot.load("cb082fc9/failure.jsonl"),
 )
 
 every_format = pytest.mark.parametrize(
-    "snapshot", [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11], ids=lambda each: each.release
+    "snapshot",
+    [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12],
+    ids=lambda each: each.release,
 )
 since_format_10 = pytest.mark.parametrize(
-    "snapshot", [FORMAT_10, FORMAT_11], ids=lambda each: each.release
+    "snapshot", [FORMAT_10, FORMAT_11, FORMAT_12], ids=lambda each: each.release
 )
 every_failure = pytest.mark.parametrize("snapshot", FAILURES, ids=lambda each: each.release)
 
@@ -274,3 +283,17 @@ async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gon
         assert not await drain.admits("failing")
         assert states(store.evictions["pod-1-failing"])["db.acme.io/failover"] == "Active"
         assert FAILURE_CONDITION not in str(store.requests[name])
+
+
+@in_virtual_time
+async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upgrade():
+    drain = Drain(Snapshot.load("cb082fc9/forced.jsonl"), "forced")
+    store = drain.world.store
+    assert THEN_EVICT_CALL_ANNOTATION in str(store.requests)
+    with drain.world.change():
+        store.stored["poddisruptionbudgets"].clear()
+    async with usher(drain.world) as drain.gate:
+        await asyncio.sleep(RETRY_SECONDS)
+        assert list(store.evictions) == ["pod-1-forced"]
+        assert "Active" not in states(store.evictions["pod-1-forced"]).values()
+        assert await drain.admits("forced")

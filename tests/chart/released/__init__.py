@@ -20,6 +20,7 @@ CHART_773FA55D: Final = _FOLDER / "773fa55d.tgz"
 CHART_9C0103E5: Final = _FOLDER / "9c0103e5.tgz"
 CHART_29065D37: Final = _FOLDER / "29065d37.tgz"
 CHART_6DAC9BEA: Final = _FOLDER / "6dac9bea.tgz"
+CHART_CB082FC9: Final = _FOLDER / "cb082fc9.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -32,5 +33,6 @@ RELEASED: Final = (
     CHART_9C0103E5,
     CHART_29065D37,
     CHART_6DAC9BEA,
+    CHART_CB082FC9,
 )
 """Oldest first."""

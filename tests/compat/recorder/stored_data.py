@@ -69,7 +69,7 @@ def _running(cluster, module, *arguments, identity):
 
 
 @contextmanager
-def _controller(cluster, *flags):
+def _controller(cluster, *flags, module="tests.compat.recorder.local_probes"):
     """Run a controller, once it leads and has found the upstream controller absent."""
 
     def holder():
@@ -83,7 +83,6 @@ def _controller(cluster, *flags):
     features = ("--surge", "--wait-probes", "--annotate-held-nodes")
     health = ("--health-bind", "127.0.0.1", "--health-port", "0")
     arguments = ("--lease-namespace", NAMESPACE, *features, *health, *_COMMON_LABELS, *flags)
-    module = "tests.compat.recorder.local_probes"
     with _running(cluster, module, "controller", *arguments, identity=CONTROLLER):
         eventually(lambda: holder() not in (None, "", previous), "the controller leads")
         eventually(lambda: upstream_state() == "absent", "the upstream probe is unanswered")
@@ -154,6 +153,20 @@ def _failure(cluster):
     return scene
 
 
+@contextmanager
+def _forced(cluster):
+    """Run ``usher evict --then-evict`` for a pod with a responder, until only a PDB blocks it."""
+    scene = Scene(cluster)
+    scene.add_node("forced")
+    scene.run_pod("forced", "forced", FIRST, labels={"app": "forced"})
+    scene.create_closed_budget("forced", {"app": "forced"})
+    flags = ("-n", scene.namespace, "--deadline=1s", "--then-evict", "--force")
+    with _running(cluster, "cli.main", "evict", "forced", *flags, identity="admin"):
+        eventually(lambda: "then-evict" in str(scene.list("evictionrequests")), "the gate's mark")
+        scene.wait_for("evictions", "pod-1-forced", lambda found: "DeadlineExceeded" in str(found))
+        yield scene
+
+
 def _export(cluster):
     """Export two open requests. One waits for a responder, and the other for a PDB."""
     scene = Scene(cluster)
@@ -170,6 +183,13 @@ def _export(cluster):
     return _usher(cluster, "export", "-n", scene.namespace, "-")
 
 
+def _lease(cluster):
+    (lease,) = read_objects(cluster, "Lease", NAMESPACE)
+    suffix = lease["spec"]["holderIdentity"].rpartition("_")[2]
+    lease["spec"]["holderIdentity"] = f"usher_{suffix}"  # in place of the machine's name
+    return lease
+
+
 def _paused_objects(cluster):
     """Pause the controller, and return the objects that belong to no single pod."""
 
@@ -180,10 +200,7 @@ def _paused_objects(cluster):
     objects = eventually(replaced_probes, "the unanswered upstream probe is replaced")
     lease_name = f"{NAMESPACE}/usher-controller"
     _usher(cluster, "pause", "--lease", lease_name, "--reason", "storage incident")
-    (lease,) = read_objects(cluster, "Lease", NAMESPACE)
-    suffix = lease["spec"]["holderIdentity"].rpartition("_")[2]
-    lease["spec"]["holderIdentity"] = f"usher_{suffix}"  # in place of the machine's name
-    objects.append(lease)
+    objects.append(_lease(cluster))
     config_maps = read_objects(cluster, "ConfigMap", NAMESPACE)
     objects += [each for each in config_maps if each["metadata"]["name"].startswith("usher")]
     for kind in ("ScaledObject", "HorizontalPodAutoscaler"):
@@ -214,8 +231,12 @@ def _record_scenes(cluster, endpoint, files):
         workloads.drain()
         files.write_snapshot("workloads.jsonl", workloads, "PersistentVolume")
         files.write_snapshot("failure.jsonl", _failure(cluster))
+        with _forced(cluster) as scene:
+            files.write_snapshot("forced.jsonl", scene)
         files.write("export.jsonl", _export(cluster))
         files.write_objects("objects.jsonl", [*_paused_objects(cluster), secret])
+    with _controller(cluster, module="tests.compat.recorder.clock_jump"):
+        files.write_objects("clock-jump.jsonl", [_lease(cluster)])
 
 
 def record(folder):
