@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,7 +20,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - authorization.k8s.io
@@ -303,7 +303,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - admissionregistration.k8s.io
@@ -336,7 +336,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -366,7 +366,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - ''
@@ -562,7 +562,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - ''
@@ -731,7 +731,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -757,7 +757,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - usher.dev
@@ -781,7 +781,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -806,7 +806,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -835,7 +835,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -853,7 +853,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -872,7 +872,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -956,7 +956,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

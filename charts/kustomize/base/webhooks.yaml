@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -105,7 +105,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -155,7 +155,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -203,7 +203,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -273,7 +273,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -323,7 +323,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -373,7 +373,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -461,7 +461,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -504,7 +504,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -554,7 +554,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -585,7 +585,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -599,7 +599,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 spec:
   policyName: usher-gate
   validationActions:
@@ -616,7 +616,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.10.0
+    app.kubernetes.io/version: 0.11.0
 spec:
   policyName: usher-holds
   validationActions:
