@@ -7,7 +7,7 @@ still serve other configurations. So they appear in the log and in a metric.
 import asyncio
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import aclosing, suppress
+from contextlib import suppress
 from functools import partial
 from typing import Final, TypeVar
 
@@ -16,7 +16,7 @@ import structlog
 from certs.agent import describe_failure
 from certs.injection import ConfigurationRef
 from certs.metrics import AgentMetrics
-from cluster._installation.registration.client import RegistrationClient
+from cluster._installation.registration.client import RegistrationClient, find_namespace
 from cluster._installation.registration.faults import (
     NO_ANSWER,
     WRONG_SECRET,
@@ -35,10 +35,7 @@ from cluster._installation.registration.webhooks import (
 from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
-from cluster.resources import NAMESPACES
 from rules.decode import decode
-from rules.policies import LabelSelector
-from rules.policy._selector_text import format_selector
 
 _log = structlog.get_logger()
 _T = TypeVar("_T")
@@ -108,23 +105,13 @@ class RegistrationMonitor:
     async def _probe(self, gate: Webhook) -> GateAnswer:
         """Test the gate in a namespace that it selects. One that has worked is used again."""
         known, self._gated_namespace = self._gated_namespace, ""
-        namespace = known or await self._find_namespace(gate.namespace_selector or LabelSelector())
+        namespace = known or await find_namespace(self._client, gate)
         if not namespace:
             return GateAnswer()
         answer = await self._client.probe_gate(namespace)
         if answer.probe is Probe.ANSWERED:
             self._gated_namespace = namespace
         return answer
-
-    async def _find_namespace(self, selector: LabelSelector) -> str:
-        text = format_selector(selector)
-        pages = self._client.pages(NAMESPACES, selector=text, is_metadata_enough=True)
-        async with aclosing(pages):
-            async for page in pages:
-                for namespace in page.items:
-                    if "deletionTimestamp" not in namespace["metadata"]:
-                        return str(namespace["metadata"]["name"])
-        return ""
 
     def _reported_probe_fault(self, key: ConfigurationKey) -> Fault | None:
         """A dry run that fails before it reaches the gate does not show that a fault has ended."""
@@ -167,5 +154,4 @@ class RegistrationMonitor:
 
 def _sees_every_eviction(webhook: Webhook) -> bool:
     """Whether this is the gate, and no condition of the user could make it skip the dry run."""
-    is_filtered = webhook.match_conditions or webhook.object_selector != LabelSelector()
-    return webhook.name == START_WEBHOOK and not is_filtered
+    return webhook.name == START_WEBHOOK and not webhook.is_filtered

@@ -46,6 +46,7 @@ _COMMANDS_BY_TASK: Final = {
         "certs": "Issue, inspect and rotate the webhook's certificates.",
         "crds": "Print the CustomResourceDefinitions.",
         "supervise": "Keep a command running inside its container.",
+        "probe": "Check that the API server can call Usher, for 'helm test'.",
         "leader": "Wait until a controller renews its Lease, for 'helm test'.",
     },
     "Back up": {

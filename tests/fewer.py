@@ -21,6 +21,9 @@ ALLOWED_SKIPS: Final = {
     "chart/test_e2e_held_pods.py::test_upgrade_during_a_drain_ends_no_keep_available_hold_early": (
         "It runs an earlier release too."
     ),
+    "nodes/test_release.py::test_helm_test_fails_while_a_firewall_blocks_the_api_server": (
+        "With kind, its firewall rule would change the machine's own network."
+    ),
     "compat/test_exit_codes.py::test_only_the_listed_exit_codes_differ": (
         "It runs earlier releases too."
     ),

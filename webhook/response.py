@@ -13,6 +13,9 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.json import Encoder
 
+from cluster._installation.registration.probe import WEBHOOK_ANSWER
+from cluster.client import PROBE
+from cluster.resources import POLICIES
 from rules._rule_parts.patch import render
 from rules._text.texts import ELLIPSIS, printable, truncate
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
@@ -69,10 +72,17 @@ def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
                 warnings.insert(0, hint)
         if warnings:
             response["warnings"] = truncate_warnings(warnings)
+    if _is_probe(review):
+        response["warnings"] = [WEBHOOK_ANSWER, *response.get("warnings", ())]
     response["auditAnnotations"] = _audit_annotations(verdict)
     if response["allowed"] and (change := request_change(review)):
         response["auditAnnotations"] |= change.audit_annotations()
     return {"apiVersion": review.api_version, "kind": KIND, "response": response}
+
+
+def _is_probe(review: Review) -> bool:
+    """Whether this is the dry run of ``usher probe``, which must see that Usher was called."""
+    return review.dry_run and review.name == PROBE and review.resource == POLICIES.name
 
 
 def encode_mutation(

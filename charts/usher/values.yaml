@@ -408,8 +408,9 @@ tolerations: []
 # Affinities of the pods. Unless you set `podAntiAffinity` or remove `topologySpreadConstraints`, the
 # pods prefer separate nodes, also where nodes have no zone label.
 affinity: {}
-# PriorityClass of all pods. Use `system-cluster-critical` to have Usher scheduled first after an
-# outage.
+# PriorityClass of the pods. Use `system-cluster-critical` to have Usher scheduled first after an
+# outage. The pods of `helm test` and the reports get no `system-` class, so that they preempt no
+# pod. They do get a class of your own, and can then preempt protected pods.
 priorityClassName: ""
 # RuntimeClass of all pods.
 runtimeClassName: ""
@@ -459,7 +460,8 @@ service:
 # -- RBAC
 
 serviceAccount:
-  # Create a ServiceAccount for each Deployment. If false, set `name`.
+  # Create a ServiceAccount for each Deployment. If false, set `name`. That of `helm test` is
+  # created unless `rbac.create` is false too.
   create: true
   # Defaults to the full name. Topology `separate` appends `-controller` and `-certs` for those
   # components.

@@ -6,9 +6,9 @@ import click
 
 from cli.commands.audit import command as audit
 from cli.commands.certs.agent import command as agent
-from cli.commands.certs.inspect import command as inspect
 from cli.commands.controller import command as controller
 from cli.commands.leader import command as leader
+from cli.commands.probe import command as probe
 from cli.commands.serve import command as serve
 from cli.commands.supervise import command as supervise
 
@@ -16,7 +16,7 @@ COMMANDS: Final[dict[tuple[str, ...], click.Command]] = {
     ("serve",): serve,
     ("controller",): controller,
     ("certs", "agent"): agent,
-    ("certs", "inspect"): inspect,
+    ("probe",): probe,
     ("leader",): leader,
     ("audit",): audit,
 }

@@ -143,20 +143,20 @@ def test_every_pod_may_reach_the_api_server_dns_and_the_extra_destinations(chart
         assert {"TCP/443", "TCP/6443", "UDP/53", "TCP/53", "TCP/3128"} <= allowed
 
 
-def test_helm_test_may_reach_the_webhook(chart):
-    webhook = chart.one("Deployment", RELEASE)["spec"]["template"]
-    rules = egress(chart, chart.one("Pod", f"{RELEASE}-test"))
-    (rule,) = (each for each in rules if {"port": 9443, "protocol": "TCP"} in each["ports"])
-    if webhook["spec"].get("hostNetwork"):
-        assert "to" not in rule
-    else:
-        assert selects(rule["to"][0]["podSelector"], webhook)
+@pytest.mark.parametrize("name", ["system-cluster-critical", "system-node-critical"])
+def test_tests_and_reports_get_no_system_priority_class(name):
+    chart = render({"priorityClassName": name, "reports": {"enabled": True}})
+    classes = {
+        (pod["spec"].get("restartPolicy", "Always"), pod["spec"].get("priorityClassName"))
+        for pod in pods(chart)
+    }
+    assert classes == {("Always", name), ("Never", None)}
 
 
 def test_every_container_that_writes_gets_the_common_labels(chart):
     for pod in pods(chart):
-        if pod["metadata"]["annotations"].get("helm.sh/hook") != "test":
-            for container in (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"]):
+        for container in (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"]):
+            if container["name"] != "leader":
                 assert parsed(container["args"])[1]["common_labels"] == COMMON
 
 

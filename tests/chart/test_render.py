@@ -132,8 +132,8 @@ def test_only_helm_hooks_are_the_helm_test_pods(case: str) -> None:
 @pytest.mark.parametrize(
     ("values", "account"),
     [
-        ({}, "usher"),
-        ({"topology": "separate"}, "usher-controller"),
+        ({}, "usher-test"),
+        ({"topology": "separate"}, "usher-test"),
         ({"controller": {"enabled": False}, "gate": "off"}, None),
         ({"controller": {"extraArgs": ["--no-leader-elect"]}}, None),
     ],
@@ -630,6 +630,7 @@ def test_custom_issuer_is_referenced_and_no_issuer_is_rendered() -> None:
 def _rights(found: Rendered) -> set[tuple[str, str, str]]:
     """What the service account of Usher may do, as (verb, resource, group)."""
     own = {each["roleRef"]["name"] for each in found.objects if "roleRef" in each}
+    own.discard(f"{RELEASE}-test")
     return {
         _PROBE if _is_probe(rule) else (verb, resource, group)
         for role in (*found.all("ClusterRole"), *found.all("Role"))

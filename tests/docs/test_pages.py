@@ -162,6 +162,7 @@ _FOREIGN: Final = {
     "connect: connection refused",
     'service "usher" not found',
     "context deadline exceeded",
+    "Address is not allowed",
     "x509: certificate signed by unknown authority",
     "x509: certificate is valid for",
     ", not",

@@ -6,6 +6,7 @@ The tests pass in any order. In this order, the topology changes only once.
 import base64
 import itertools
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -15,6 +16,7 @@ from tests.examples.responding import documents
 from tests.nodes.cluster import SYSTEM, failed_calls, is_ready, restarts
 from tests.nodes.release import release
 from tests.nodes.release import validated_write as _validated_write
+from tools.nodes.layout import STATE
 
 __all__ = ["release"]
 pytestmark = pytest.mark.real_nodes
@@ -40,7 +42,7 @@ def _succeeded(namespace, job):
 
 
 def _check_helm_test(cluster):
-    assert "Succeeded" in cluster.helm("test", "usher")
+    assert "Succeeded" in cluster.helm("test", "usher", "--logs")
     cluster.kubectl("delete", "pod", "usher-test", "usher-test-leader", "-n", SYSTEM)
     assert restarts(cluster.pods(SYSTEM)) == 0
 
@@ -87,6 +89,22 @@ def test_sidecar_topology_passes_helm_test_under_restricted(cluster, release):
     control = cluster.attempt("run", "root", "--image=root", "-n", SYSTEM, "--dry-run=server")
     assert 'violates PodSecurity "restricted' in control
     _check_helm_test(cluster)
+
+
+def test_helm_test_fails_while_a_firewall_blocks_the_api_server(cluster, release):
+    """The rule drops only the control plane's packets. Pods still reach the webhook."""
+    if not Path(cluster.environment["KUBECONFIG"]).is_relative_to(STATE):
+        pytest.skip("needs the private network of `python -m tools.nodes`")
+    release.use("sidecar")
+    rule = ("OUTPUT", "--protocol", "tcp", "--dport", "9443", "--jump", "DROP")
+    cluster.run("iptables", "--insert", *rule)
+    try:
+        with pytest.raises(AssertionError, match=r"does not reach Usher\. Probably a firewall"):
+            cluster.helm("test", "usher", "--logs")
+    finally:
+        cluster.run("iptables", "--delete", *rule)
+        cluster.kubectl("delete", "pod", "usher-test", "-n", SYSTEM)
+    eventually(lambda: not _validated_write(cluster), "the API server reaches the webhook again")
 
 
 def test_pods_spread_over_nodes_without_a_zone_label(cluster, release):

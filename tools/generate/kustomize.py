@@ -36,7 +36,7 @@ _KUSTOMIZATION: Final = {
     "kind": "Kustomization",
 }
 _NAMES: Final = ("name", "namespace")
-_ONLY_HELM: Final = "usher.dev:one-release-in-a-cluster"
+_ONLY_HELM: Final = ("usher.dev:one-release-in-a-cluster", "usher-test")
 _MANAGED_BY: Final = "app.kubernetes.io/managed-by"
 _NO_RENAMING: Final = "no-renaming"
 """The folder in the base that makes a build with namePrefix or nameSuffix fail."""
@@ -125,10 +125,10 @@ def _objects(values: Values) -> list[Object]:
 
 
 def _installed(objects: list[Object]) -> Iterator[Object]:
-    """Without what Helm runs at certain times only, and what only keeps Helm from something."""
+    """Without `helm test` and its account, and the role that prevents a second Helm release."""
     for each in objects:
         is_hook = "helm.sh/hook" in each["metadata"].get("annotations", {})
-        if not is_hook and each["metadata"]["name"] != _ONLY_HELM:
+        if not is_hook and each["metadata"]["name"] not in _ONLY_HELM:
             yield each
 
 

@@ -45,6 +45,7 @@ _ROLES: Final = {
     "usher-controller": "Controller",
     "usher-certs": "Certificate agent",
     "usher-reports": "Reports CronJob",
+    "usher-test": "Helm test",
 }
 _LIMITED_ROLES: Final = {
     "usher-only-bundles": "usher-certs",

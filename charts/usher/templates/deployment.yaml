@@ -35,7 +35,7 @@ spec:
         checksum/gate-secret: {{ sha256sum $v.registration.gate.secret | quote }}
         {{- end }}
     spec:
-      {{- include "usher.anyPod" (list $ (include "usher.serviceAccountName" (list $ .)) true) | nindent 6 }}
+      {{- include "usher.anyPod" (list $ (include "usher.serviceAccountName" (list $ .)) $v.priorityClassName) | nindent 6 }}
       terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
       {{- if and $isWebhook $v.hostNetwork }}
       hostNetwork: true

@@ -10,16 +10,12 @@ spec:
       {{- include "usher.podLabels" . | nindent 6 }}
   policyTypes: [Ingress, Egress]
   ingress:
-    # API servers and the `helm test` pod. Some network plugins cannot resolve named ports of
-    # sidecars, so ports are numbers.
+    # API servers. Some network plugins cannot resolve named ports of sidecars, so ports are numbers.
     - ports:
         - {port: {{ int .Values.webhook.port }}, protocol: TCP}
       {{- with $at.webhookFrom }}
       from:
         {{- toYaml . | nindent 8 }}
-        - podSelector:
-            matchLabels:
-              {{- include "usher.testLabels" $ | nindent 14 }}
       {{- end }}
     # Prometheus. Kubelet probes come from the node and are always allowed.
     - ports:
@@ -53,13 +49,4 @@ spec:
   policyTypes: [Egress]
   egress:
     {{- include "usher.commonEgress" . | nindent 4 }}
-    # `helm test` connects to the webhook. On the host network, that matches no selector.
-    - ports:
-        - {port: {{ int .Values.webhook.port }}, protocol: TCP}
-      {{- if not .Values.hostNetwork }}
-      to:
-        - podSelector:
-            matchLabels:
-              {{- include "usher.podLabels" . | nindent 14 }}
-      {{- end }}
 {{- end }}

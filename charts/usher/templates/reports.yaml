@@ -27,7 +27,7 @@ spec:
           {{- end }}
         spec:
           restartPolicy: Never
-          {{- include "usher.anyPod" (list . $name true) | nindent 10 }}
+          {{- include "usher.jobPod" (list . $name) | nindent 10 }}
           containers:
             - name: audit
               {{- include "usher.jobContainer" (list . .Values.reports.resources) | nindent 14 }}

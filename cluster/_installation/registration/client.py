@@ -1,17 +1,30 @@
-"""Read what a webhook's Service leads to, and test the gate through the API server."""
+"""Read what a webhook's Service leads to, and send dry runs to Usher through the API server."""
 
+from collections.abc import Mapping
+from contextlib import aclosing
 from typing import Final
 
+from cluster._connection.transport import HttpRequest
 from cluster._installation.registration.faults import Service
-from cluster._installation.registration.probe import GateAnswer, Probe, read_gate_answer
-from cluster.client import Cluster, Document
+from cluster._installation.registration.probe import (
+    WEBHOOK_ANSWER,
+    GateAnswer,
+    Probe,
+    read_gate_answer,
+)
+from cluster._installation.registration.webhooks import Webhook
+from cluster._responses.decoding import RequestAttributes
+from cluster.client import PROBE, Cluster, Document
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests
 from cluster.key import Key
-from cluster.resources import Resource
+from cluster.resources import NAMESPACES, POLICIES, Resource
 from rules.decode import decode
+from rules.policies import LabelSelector
+from rules.policy._selector_text import format_selector
 
 SERVICES: Final = Resource("", "v1", "services")
 _ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")
+_APPLY: Final = "application/apply-patch+yaml"
 _GATE_FAILURE: Final = 'gate.usher.dev":'
 """Part of the API server's error when it cannot call a gate that fails closed."""
 
@@ -44,6 +57,38 @@ class RegistrationClient(Cluster):
 
     async def probe_gate(self, namespace: str) -> GateAnswer:
         return await probe_gate(self, namespace)
+
+    async def probe_webhook(self, namespace: str, labels: Mapping[str, str]) -> bool:
+        """Dry-run a policy, and return whether Usher answered. Raises ClusterFailure.
+
+        RBAC can limit an apply to one name, unlike a create.
+        """
+        policy = {
+            "apiVersion": f"{POLICIES.group}/{POLICIES.version}",
+            "kind": "ResponderPolicy",
+            "metadata": {"name": PROBE, "labels": dict(labels)},
+            "spec": {"podSelector": {"matchLabels": {PROBE: "none"}}, "wait": {"atMost": "1m"}},
+        }
+        call = RequestAttributes("patch", POLICIES, namespace)
+        query = {"fieldManager": PROBE, "force": "true", "dryRun": "All"}
+        request = HttpRequest("PATCH", call, POLICIES.path(namespace, PROBE), query, policy, _APPLY)
+        async with await self.send_with_reauth(request) as response:
+            if any(WEBHOOK_ANSWER in each for each in response.headers.getall("Warning", ())):
+                return True  # even if another webhook denied the write
+            await self.check_status(response, call)
+        return False
+
+
+async def find_namespace(cluster: Cluster, webhook: Webhook) -> str:
+    """Return a namespace that the webhook selects, or "" if there is none."""
+    selector = format_selector(webhook.namespace_selector or LabelSelector())
+    pages = cluster.pages(NAMESPACES, selector=selector, is_metadata_enough=True)
+    async with aclosing(pages):
+        async for page in pages:
+            for namespace in page.items:
+                if "deletionTimestamp" not in namespace["metadata"]:
+                    return str(namespace["metadata"]["name"])
+    return ""
 
 
 async def probe_gate(cluster: Cluster, namespace: str) -> GateAnswer:

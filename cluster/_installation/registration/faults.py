@@ -20,7 +20,8 @@ _CHECK_PODS: Final = (
     "check that Usher's pods are ready, and that the Service's selector matches their labels"
 )
 _CHECK_BUNDLE: Final = (
-    "read the log of the container certs. If you supply the certificate, supply its CA too"
+    "read the log of the container certs, or of cert-manager's cainjector. If you supply the "
+    "certificate, supply its CA too, in the chart value certificates.existingSecret.caBundle"
 )
 
 

@@ -1,10 +1,12 @@
-"""The result of the dry run that tests the path from an API server to the gate."""
+"""The results of the dry runs that test the path from an API server to Usher."""
 
 import re
 from collections.abc import Iterable
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+WEBHOOK_ANSWER: Final = "Usher's webhook answered this dry run"
+"""The warning for the dry run of a policy that has the probe's name."""
 _read_gate_warning: Final = re.compile(r"Usher's gate answered.*mode=(\w+) secret=(\w+)").search
 
 

@@ -67,6 +67,11 @@ class Webhook(ApiType):
         return self.client_config.host in ("localhost", "127.0.0.1", "::1")
 
     @property
+    def is_filtered(self) -> bool:
+        """Whether a match condition or an object selector could make it skip a dry run."""
+        return bool(self.match_conditions) or self.object_selector != LabelSelector()
+
+    @property
     def belongs_to_usher(self) -> bool:
         return self.name.endswith(".usher.dev")
 

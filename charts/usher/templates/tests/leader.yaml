@@ -2,7 +2,7 @@
 {{- $controller := .Values.controller }}
 {{- if and $controller.enabled (not (has "--no-leader-elect" (default list $controller.extraArgs))) }}
 # Waits until a controller renews its Lease. A rollout does not notice a sidecar that cannot start.
-{{ include "usher.testPod" (dict "root" . "suffix" "-test-leader" "part" "controller" "needsToken" true) }}
+{{ include "usher.testPod" (list . "-test-leader") }}
   containers:
     - name: leader
       {{- include "usher.jobContainer" (list . .Values.webhook.resources) | nindent 6 }}
