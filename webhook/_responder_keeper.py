@@ -10,7 +10,9 @@ from rules.evaluate import Policy
 from rules.mutate import MutationResult
 from webhook.review import Review
 
-_REMEDY: Final = "a pod's responders can only be set when it is created, so recreate the pod"
+_REMEDY: Final = (
+    "a pod's responders can only be set when it is created, so recreate the pod once it can stop"
+)
 
 
 class KeptResponders(NamedTuple):

@@ -30,7 +30,8 @@ image:
 # -- Features
 
 # Trial mode for a first installation. Enabled guards only record violations, the gate only warns,
-# and every `failurePolicy` becomes `Ignore`. Invalid objects are still rejected.
+# and every `failurePolicy` becomes `Ignore`. Invalid objects are still rejected. On a running
+# release, this releases every held pod; to relax one guard, use `enforceIn`.
 audit: false
 # How to handle `pods/eviction` calls (`kubectl drain`, autoscalers) for protected pods.
 # `hold`: reject them with 429 until the pod may go. `warn`: admit them with a warning.
@@ -59,13 +60,14 @@ surge:
 # -- CRDs
 
 # What serves the `lifecycle.k8s.io` API. `crd`: this chart's CRDs. `native`: Kubernetes itself
-# (1.37 with the feature gate), so the chart omits those CRDs. `auto`: Usher detects it at run time,
-# but the chart installs the CRDs.
+# (1.37 with the feature gate), so the chart omits those CRDs, and Usher ignores responders in the
+# annotation. `auto`: Usher detects it at run time, but the chart installs the CRDs.
 mode: auto
 crds:
   # Install the CRDs of `usher.dev` and, unless `mode` is `native`, of `lifecycle.k8s.io`.
   enabled: true
   # Keep the CRDs and their objects on `helm uninstall`, and when Argo CD prunes or deletes.
+  # If false, your policies are deleted with them, also by a later `enabled: false`.
   keep: true
 
 # -- Webhook registration
@@ -316,7 +318,7 @@ controller:
   # Request the eviction of pods on failed nodes, and withdraw the requests when the nodes recover.
   nodeHealth:
     # Enable node-health evictions. Disable Kubernetes' taint eviction or set `lead`; otherwise it
-    # deletes the same pods.
+    # deletes the same pods. Turn taint eviction on again before you disable this.
     enabled: false
     # Only report planned evictions in logs and metrics.
     dryRun: false

@@ -209,7 +209,7 @@ DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "observedGeneration": _OBSERVED_GENERATION,
         "matchedPods": "The number of pods that the policy selects.",
         "podsWithoutResponders": "The number of selected pods that lack one of the policy's "
-        "responders, usually because they are older than the policy. Recreate them. Finished and "
+        "responders, usually because they are older than the policy. Finished and "
         "terminating pods do not count.",
         "conditions": "Effective is False if the policy does not protect every selected pod as it "
         "says. The message gives each cause and its remedy.",

@@ -1201,6 +1201,13 @@ def test_notes_explain_how_to_switch_from_audit_to_deny() -> None:
     assert "Guards that deny: condition-finality, controller-fields" in _notes("defaults")
 
 
+def test_notes_advise_no_value_that_releases_pods() -> None:
+    notes = _notes("defaults")
+    assert re.findall(r"--set (\S+)", notes) == ["enforceIn.NAMESPACE.GUARD=audit"]
+    assert "native" not in notes
+    assert notes.index("releases all held pods") < notes.index("helm uninstall")
+
+
 def test_notes_ask_for_the_ca_bundle_with_an_existing_secret() -> None:
     assert "Put the CA of the Secret acme-tls into the caBundle" in _notes("secret")
     assert "caBundle" not in _notes("defaults")

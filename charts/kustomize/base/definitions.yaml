@@ -353,7 +353,7 @@ spec:
                 type: integer
               podsWithoutResponders:
                 description: The number of selected pods that lack one of the policy's responders, usually because they are
-                  older than the policy. Recreate them. Finished and terminating pods do not count.
+                  older than the policy. Finished and terminating pods do not count.
                 format: int32
                 minimum: 0
                 type: integer
@@ -1585,7 +1585,7 @@ spec:
                 type: integer
               podsWithoutResponders:
                 description: The number of selected pods that lack one of the policy's responders, usually because they are
-                  older than the policy. Recreate them. Finished and terminating pods do not count.
+                  older than the policy. Finished and terminating pods do not count.
                 format: int32
                 minimum: 0
                 type: integer

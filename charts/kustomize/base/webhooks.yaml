@@ -573,7 +573,7 @@ spec:
       - evictionholds
       scope: Namespaced
   validations:
-  - message: only Usher writes an EvictionHold; to override it, annotate it usher.dev/release=true
+  - message: only Usher writes an EvictionHold; to let the pod go despite its policies and responders, annotate it usher.dev/release=true
     reason: Forbidden
     expression: (oldObject != null && object.spec == oldObject.spec && object.?status == oldObject.?status) || authorizer.group("usher.dev").resource("evictionholds").check("create").allowed()
 ---

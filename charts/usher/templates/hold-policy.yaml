@@ -19,7 +19,7 @@ spec:
         resources: [evictionholds]
         scope: Namespaced
   validations:
-    - message: only Usher writes an EvictionHold; to override it, annotate it usher.dev/release=true
+    - message: only Usher writes an EvictionHold; to let the pod go despite its policies and responders, annotate it usher.dev/release=true
       reason: Forbidden
       expression: >-
         (oldObject != null && object.spec == oldObject.spec && object.?status == oldObject.?status)

@@ -60,7 +60,8 @@ def _missing_permissions(forecast: Forecast) -> Iterator[Occurrence]:
 def _unreadable_objects(forecast: Forecast) -> Iterator[Occurrence]:
     """The report is incomplete, because a stored object has a value that Usher cannot decode.
 
-    Remedy: Correct the field that the report names, or delete the object.
+    Remedy: Correct the field that the report names. Delete the object only if no pod needs it for
+    its protection or its work.
     """
     for each in forecast.state.unreadable:
         if not each.namespace or forecast.state.is_reported(each.namespace):
@@ -69,7 +70,7 @@ def _unreadable_objects(forecast: Forecast) -> Iterator[Occurrence]:
 
 def _unreadable(found: UnreadableObject) -> Occurrence:
     message = f"cannot be read, so this report leaves it out: {found.error}"
-    return Occurrence(found.subject, message, "correct that field, or delete the object")
+    return Occurrence(found.subject, message, "correct that field")
 
 
 def _unchecked_room(forecast: Forecast) -> Iterator[Occurrence]:

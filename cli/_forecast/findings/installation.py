@@ -142,7 +142,8 @@ def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
 def _wrong_secret(forecast: Forecast) -> Iterator[Occurrence]:
     """The gate is called without its secret, so it holds pods but starts no responder.
 
-    Remedy: Apply Usher's manifests again, and then restart Usher's pods.
+    Remedy: Apply Usher's manifests again, and then replace Usher's pods with
+    `kubectl rollout restart`.
     See docs/security.md#gate-secret.
     """
     state = forecast.state

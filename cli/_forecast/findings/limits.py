@@ -59,8 +59,8 @@ def _excess_of_groups(
 def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
     """A node's policies and grace periods can take longer than `--limit`.
 
-    Remedy: Lower `atMost` or `terminationGracePeriodSeconds`, or drain the node yourself before the
-    upgrade.
+    Remedy: Drain the node yourself before the upgrade. Or, if its pods may be stopped sooner, lower
+    `atMost` or `terminationGracePeriodSeconds`.
     """
     for node, queue, limit in _queues(forecast):
         if (total := _waits_and_grace(queue)) <= limit:
@@ -163,9 +163,9 @@ def _long_holds(forecast: Forecast) -> Iterator[Occurrence]:
 
     Depending on the platform, the upgrade then fails or kills the pod.
 
-    Remedy: Drain the nodes with `usher drain` before the upgrade, or lower `atMost` and
-    `controller.waitLimit` to the value in the report. If you have raised the platform's limit, pass
-    it as `--limit`.
+    Remedy: Drain the nodes with `usher drain` before the upgrade. Or, if every drain may evict held
+    pods that soon, lower `atMost` and `controller.waitLimit` to the value in the report. If you
+    have raised the platform's limit, pass it as `--limit`.
     See docs/drain-tools.md#managed-node-upgrades.
     """
     if forecast.limit is not None:  # it replaces the default

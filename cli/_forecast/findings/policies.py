@@ -37,7 +37,10 @@ _WARNINGS: Final = {
     ),
     "unknown-responder": (
         "The name of a built-in responder is misspelled, so evictions wait until it times out.",
-        "Correct the name in the policy or the pod template, and recreate the pods.",
+        (
+            "Correct the name in the policy or the pod template. Once the pods can stop without "
+            "their policies and responders, recreate them."
+        ),
     ),
     "wait-above-limit": (
         "A policy's `atMost` exceeds `controller.waitLimit`, which applies instead.",

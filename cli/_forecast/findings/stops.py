@@ -13,13 +13,14 @@ FINDINGS: Final = Findings()
 def _unready_nodes(forecast: Forecast) -> Iterator[Occurrence]:
     """A node is not ready, so its kubelet may never confirm that its pods have stopped.
 
-    Remedy: Repair the node, or shut it down and delete it.
+    Remedy: Repair the node. If its pods may be killed despite their policies and responders, you
+    can shut it down and delete it instead.
     """
     for stop in (each for each in forecast.stops if each.stuck_pod is None):
         yield Occurrence(
             stop.subject,
             "is not ready, so its evicted pods can stay Terminating",
-            "repair the node, or shut it down and delete it",
+            "repair the node, or if its pods may be killed, shut it down and delete it",
         )
 
 

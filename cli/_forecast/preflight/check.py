@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.settings import ControllerSettings
@@ -16,6 +16,9 @@ from rules._drain.hold.node import NodeState
 from rules._drain.hold.record import EvictionHold
 from rules._rule_parts.mutation import ApiMode
 from rules.policies import AnyPolicy
+
+RECREATE: Final = "once it can stop without its policies and responders, recreate it"
+"""A rollout or a deletion is no eviction, so a remedy that needs a new pod warns first."""
 
 
 class DrainEffect(StrEnum):

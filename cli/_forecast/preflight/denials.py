@@ -94,7 +94,7 @@ def find_denials(
     for each in candidates:
         if denial := predict_denial(each.new, settings, context.now):
             doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
-            problem, remedy = _describe(denial, doubt), _remedy(each.evicted, denial, settings)
+            problem, remedy = _describe(denial, doubt), _remedy(each.evicted, denial)
             found[each.evicted.key] = DeniedReplacement(problem, remedy, is_certain=not doubt)
     return found
 
@@ -118,7 +118,7 @@ def _describe(denial: PodDenial, doubt: str) -> str:
     return f"{text}. Policies add {denial.additions}" if denial.additions else text
 
 
-def _remedy(pod: DrainedPod, denial: PodDenial, admission: PodAdmission) -> str:
+def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
     """No remedy may remove the pod before its replacement would be admitted."""
     if denial.additions:
         remedy = "change those policies before you drain or restart it"
@@ -127,8 +127,8 @@ def _remedy(pod: DrainedPod, denial: PodDenial, admission: PodAdmission) -> str:
     else:
         remedy = "correct its pod template, and roll that out before you drain"
     if denial.violation.rule in GUARDS:
-        value = f"enforceIn.{pod.key.namespace}" if admission.varies_by_namespace else "enforce"
-        return f"{remedy}, or set the chart value {value}.{denial.violation.rule}=warn"
+        value = f"enforceIn.{pod.key.namespace}.{denial.violation.rule}"
+        return f"{remedy}, or set the chart value {value}=warn"
     return remedy
 
 

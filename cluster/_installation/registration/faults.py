@@ -10,8 +10,8 @@ from cluster._installation.registration.webhooks import ConfigurationKey, Webhoo
 from cluster.key import Key
 
 _APPLY: Final = (
-    "apply Usher's manifests again or run 'helm upgrade', with --force-conflicts if that reports a "
-    "conflict"
+    "apply Usher's manifests again or run 'helm upgrade --reuse-values' with the installed chart, "
+    "with --force-conflicts if that reports a conflict"
 )
 _APPLY_UNRENAMED: Final = (
     f"{_APPLY}. A Kustomize overlay must not change Usher's names or namespace"
@@ -55,7 +55,7 @@ NO_ANSWER: Final = Fault(
 WRONG_SECRET: Final = Fault(
     Cause.WRONG_SECRET,
     "has another secret than the gate, which thus holds pods without starting their responders",
-    f"{_APPLY}. Use 0.7 or newer, and then restart Usher's pods",
+    f"{_APPLY}. Use 0.7 or newer, and then replace Usher's pods with 'kubectl rollout restart'",
 )
 
 

@@ -72,7 +72,8 @@ def _problems(
     if lacking:
         message = (
             f"spec.responders: missing from {pluralize(lacking, 'pod')}; only new pods get "
-            "responders, so recreate the others, for example with 'kubectl rollout restart'"
+            "responders, so once the others can stop without their policies and responders, "
+            "recreate them, for example with 'kubectl rollout restart'"
         )
         yield message, "PodsWithoutResponders"
 

@@ -268,7 +268,10 @@ def test_remedy_for_several_pdbs_deletes_only_one_without_an_owner():
     mine = pdb(WEB, 2, 1)
     theirs = owned(pdb(WEB, 2, 1), "acme.io/v1", "Store", "x")
     theirs = structs.replace(theirs, metadata=structs.replace(theirs.metadata, name="theirs"))
-    for budgets, start in (((mine, theirs), "delete web,"), ((theirs, theirs), "turn one off")):
+    for budgets, start in (
+        ((mine, theirs), "leave the pod out of web. If no other pod loses its PDB,"),
+        ((theirs, theirs), "turn one off"),
+    ):
         (problem,) = build_report(cluster(pod(WEB), *budgets)).problems
         assert problem.remedy.startswith(start)
 

@@ -270,8 +270,7 @@ spec:
                 format: int32
                 minimum: 0
                 description: The number of selected pods that lack one of the policy's responders, usually
-                  because they are older than the policy. Recreate them. Finished and terminating pods
-                  do not count.
+                  because they are older than the policy. Finished and terminating pods do not count.
               conditions:
                 type: array
                 items:

@@ -1,7 +1,7 @@
 """A pod that matches more than one PodDisruptionBudget cannot be evicted.
 
-Remedy: Delete all but one of the PDBs, or change their selectors. If a PDB has an owner, make the
-change there.
+Remedy: Change the selectors so that only one PDB matches the pod. Delete a PDB only if it protects
+no other pod. If a PDB has an owner, make the change there.
 
 Why: the API server fails such an eviction with HTTP 500, whatever the PDBs allow.
 Source: pkg/registry/core/pod/storage/eviction.go of Kubernetes 1.37.2.
@@ -37,9 +37,13 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
 def _remedy(budgets: Sequence[DisruptionBudget]) -> str:
     editable = [each.metadata.name for each in budgets if pdb_owner(each) is None]
     if len(editable) == len(budgets):
-        return "delete one or change its selector"
+        return "take one and change its selector, or delete one that protects no other pod"
     if editable:
-        return f"delete {' and '.join(editable)}, because a controller owns the rest"
+        names = " and ".join(editable)
+        return (
+            f"leave the pod out of {names}. If no other pod loses its PDB, you can delete {names}, "
+            "because a controller owns the rest"
+        )
     return "turn one off in the resource that owns it"
 
 

@@ -95,9 +95,12 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         yield UNREADY_REMEDY
     else:
         if isinstance(budget.spec.min_available, int):
-            yield remedy_for_pdb(budget, f"lower minAvailable to {status.expected_pods - 1}")
+            edit = f"lower minAvailable to {status.expected_pods - 1}"
         else:
-            yield remedy_for_pdb(budget, "change the PDB to maxUnavailable: 1")
+            edit = "change the PDB to maxUnavailable: 1"
+        if status.expected_pods == 1:
+            edit = f"if its only pod may go down, {edit}"
+        yield remedy_for_pdb(budget, edit)
         yield from _more_replicas(pod, budget, context)
         if spent.candidate.needs_slot and is_editable:
             yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"

@@ -2,7 +2,8 @@
 
 Such a pod was created before Usher's webhook was installed, or while it was unavailable.
 
-Remedy: Correct the pod's template or manifest, and then recreate the pod.
+Remedy: Correct the pod's template or manifest. Once the pod can stop without its policies and
+responders, recreate it.
 
 Why: the pod's responders are unknown, so an EvictionRequest for it would be invalid.
 Source: Usher's own.
@@ -12,6 +13,7 @@ Refused: [{name: failover}]
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
+    RECREATE,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -27,8 +29,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(
         DrainEffect.REFUSE,
         f"has an invalid responder list ({problem})",
-        "correct its pod template or manifest and then recreate it with a valid list, or exclude "
-        "it from 'usher drain' with --pod-selector",
+        f"correct its pod template or manifest and, {RECREATE} with a valid list. Or exclude it "
+        "from 'usher drain' with --pod-selector",
     )
 
 

@@ -4,8 +4,8 @@ Otherwise its policies still delay ``kubectl drain``, but an EvictionRequest ski
 applies to any pod without the wait responder, if the gate does not hold evictions in its namespace.
 ``usher drain`` and ``usher evict`` create such requests, so they stop if a policy holds the pod.
 
-Remedy: Recreate the pod with the first responder ``wait.usher.dev/policy``, or turn off Kubernetes'
-own eviction controller.
+Remedy: Turn off Kubernetes' own eviction controller. Or, once the pod can stop without its policies
+and responders, recreate it with the first responder ``wait.usher.dev/policy``.
 
 Why: only Usher's controller adds ``wait.usher.dev/policy`` to an Eviction, and no wait applies once
 a responder has started.
@@ -16,6 +16,7 @@ Refused: a held pod with only a failover responder, while Usher stands down
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
+    RECREATE,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -34,7 +35,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         DrainEffect.REFUSE if wait.holds_now else DrainEffect.WARN,
         "is not protected by its policy from usher drain, usher evict or other EvictionRequests, "
         f"because {cause}",
-        f"recreate it with the first responder {WAIT_RESPONDER}, or {TURN_OFF_UPSTREAM}",
+        f"{TURN_OFF_UPSTREAM}. Or, {RECREATE} with the first responder {WAIT_RESPONDER}",
     )
 
 
