@@ -8,6 +8,7 @@ import pytest
 from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT, blocks, page
+from tests.nodes.cluster import SYSTEM
 from tests.nodes.terminal import Terminal
 from tools.nodes.images import RESPONDER, USHER
 
@@ -56,6 +57,7 @@ def test_quick_start_from_install_to_uninstall(cluster, restricted, tmp_path):
     assert cluster.get("jobs,deployments,responderpolicies")["items"] == []
     for kind in ("validating", "mutating"):
         assert cluster.get(f"{kind}webhookconfigurations")["items"] == []
+    cluster.kubectl("delete", "pod", "usher-test", "usher-test-leader", "-n", SYSTEM)
 
 
 def _drained_node(folder):
