@@ -50,14 +50,14 @@ def lease_name(key: Key) -> str:
 class _Rank(NamedTuple):
     """The criteria for choosing a Lease, most important first."""
 
+    is_named: bool
     has_leader: bool
+    is_in_registered_namespace: bool
+    """A tenant can write anything into a Lease, but cannot choose its namespace."""
+    has_registered_name: bool
     is_evicting: bool
     """One controller that is not paused is enough to evict pods."""
-    is_named: bool
-    is_in_registered_namespace: bool
-    has_registered_name: bool
     leads_at_default: bool
-    """A tenant can write any times into a Lease, but cannot choose its namespace."""
     time: datetime
 
 
@@ -105,19 +105,19 @@ class FoundLeases:
         return best
 
     def doubts(self) -> Iterator[str]:
-        """Say why the chosen Lease may not be the whole truth, or not the one that was named."""
+        """Say why the chosen Lease may not be the whole truth."""
         chosen = self.choose()
         name = lease_name(chosen.lease)
         others = [lease_name(each.lease) for each in self.leaders if each.lease != chosen.lease]
-        if others:
+        if others and chosen.leader:
             yield (
                 f"which controller is in charge: showing the one that holds the Lease {name}, "
                 f"but another holds {' and '.join(others)}"
             )
-        elif self.named and self.named != chosen.lease:
+        elif others:
             yield (
-                f"the controller of --lease {lease_name(self.named)}: none holds that Lease, so "
-                f"showing the one that holds {name}"
+                f"which controller is in charge: none holds the Lease {name}, "
+                f"but one holds {' and '.join(others)}"
             )
         yield from self.search_doubts()
 
@@ -133,11 +133,11 @@ class FoundLeases:
     def _rank(self, state: Leadership) -> _Rank:
         key = state.lease
         return _Rank(
-            has_leader=bool(state.leader),
-            is_evicting=bool(state.leader) and state.pause is None,
             is_named=key == self.named,
+            has_leader=bool(state.leader),
             is_in_registered_namespace=any(key.namespace == e.namespace for e in self.registered),
             has_registered_name=any(key.name == each.name for each in self.registered),
+            is_evicting=bool(state.leader) and state.pause is None,
             leads_at_default=bool(state.leader) and key in self.expected,
             # Two leaders take turns in renewing last, so compare when they were elected.
             time=state.since or state.heard or ZERO,

@@ -39,9 +39,7 @@ def leases_to_change(found: FoundLeases) -> list[Leadership]:
     except InputError as error:
         hint = f"If the controller's log says that a rule rejects its Lease, see {RUNBOOK}"
         raise InputError(f"{error.message}. {hint}") from None
-    if found.named:
-        return [state for state in found.states if state.lease == found.named]
-    return found.leaders or [chosen]
+    return found.leaders if found.leaders and not found.named else [chosen]
 
 
 async def pause_controllers(

@@ -97,14 +97,16 @@ def test_commands_use_the_running_controller_and_not_a_leftover_lease(cluster, c
     rbac.grant_everywhere(cluster, "drainer", *pauser_rules("prod"))
     with controller(cluster, tmp_path, OWN) as program:
         wait_for_settings(cluster, OWN)
-        for flags in ((), ("--lease", LEFTOVER)):
-            status = command("status", "-o", "json", *flags)
-            shown = json.loads(status.stdout)["controller"]
-            assert (shown["lease"], shown["paused"]) == (OWN, None)
-            assert (LEFTOVER in status.stdout) == bool(flags)
-            report = json.loads(command("check", "-o", "json", *flags).stdout)
-            assert not {"paused", "no-leader"} & {each["name"] for each in report["problems"]}
-            assert f"the Lease {OWN} has no rate limit state" in command("nodes", *flags).stderr
+        status = command("status", "-o", "json")
+        shown = json.loads(status.stdout)["controller"]
+        assert (shown["lease"], shown["paused"]) == (OWN, None)
+        assert LEFTOVER not in status.stdout
+        report = json.loads(command("check", "-o", "json").stdout)
+        assert not {"paused", "no-leader"} & {each["name"] for each in report["problems"]}
+        assert f"the Lease {OWN} has no rate limit state" in command("nodes").stderr
+        named = command("status", "-o", "json", "--lease", LEFTOVER)
+        assert json.loads(named.stdout)["controller"]["lease"] == LEFTOVER
+        assert f"none holds the Lease {LEFTOVER}, but one holds {OWN}" in named.stdout
         drain = command("drain", "node", "--dry-run=server")
         assert (drain.exit_code, drain.stderr) == (0, "")
 

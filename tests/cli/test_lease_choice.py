@@ -29,7 +29,8 @@ STANDING_DOWN = {"usher.dev/upstream-controller": "active"}
 CHOICES = {
     "leader before the registered one": ({OLD: lease(60), NEW: lease(1)}, [OLD], NEW),
     "leader that stands down": ({OLD: lease(60), NEW: lease(1, STANDING_DOWN)}, [], NEW),
-    "leader that is not paused": ({OLD: lease(1, {PAUSED: ""}), NEW: lease(2)}, [OLD], NEW),
+    "leader that is not paused": ({OLD: lease(1, {PAUSED: ""}), NEW: lease(2)}, [], NEW),
+    "registered leader that is paused": ({OLD: lease(1), NEW: lease(2, {PAUSED: ""})}, [NEW], NEW),
     "registered leader": ({OLD: lease(1), NEW: lease(2)}, [NEW], NEW),
     "leader in a default namespace": ({OLD: lease(2), NEW: lease(-3600)}, [], OLD),
     "stopped last": ({OLD: lease(90), NEW: lease(60)}, [], NEW),
@@ -48,9 +49,15 @@ def test_expected_lease_is_chosen_among_the_candidates(documents, registered, ch
     assert FoundLeases(DEFAULTS, documents, NOW, registered).choose().lease == chosen
 
 
-def test_named_lease_is_used_if_no_controller_runs():
-    found = FoundLeases([OLD], {OLD: lease(90), NEW: lease(60)}, NOW, [NEW])
+@pytest.mark.parametrize("other", [lease(60), lease(1)], ids=["unused", "held"])
+@pytest.mark.parametrize("named", [lease(90), lease(1, {PAUSED: ""})], ids=["unused", "paused"])
+def test_named_lease_is_shown_and_another_leader_is_mentioned(named, other):
+    found = FoundLeases([OLD], {OLD: named, NEW: other}, NOW, [NEW])
     assert found.choose().lease == OLD
+    is_mentioned = any(
+        doubt.endswith("holds platform/usher-controller") for doubt in found.doubts()
+    )
+    assert is_mentioned == (other == lease(1))
 
 
 @pytest.mark.parametrize(
