@@ -189,7 +189,9 @@ class SurgeStore:
     async def _write(
         self, entries: dict[str, StoredSurge], failures: dict[str, _StoredFailure]
     ) -> Document:
-        metadata = self._metadata or self._key._asdict()
+        metadata = dict(self._metadata or self._key._asdict())
+        # With a UID, Kubernetes up to 1.33 reports a deleted object as a conflict, not as missing.
+        metadata.pop("uid", None)
         annotations = metadata.get("annotations", {}) | {"kubernetes.io/description": _DESCRIPTION}
         annotations.pop(_FAILURES_ANNOTATION, None)
         if failures:
