@@ -51,6 +51,7 @@ ALIASES: dict[str, str] = {
     "cluster._caches.informer:Informer.lateness": "stale_reason",
     "cluster._caches.informer:Informer.heard": "last_contact",
     "cluster._leases.leader_election:ElectionTimings.patience": "attempt_timeout",
+    "cluster._connection.server_time:ServerTime.reported_now": "now",
     "cluster._connection.server_time:ServerTime.inherit": "restore_last_clock_jump",
     "cluster._caches.store:Store.seen": "synced_version",
     "cluster._caches.store:Store.knows": "has_version",

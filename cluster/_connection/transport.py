@@ -246,8 +246,7 @@ class Transport:
             _log.info("the machine's clock agrees with the API server's again", seconds_ahead=ahead)
         else:
             _log.warning(
-                "the machine's clock differs from the API server's, whose time is used instead; "
-                "until the wrong clock is fixed, holds can end earlier or later than their limit",
+                "the machine's clock differs from the API server's, whose time is used instead",
                 seconds_ahead=ahead,
             )
 

@@ -90,7 +90,7 @@ def test_clock_is_untrusted_for_a_while_after_a_jump(clocks: Clocks, minutes: in
     clocks.go_on(100)
     clocks.server += timedelta(minutes=minutes)
     assert abs(clocks.ask() - timedelta(minutes=minutes)) <= SECOND
-    assert abs(clocks.time.reported_now() - clocks.server) <= SECOND
+    assert clocks.error() == pytest.approx(0, abs=1.0)
     assert clocks.time.is_known
     assert not clocks.time.is_settled
     clocks.go_on(SETTLING.total_seconds() - 1)
@@ -109,42 +109,36 @@ def test_few_seconds_of_skew_between_api_servers_are_not_a_jump(clocks: Clocks) 
 
 
 @pytest.mark.parametrize("seconds", [35, -35, 900, -900, 86_400])
-@pytest.mark.parametrize("every", [1, 2, 50], ids=["for good", "one of two", "briefly"])
-def test_time_of_waits_ignores_a_wrong_date(clocks: Clocks, seconds: int, every: int) -> None:
+def test_time_follows_a_jump_and_says_when_it_happened(clocks: Clocks, seconds: int) -> None:
     clocks.ask()
-    for number in range(100):
-        error = seconds * SECOND if number % every == 0 else timedelta()
-        clocks.go_on(60)
-        clocks.server += error
-        clocks.ask()
-        clocks.server -= error
-        assert -1.0 <= clocks.error() <= 0
-        assert abs(clocks.time.error - error) <= SECOND
-    assert clocks.time.last_correction is None
-
-
-@pytest.mark.parametrize("minutes", [15, -15])
-def test_process_that_started_under_a_wrong_clock_follows_its_correction(
-    clocks: Clocks, minutes: int
-) -> None:
-    clocks.server = START + LOCAL_ERROR + timedelta(minutes=minutes)
-    clocks.ask()
-    clocks.server = START + LOCAL_ERROR
+    clocks.server += seconds * SECOND
     clocks.ask()
     assert clocks.time.now() == clocks.time.last_correction == clocks.server
 
 
-@pytest.mark.parametrize(
-    ("ahead", "is_doubted"), [(900, True), (35, True), (9, False), (-900, False)]
-)
-def test_no_earlier_time_counts_if_the_api_server_is_ahead_at_the_start(
-    clocks: Clocks, ahead: int, *, is_doubted: bool
-) -> None:
-    start = clocks.server = START + LOCAL_ERROR + ahead * SECOND
+def test_process_that_was_paused_returns_to_the_time_of_the_others(clocks: Clocks) -> None:
+    clocks.ask()
+    clocks.server += 45 * SECOND  # its monotonic and its local clock have both stood still
+    clocks.ask()
+    clocks.go_on(3600)
+    assert clocks.error() == 0
+
+
+@pytest.mark.parametrize("ahead", [900, 35, -900])
+def test_start_on_a_node_with_a_wrong_clock_is_no_jump(clocks: Clocks, ahead: int) -> None:
+    clocks.server = START + LOCAL_ERROR + ahead * SECOND
     clocks.ask()
     clocks.go_on(3600)
     clocks.ask()
-    assert clocks.time.last_correction == (start if is_doubted else None)
+    assert clocks.time.last_correction is None
+
+
+def test_members_of_0_10_show_the_one_time(clocks: Clocks) -> None:
+    clocks.ask()
+    clocks.server += 900 * SECOND
+    clocks.ask()
+    clocks.time.restore_error(900 * SECOND)
+    assert (clocks.time.reported_now(), clocks.time.error) == (clocks.server, timedelta())
 
 
 # --- state from earlier processes ---------------------------------------------------------------
@@ -209,18 +203,3 @@ def test_observed_jump_is_not_replaced_by_an_older_recorded_one(clocks: Clocks) 
     now = _now(clocks)
     clocks.time.restore_last_clock_jump(now, now - timedelta(hours=1))
     assert not clocks.time.is_settled
-
-
-@pytest.mark.parametrize(
-    ("ahead", "recorded", "is_confirmed"),
-    [(900, 899, True), (-900, -899, True), (900, -900, False), (900, 60, False), (9, 9, False)],
-)
-def test_new_process_ignores_the_leaders_jump_if_the_local_clock_confirms_it(
-    clocks: Clocks, ahead: int, recorded: int, *, is_confirmed: bool
-) -> None:
-    clocks.server = START + LOCAL_ERROR + ahead * SECOND
-    clocks.ask()
-    clocks.time.restore_error(recorded * SECOND)
-    clocks.ask()
-    assert clocks.error() == pytest.approx(-ahead if is_confirmed else 0, abs=1)
-    assert not (is_confirmed and clocks.time.last_correction)

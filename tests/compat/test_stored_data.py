@@ -268,7 +268,7 @@ async def test_stored_probe_request_for_the_upstream_controller_keeps_its_unansw
     since = metadata["creationTimestamp"]
     if release in RELEASES[6:]:  # these releases replace an unanswered probe
         since = metadata["annotations"]["probe.usher.dev/unanswered-since"]
-    clock = Mock(reported_now=lambda: parse_time(since) + age)
+    clock = Mock(now=lambda: parse_time(since) + age)
     cluster = AsyncMock(get=AsyncMock(return_value=probe), time=clock)
     reader = UpstreamProbe(cluster, metadata["namespace"], leads=lambda: True)
     assert reader.key == Key(metadata["namespace"], metadata["name"])

@@ -83,8 +83,6 @@ class CrowdedCluster:
     clock_ahead = timedelta()
     time = SimpleNamespace(
         now=lambda: START,
-        reported_now=lambda: START,
-        error=timedelta(),
         last_correction=None,
         is_known=True,
         is_settled=True,

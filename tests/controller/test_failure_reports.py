@@ -41,9 +41,7 @@ class Scene:
         self.events, self.queue = [], set()
         self.view = InformerCaches()
         self.view.pods.put(build_cache_entry(POD, read_pod(POD)))
-        self.cluster = SimpleNamespace(
-            time=SimpleNamespace(reported_now=lambda: START), apply=self.apply
-        )
+        self.cluster = SimpleNamespace(time=SimpleNamespace(now=lambda: START), apply=self.apply)
         self.writer = SimpleNamespace(write_as_leader=lambda *_: nullcontext())
         self.learn = {"evictionrequests": self.store}
         self.request = request_document(NAMESPACE, PodReference("web", UID), "jane", START, "")

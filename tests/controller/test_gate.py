@@ -125,7 +125,7 @@ class FakeCluster:
     """The cluster's current state, and a cache that may be older."""
 
     def __init__(self) -> None:
-        self.time = Namespace(is_settled=True, now=lambda: START, reported_now=lambda: START)
+        self.time = Namespace(is_settled=True, now=lambda: START)
         self.read: list[str] = []
         self.written: list[Write] = []
         self.stored: dict[str, Document] = {"pods": POD, "nodes": {"spec": {}}}

@@ -310,22 +310,6 @@ async def test_next_leader_inherits_a_recorded_clock_jump(clock: Clock, minutes:
     assert not leases.time.is_settled
 
 
-@pytest.mark.parametrize("minutes", [-25, 5])
-async def test_next_leader_counts_waits_in_the_same_time(
-    clock: Clock, monkeypatch: pytest.MonkeyPatch, minutes: int
-) -> None:
-    monkeypatch.setattr("cluster.clock.now", lambda: NOW + timedelta(seconds=clock.now))
-    leases, first, jump = Leases(), ClockObserver(clock), timedelta(minutes=minutes)
-    leases.time = first.hear()
-    leader = elector(leases, "first", [])
-    await leader.acquire()
-    first.hear(jump)
-    await leader.release()
-    leases.time = ClockObserver(clock).hear(jump)
-    await elector(leases, "second", []).acquire()
-    assert abs(leases.time.now() - first.time.now()) <= timedelta(seconds=1)
-
-
 async def test_next_leader_detects_a_clock_jump_between_leaders(clock: Clock) -> None:
     leases, told = Leases(), []
     leases.time = ClockObserver(clock).hear()

@@ -59,8 +59,6 @@ class Time:
     def now(self) -> datetime:
         return self.moment
 
-    reported_now = now
-
 
 class World:
     """Stores objects, sends watch events, and records the requests that it gets."""

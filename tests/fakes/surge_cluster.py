@@ -44,9 +44,7 @@ class World:
         self.stored: dict[tuple[Resource, Key], Document] = {}
         self.version = 0
         self.now = datetime(2026, 7, 1, 12, tzinfo=UTC)
-        self.time = SimpleNamespace(
-            now=lambda: self.now, reported_now=lambda: self.now, error=timedelta()
-        )
+        self.time = SimpleNamespace(now=lambda: self.now, last_correction=None)
         self.is_ready = True
         """Whether new pods become ready."""
         self.crash_at: tuple[int, bool] | None = None

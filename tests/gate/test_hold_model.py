@@ -12,7 +12,6 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from cluster._connection.server_time import ServerTime
 from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
 from controller._add_ons.gate_requests._surge_line import NO_LINE
 from controller._add_ons.keep_available import add_on as availability_add_on
@@ -24,6 +23,7 @@ from controller._add_ons.surge._karpenter import marker
 from controller._add_ons.surge._removal import RemovalChecker
 from controller._add_ons.surge.model import Deployment
 from rules._drain.hold import clock as product_clock
+from rules._drain.hold import phases
 from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait
 from rules._drain.hold.node import NodeState
@@ -47,6 +47,7 @@ pytestmark = pytest.mark.slow
 
 SCHEDULES = int(os.environ.get("USHER_HOLD_SCHEDULES", "300"))
 CLOCK_SEEDS = range(math.ceil(SCHEDULES / 3 / clock_schedules.PER_CLUSTER))
+JUMP_SEEDS = range(math.ceil(SCHEDULES / 8 / clock_schedules.PER_CLUSTER))
 NODE_SEEDS = range(math.ceil(SCHEDULES * 2 / 3 / node_schedules.PER_CLUSTER))
 AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / availability_schedules.PER_CLUSTER))
 SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER))
@@ -61,6 +62,11 @@ def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
 @pytest.mark.parametrize("seed", CLOCK_SEEDS)
 def test_holds_end_at_the_time_that_the_documented_clock_rules_predict(seed):
     assert clock_model.violations(seed) == []
+
+
+@pytest.mark.parametrize("seed", JUMP_SEEDS)
+def test_jump_of_the_api_servers_clock_ends_no_hold_early(seed):
+    assert clock_model.violations_under_wrong_date(seed) == []
 
 
 @pytest.mark.parametrize("seed", NODE_SEEDS)
@@ -166,9 +172,10 @@ def test_model_check_fails_if_the_wait_for_the_next_call_counts_toward_the_limit
     assert availability_model_reports(availability_consent.NEEDLESS_OUTAGE, "late")
 
 
-def test_model_check_fails_if_waits_follow_a_wrong_date(monkeypatch):
-    monkeypatch.setattr(ServerTime, "now", ServerTime.reported_now)
-    assert any("released early" in str(clock_model.violations(seed)) for seed in CLOCK_SEEDS)
+def test_model_check_fails_if_a_clock_jump_counts_toward_a_limit(monkeypatch):
+    monkeypatch.setattr(phases, "without_time_before", lambda clocks, _: clocks)
+    violations = map(clock_model.violations_under_wrong_date, JUMP_SEEDS)
+    assert any("released early" in str(each) for each in violations)
 
 
 def test_model_check_fails_if_a_taint_does_not_count_as_a_cordon(monkeypatch):

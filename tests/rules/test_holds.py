@@ -358,9 +358,11 @@ def test_no_time_before_a_correction_of_the_clock_counts_toward_a_limit():
     assert limit(call(hold, seen, 101), inputs("busy"), 102) == 340
 
 
-def test_end_of_a_hold_can_be_shown_by_a_clock_that_is_ahead():
-    decision = decide_hold(NEW, inputs("busy"), START).shifted(15 * MINUTE)
-    assert (decision.until, decision.is_limit) == (at(255), True)
+def test_not_ready_timer_starts_again_after_a_clock_jump():
+    unready = node(status="False", lastTransitionTime=0)
+    hold = call(NEW, inputs("busy", node=unready))
+    seen = inputs("busy", node=unready, trusted_since=at(15))
+    assert (limit(hold, seen, 19.9), limit(hold, seen, 20)) == (255, None)
 
 
 def test_manual_release_or_a_started_responder_ends_the_hold_and_the_message_says_why():

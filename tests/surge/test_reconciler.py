@@ -88,6 +88,21 @@ async def test_config_map_that_is_deleted_during_a_surge_is_recreated():
     turn.cancel()
 
 
+async def test_timeout_of_a_replacement_starts_again_after_a_clock_jump():
+    leader = Leader(world := World(web=1))
+    world.is_ready = False
+    turn = await start_turn(leader)
+    world.now += timedelta(hours=1)
+    world.time.last_correction = world.now
+    for minutes, has_ended in ((9, False), (1, True)):
+        world.now += timedelta(minutes=minutes)
+        for _ in range(3):
+            await leader.work()
+            world.tick()
+        assert turn.done() == has_ended
+    assert "timed out after 10m" in turn.result().message
+
+
 def surge_with_message(length):
     trouble = ReplacementProblem(FailureReason.NOT_READY, "x" * length)
     replacement = Replacement("uid", "web-0", World().now, trouble=trouble)

@@ -22,14 +22,14 @@ class Server:
 
     def __init__(self, *, is_upstream_working=False, leads=True):
         self.now = START
-        self.time = SimpleNamespace(reported_now=lambda: self.now)
+        self.time = SimpleNamespace(now=lambda: self.now)
         self.is_upstream_working = is_upstream_working
         self.role_failure = self.write_failure = self.probe = None
         self.is_backing_off = False
         """Whether the upstream controller ignores the stored probe, after failed writes."""
         self.writes = 0
         probe = UpstreamProbe(self, "usher-system", lambda: leads)
-        self.detector = UpstreamDetector(self, self.time.reported_now, probe)
+        self.detector = UpstreamDetector(self, self.time.now, probe)
 
     async def get(self, resource, _):
         if resource == CLUSTER_ROLES:
@@ -146,9 +146,7 @@ async def test_write_by_the_upstream_controller_triggers_a_new_probe_request_at_
 async def test_standby_replica_sees_the_upstream_controller_as_absent_despite_replaced_probes():
     server = Server()
     await server.states(60)
-    standby = UpstreamDetector(
-        server, server.time.reported_now, UpstreamProbe(server, "", lambda: False)
-    )
+    standby = UpstreamDetector(server, server.time.now, UpstreamProbe(server, "", lambda: False))
     await standby.check_cluster_role()
     assert standby.state is ABSENT
 
@@ -209,7 +207,7 @@ def test_upstream_write_without_a_valid_timestamp_does_not_make_usher_yield(time
 
 async def test_upstream_controller_is_detected_by_its_writes_if_there_is_no_probe_request():
     server = Server()
-    server.detector = UpstreamDetector(server, server.time.reported_now)
+    server.detector = UpstreamDetector(server, server.time.now)
     await server.detector.wait_until_gone()
     server.write_eviction()
     await server.detector.wait_until_detected()

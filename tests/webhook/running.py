@@ -45,8 +45,6 @@ class StoppedTime:
     def now(self) -> datetime:
         return NOW
 
-    reported_now = now
-
 
 class TimeSource:
     """The part of a cluster that provides the API server's time."""

@@ -268,7 +268,8 @@ class WaitChecker:
         if inputs.pod and rests_on_pdb(hold, inputs) and not decision.holds:
             problem = await read_pdb_problem(self._cluster, key.namespace, inputs.pod.labels)
             inputs = inputs._replace(pdb_problem=problem)
-        return hold, inputs
+        # Any of these reads may have shown a jump of the API server's clock.
+        return hold, inputs._replace(trusted_since=self._cluster.time.last_correction)
 
     def _attempt_for(self, hold: EvictionHold, inputs: HoldInputs) -> Attempt | None:
         requests = partial(self.open_requests, hold.metadata.namespace, hold.spec.pod.uid)

@@ -64,6 +64,7 @@ from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules._drain.hold.record import is_recent
 from rules.decode import DecodeError, Encoded, decode
 
 RESYNC_INTERVAL: Final = timedelta(seconds=10)
@@ -459,7 +460,7 @@ class SurgeReconciler:
             deployment,
             turns,
             now,
-            self._settings.patience,
+            self._timeout(),
             held=held,
             margins=margins,
             scaled_object=owner.scaled_object,
@@ -495,7 +496,7 @@ class SurgeReconciler:
         decision = await self._states.policy_limit(key, turn.pod) if self._states else None
         if decision is None or waiter is None:
             return False
-        timeout = timeout_time(turn, surge, observed.deployment, self._settings.patience)
+        timeout = timeout_time(turn, surge, observed.deployment, self._timeout())
         shown = decision.with_surge_timeout(timeout or self._removal.timeout_time(waiter))
         waiter.limit_text = "" if turn.keeps_turn else shown.surge_limit_text
         if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
@@ -505,6 +506,11 @@ class SurgeReconciler:
         if problem := find_expired_limit(turn, decision, last_reason):
             waiter.finish(problem)
         return problem is not None
+
+    def _timeout(self) -> timedelta:
+        """Return how long a replacement may take. That time starts again after a clock jump."""
+        time, timeout = self._cluster.time, self._settings.patience
+        return timedelta.max if is_recent(timeout, time.last_correction, time.now()) else timeout
 
     def _is_rejection_final(self, namespace: str, deployment: model.Deployment) -> bool:
         """Whether the API server will keep rejecting new pods, if it does now."""

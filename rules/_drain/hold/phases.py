@@ -119,7 +119,7 @@ class HoldInputs(NamedTuple):
     tolerations: tuple[Toleration, ...] = TOLERATE_ALL
     """The pod's, if they decide whether its node is being drained. Only the controller has them."""
     trusted_since: datetime | None = None
-    """When this process last had to correct its time. No earlier time counts toward a limit."""
+    """When the API server's clock last jumped. No earlier time counts toward a limit."""
 
 
 def rests_on_pdb(hold: EvictionHold, inputs: HoldInputs) -> bool:
@@ -137,7 +137,7 @@ def decide_hold(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDe
     pod = _with_answers(inputs.pod, hold.status, inputs, now)
     clocks = without_time_before(hold.status.clocks, inputs.trusted_since)
     decision = decide_wait(pod, clocks, inputs.cap, now)
-    cause = _release_cause(hold, inputs.node, now)
+    cause = _release_cause(hold, inputs, now)
     if decision.awaits_workload and hold.status.workload.is_surged and not cause:
         # Surge is a responder, which can start only when no policy holds the pod.
         others = decide_wait(pod._replace(turn_problem=""), clocks, inputs.cap, now)
@@ -184,11 +184,13 @@ def _with_answers(
     )
 
 
-def _release_cause(hold: EvictionHold, node: NodeState, now: datetime) -> str:
+def _release_cause(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> str:
     if hold.is_overridden:
         return f"its EvictionHold is annotated {RELEASE_ANNOTATION}"
-    since = _not_ready_since(hold.status, node, now)
-    return node._replace(not_ready_since=since).release_cause(now)
+    since = _not_ready_since(hold.status, inputs.node, now)
+    if since and inputs.trusted_since:
+        since = max(since, inputs.trusted_since)
+    return inputs.node._replace(not_ready_since=since).release_cause(now)
 
 
 def _not_ready_since(status: HoldStatus, node: NodeState, now: datetime) -> datetime | None:

@@ -28,19 +28,21 @@ from tests.gate.model.clock_schedules import (
     UNNEEDED,
     Schedule,
 )
-from tests.gate.model.pod_judge import PROBE_SLACK, RESTART, limit_in
+from tests.gate.model.pod_judge import EARLY, PROBE_SLACK, RESTART, limit_in
 from tests.gate.model.usher import Usher, play, run_until
+
+_NEVER_LEFT = "it never left"
 
 
 class Model:
-    def __init__(self, seed):
+    def __init__(self, seed, *, has_wrong_date=False):
         self.chance = chance = random.Random(seed)
         self.world = HoldWorld(chance)
         self.world.changed = self._changed
         self.has_faults = chance.random() < 0.4
         self.long_gap = chance.choice([*LONG_GAPS, 0, 0, 0, 0])
-        # A process that starts under a wrong clock needs the real local clock to tell.
-        if not self.has_faults and self.long_gap < DAY:
+        if has_wrong_date:  # a process that starts after a jump cannot know of it
+            self.has_faults, self.long_gap = False, 0
             self.world.wrong_date = WrongDate.draw(random.Random(f"date {seed}"), BEGIN)
         pause = BEGIN + chance.choice([8, 55, math.inf, math.inf, math.inf])
         self.pause = pause, pause + 170
@@ -109,7 +111,7 @@ class Model:
         for more, fewer in self.twins:
             self._check_twins(more, fewer)
         for judge in self.judges.values():
-            judge.check(judge.schedule.left, self.world.seconds, "it never left")
+            judge.check(judge.schedule.left, self.world.seconds, _NEVER_LEFT)
         return [(j.violations[:3], j.schedule) for j in self.judges.values() if j.violations]
 
     def _check_twins(self, more, fewer):
@@ -230,3 +232,21 @@ class Model:
 
 def violations(seed):
     return play(seed, Model(seed))
+
+
+def violations_under_wrong_date(seed):
+    """A jump may prolong a hold, which must end once the API servers agree again.
+
+    ``minAge`` and windows name a time of day, so they follow the jump.
+    """
+    model = Model(seed, has_wrong_date=True)
+    play(seed, model)
+    faults = [f"{EARLY}: {kind}" for kind in ("job", "label", "annotation", "probe")]
+    if model.world.wrong_date.end < math.inf:
+        faults.append(_NEVER_LEFT)
+    return [
+        (violation, judge.schedule)
+        for judge in model.judges.values()
+        for violation in judge.violations
+        if any(fault in violation for fault in faults)
+    ]

@@ -13,6 +13,7 @@ REVIEW = 30
 """How late the controller may see that a window has opened."""
 RESTART = 40
 """How long a restart and its lost writes may delay anything."""
+EARLY = "released early"
 
 
 def limit_in(message):
@@ -69,4 +70,4 @@ class ClockJudge(Judge):
             moments = [time - n for n in range(seconds)]
             is_unmet = all(pod.met_at(pod.policies[index], kind, m) > m for m in moments)
             is_early = is_unmet and end > time + SLACK
-            self.check(not is_early, time, f"released early: {kind} holds until {end:.0f}")
+            self.check(not is_early, time, f"{EARLY}: {kind} holds until {end:.0f}")

@@ -141,6 +141,17 @@ def test_pod_stays_admitted_after_its_time_limit_and_the_expiry_is_counted_once(
     assert site.metric("usher_webhook_gate_longest_wait_seconds") == 0
 
 
+@pytest.mark.parametrize(("hours", "limit"), [(1, "20:00"), (-5, "14:00")])
+def test_clock_restarts_after_a_jump_and_the_hold_then_ends(world, site, hours, limit):
+    put_runner(world)
+    retry_hourly(world, site, hours=3)
+    advance(world, hours=hours)
+    world.time.last_correction = world.time.moment
+    assert f"{limit}:00Z at most" in denial(call(site))
+    retry_hourly(world, site, hours=4)
+    assert is_admitted(site)
+
+
 def test_clock_restarts_after_the_hold_is_deleted(world, site):
     put_runner(world)
     retry_hourly(world, site, hours=3)
