@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._admission.facts import CachingStateFinder
 from cluster._admission.lookups import LookupClient
 from cluster.key import Key
 from cluster.resources import NODES, PODS, POLICIES
@@ -18,8 +17,8 @@ from tests.builders.reviews import NOW, review
 from tests.fakes import gate_cluster as instant
 from tests.fakes import virtual_time
 from webhook import handler
+from webhook._wiring import wire
 from webhook.gate.decision import GateMode
-from webhook.gate.endpoint import Gate
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
@@ -84,13 +83,8 @@ class Replica:
             leases=LEASES,
             wait_probes=True,
         )
-        metrics = WebhookMetrics()
-        finder = CachingStateFinder(LookupClient(world), metrics)
-        self.gate = Gate(settings, Policy(), world, finder, metrics)
-        limiter = ConnectionLimiter(settings)
-        self._handlers = handler.ReviewHandlers(
-            settings, Policy(), metrics, world.time.now, finder, limiter, self.gate
-        )
+        limiter, lookups = ConnectionLimiter(settings), LookupClient(world)
+        self._handlers, self.gate, _ = wire(settings, Policy(), WebhookMetrics(), limiter, lookups)
 
     async def evict(self, pod):
         """Call both of the chart's webhooks. Return the denial's message, or "" if both admit."""

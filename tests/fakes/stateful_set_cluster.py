@@ -6,7 +6,6 @@ from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
 
-from cluster._admission.facts import CachingStateFinder
 from cluster._admission.lookups import LookupClient
 from cluster.client import Page
 from cluster.failures import Conflict
@@ -21,9 +20,9 @@ from tests.fakes.api_server import Link, World
 from tests.fakes.gate_cluster import FAILOVER, merged
 from tests.fakes.lagging_watch import GATE, delayed
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
+from webhook._wiring import wire
 from webhook.gate.decision import GateMode
-from webhook.gate.endpoint import Gate
-from webhook.handler import GATE_PATH, ReviewHandlers
+from webhook.handler import GATE_PATH
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
@@ -254,16 +253,13 @@ class Replica:
     """One webhook replica: its request handler with the deadline, but no sockets."""
 
     def __init__(self, world, loss=0.0, controller="", **options):
-        link, metrics = GateLink(world, loss), WebhookMetrics()
-        finder = CachingStateFinder(LookupClient(link), metrics)
+        lookups = LookupClient(GateLink(world, loss))
         settings = WebhookSettings(
             certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,), **options
         )
         policy = Policy(controllers=frozenset({controller}))
-        self.gate = Gate(settings, policy, link, finder, metrics)
-        handlers = ReviewHandlers(
-            settings, policy, metrics, link.time.now, finder, ConnectionLimiter(settings), self.gate
-        )
+        limiter = ConnectionLimiter(settings)
+        handlers, self.gate, _ = wire(settings, policy, WebhookMetrics(), limiter, lookups)
         routes = handlers.application().router.routes()
         self._handle = next(each.handler for each in routes if each.resource.canonical == GATE_PATH)
 

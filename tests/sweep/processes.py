@@ -19,7 +19,6 @@ from cli.drain.options import DrainOptions
 from cli.drain.running import DrainRun
 from cli.drain.targets import find_nodes
 from cluster import clock
-from cluster._admission.facts import CachingStateFinder
 from cluster._admission.lookups import open_lookup_client
 from cluster._connection import transport
 from cluster._connection.server_time import ServerTime
@@ -39,9 +38,8 @@ from tests.fakes.stateful_set_cluster import LEASE
 from tests.gate.model.usher import SURGE_STATE
 from tests.sweep.session import ADDRESS, FixedConfiguration, Session
 from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
+from webhook._wiring import wire
 from webhook.gate.decision import GateMode
-from webhook.gate.endpoint import create_gate
-from webhook.handler import ReviewHandlers
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
@@ -79,11 +77,9 @@ async def run_webhook(admission, ready, gate_mode=GateMode.HOLD):
     policy = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER}))
     metrics, limiter = WebhookMetrics(), ConnectionLimiter(settings)
     async with open_lookup_client(None) as lookups, asyncio.TaskGroup() as group:
-        finder = CachingStateFinder(lookups, metrics)
-        gate = create_gate(settings, policy, lookups, finder, metrics)
-        reviews = ReviewHandlers(settings, policy, metrics, lookups.time.now, finder, limiter, gate)
-        group.create_task(gate.run())
-        group.create_task(finder.watch_policies())
+        reviews, gate, jobs = wire(settings, policy, metrics, limiter, lookups)
+        for job in jobs:
+            group.create_task(job())
         while gate.not_ready_reason():  # noqa: ASYNC110 - a readiness probe polls
             await asyncio.sleep(_PROBE_SECONDS)
         routes = reviews.application().router.routes()

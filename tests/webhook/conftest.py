@@ -8,12 +8,10 @@ import pytest
 from aiohttp import web
 
 from cli import logs
-from cluster._admission.facts import OfflineStateFinder
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
 from tests.webhook.running import JSON, Answer, Running, running
-from webhook.gate.endpoint import create_gate
-from webhook.handler import ReviewHandlers
+from webhook._wiring import wire
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
@@ -29,12 +27,9 @@ async def client(aiohttp_client):
         return await handler(request)
 
     settings = WebhookSettings(certificate=Path(), key=Path())
-    policy, metrics, finder = Policy(), WebhookMetrics(), OfflineStateFinder()
-    gate = create_gate(settings, policy, None, finder, metrics)
-    reviews = ReviewHandlers(
-        settings, policy, metrics, lambda: NOW, finder, ConnectionLimiter(settings), gate
-    )
-    app = reviews.application()
+    limiter = ConnectionLimiter(settings)
+    wiring = wire(settings, Policy(), WebhookMetrics(), limiter, None, lambda: NOW)
+    app = wiring.handlers.application()
     app.middlewares.append(whole_body)
     return await aiohttp_client(app)
 

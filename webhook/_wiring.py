@@ -1,0 +1,55 @@
+"""Connects the parts that answer reviews. The server adds sockets, certificates and shutdown."""
+
+from collections.abc import Callable, Coroutine, Sequence
+from datetime import datetime
+from typing import Any, Final, NamedTuple, TypeAlias
+
+from cluster._admission.facts import CachingStateFinder, ClusterStateFinder, OfflineStateFinder
+from cluster._admission.lookups import LookupClient
+from cluster.clock import now
+from cluster.event import EventLevel
+from cluster.recorder import EventRecorder
+from rules.evaluate import Policy
+from webhook.gate.endpoint import DisabledGate, Gate, create_gate
+from webhook.handler import ReviewHandlers
+from webhook.limits import ConnectionLimiter
+from webhook.metrics import WebhookMetrics
+from webhook.recording.recorder import Recorder
+from webhook.settings import WebhookSettings
+
+_COMPONENT: Final = "usher-webhook"
+"""The source of Events."""
+
+Job: TypeAlias = Callable[[], Coroutine[Any, Any, None]]
+
+
+class Wiring(NamedTuple):
+    handlers: ReviewHandlers
+    gate: Gate | DisabledGate
+    jobs: Sequence[Job]
+    """What must run in the background while the handlers serve."""
+
+
+def wire(
+    settings: WebhookSettings,
+    policy: Policy,
+    metrics: WebhookMetrics,
+    limiter: ConnectionLimiter,
+    cluster: LookupClient | None,
+    clock: Callable[[], datetime] = now,
+    recorder: Recorder | None = None,
+) -> Wiring:
+    """Build the handlers. They use ``clock`` only without a cluster."""
+    finder: ClusterStateFinder = OfflineStateFinder()
+    record_event = None
+    jobs: list[Job] = []
+    if cluster is not None:
+        finder, clock = CachingStateFinder(cluster, metrics), cluster.time.now
+        events = EventRecorder(cluster.cluster, EventLevel.NOTABLE, metrics.events, _COMPONENT)
+        record_event = events.record
+        jobs = [events.run, finder.watch_policies]
+    gate = create_gate(settings, policy, cluster, finder, metrics)
+    handlers = ReviewHandlers(
+        settings, policy, metrics, clock, finder, limiter, gate, recorder, record_event=record_event
+    )
+    return Wiring(handlers, gate, [*jobs, gate.run])
