@@ -28,7 +28,7 @@ rules:
     resources: [evictionholds]
     verbs: [get, list, watch, create, update, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  - {apiGroups: [""], resources: [events], verbs: [create]}
+  - {apiGroups: [""], resources: [events], verbs: [create, list]}
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterroles]
     resourceNames: ["system:controller:evictionrequest-controller"]

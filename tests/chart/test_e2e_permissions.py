@@ -297,7 +297,10 @@ def _hold_a_requested_pod_to_its_limit(cluster: Cluster) -> None:
 
 
 def _evict_a_replica_with_a_volume(cluster: Cluster) -> None:
-    """The controller reads its claim and its volume, to find out whether it goes last."""
+    """The controller reads its claim and its volume, to find out whether it goes last.
+
+    It then reads the Events of their owner, which creates no replacement.
+    """
     pods, path = Pods(cluster, "store"), "/api/v1/namespaces/store"
     policy = {
         "apiVersion": POLICY_API_VERSION,
@@ -330,6 +333,9 @@ def _evict_a_replica_with_a_volume(cluster: Cluster) -> None:
         "PATCH", "/api/v1/nodes/store", {"spec": {"unschedulable": True}}, content_type=_MERGE
     )
     eventually(lambda: pods.evict("db-0") == 201, "it gets a turn")
+    eventually(lambda: pods.evict("db-1") == 429, "the other waits for a replacement")
+    reads_events = ("list", "", "events")
+    eventually(lambda: reads_events in {each[1:4] for each in _used(cluster)}, "its cause is read")
     cluster.call("DELETE", f"{path}/pods/db-1")
     cluster.call("DELETE", "/api/v1/nodes/store")  # node health would count it as failed
 

@@ -64,7 +64,7 @@ PERMISSIONS: Final[list[Object]] = [
         "verbs": ["get", "list", "watch", "create", "update", "delete"],
     },
     {"apiGroups": [""], "resources": ["pods/eviction"], "verbs": ["create"]},
-    {"apiGroups": [""], "resources": ["events"], "verbs": ["create"]},
+    {"apiGroups": [""], "resources": ["events"], "verbs": ["create", "list"]},
     {
         "apiGroups": ["coordination.k8s.io"],
         "resources": ["leases"],

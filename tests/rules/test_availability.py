@@ -113,6 +113,31 @@ def test_reason_names_the_workload_and_the_pod_that_is_waited_for():
     assert "to keep Deployment/web available (pod web-1 is unavailable); waiting until" in reason
 
 
+@pytest.mark.parametrize(
+    ("answer", "problem"),
+    [
+        (NO_ROOM, "pod web-1 is unavailable; web-1: ErrImagePull"),
+        (SURGED, "web-1: ErrImagePull"),
+        (SURGED._replace(problem="replaced", is_replaced=True), "replaced"),
+        (TURN, ""),
+    ],
+)
+def test_only_a_pod_that_waits_for_a_replacement_gets_its_cause(answer, problem):
+    assert answer.with_causes(["web-1: ErrImagePull"]).problem == problem
+
+
+@pytest.mark.parametrize(
+    ("answer", "problem"),
+    [(NO_ROOM, "pod web-1 is unavailable"), (TURN, "the pod was not evicted during its turn")],
+)
+def test_limit_does_not_blame_a_controller_that_has_answered(answer, problem):
+    hold = record_answer(called(serving()), answer, serving(), at(10) - SECOND)
+    for seconds in (1, 20):  # past its limit, the pod no longer asks for a turn
+        now = at(10) + seconds * SECOND
+        hold = record_answer(hold, WorkloadAnswer(WEB, Protection.TURNS), serving(), now)
+        assert decide_hold(hold, serving(), now).message.endswith(f"({problem}))")
+
+
 def test_turn_to_be_evicted_expires_after_ten_seconds_and_is_renewed_after_four():
     hold = answered(TURN)
     assert not decide_hold(hold, serving(), at(0) + 9 * SECOND).holds

@@ -142,7 +142,8 @@ async def test_rejected_pod_is_noticed_although_no_pod_event_comes(world):
     condition = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}
     world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["status"] = {"conditions": [condition]}
     await pass_time(leader, 10)
-    assert "exceeded quota" in (await turn).message
+    assert "exceeded quota" in leader.told[OLD][-1]
+    turn.cancel()
 
 
 async def test_surge_polls_once_per_resync_and_raises_a_reverted_hpa_minimum_again(world):

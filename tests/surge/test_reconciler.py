@@ -1,5 +1,6 @@
 """What the reconciler adds to a plan: heartbeats, remembered failures and passing rejections."""
 
+import asyncio
 import json
 import subprocess
 import sys
@@ -45,28 +46,30 @@ async def test_surge_sends_heartbeats_while_a_policy_holds_the_pod():
 
 
 @pytest.mark.parametrize(
-    ("message", "has_deletions", "is_final"),
+    ("message", "is_denial"),
     [
-        ("is forbidden: exceeded quota: pods", False, True),
-        ("is forbidden: exceeded quota: pods", True, False),
-        ('admission webhook "a" denied the request', True, True),
-        ('Internal error occurred: failed calling webhook "a"', False, False),
-        ('pods is forbidden: User "replicaset-controller" cannot create resource', False, False),
-        ('pods "web-" is forbidden: not yet ready to handle request', False, False),
-        ("Unauthorized", False, False),
-        ("etcdserver: request timed out", False, False),
+        ("is forbidden: exceeded quota: pods", True),
+        ('admission webhook "a" denied the request', True),
+        ('Internal error occurred: failed calling webhook "a"', False),
+        ('pods is forbidden: User "replicaset-controller" cannot create resource', False),
+        ('pods "web-" is forbidden: not yet ready to handle request', False),
+        ("Unauthorized", False),
+        ("etcdserver: request timed out", False),
     ],
 )
-async def test_surge_keeps_waiting_after_a_rejected_replacement_only_if_that_may_be_temporary(
-    message, has_deletions, is_final
+async def test_surge_shows_why_a_replacement_is_rejected_and_gives_up_on_a_denial_after_a_minute(
+    message, is_denial
 ):
     leader = Leader(world := World(web=1))
     condition = {"type": "ReplicaFailure", "status": "True", "message": message}
     world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["status"] = {"conditions": [condition]}
-    if has_deletions:
-        leader.reconciler._deletions[NAMESPACE] = True
     turn = await start_turn(leader)
-    assert turn.done() == is_final
+    for seconds, has_ended in ((59, False), (1, is_denial)):
+        world.now += timedelta(seconds=seconds)
+        await leader.work()
+        await asyncio.sleep(0)
+        assert turn.done() == has_ended
+    assert leader.told["web-rs-1"] == [f"waiting for a new pod: {message}"]
     turn.cancel()
 
 

@@ -128,6 +128,10 @@
   resources: [events]
   verbs: [create]
 {{- end }}
+# Only Events say why a replacement cannot be created, mount a volume or pass its probe.
+- apiGroups: [""]
+  resources: [events]
+  verbs: [list]
 {{- if .Values.controller.standDown }}
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [clusterroles]

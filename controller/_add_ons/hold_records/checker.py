@@ -21,6 +21,7 @@ from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from controller._add_ons.hold_records.causes import ReplacementCauses
 from controller._add_ons.hold_records.newly_ready import NewlyReadyPods
 from controller._add_ons.hold_records.pod_cache import HeldPodCache
 from controller.eviction._pod_labels import PartialLabels
@@ -99,6 +100,7 @@ class WaitChecker:
         self.holds = holds
         self.nodes = NodeReader(cluster, settings.reclaim_taints)
         self.newly_ready = NewlyReadyPods(holds, self.nodes, view.pods)
+        self.causes = ReplacementCauses(cluster)
         self.events = events
 
     def with_settings(self, settings: WaitSettings) -> "WaitChecker":

@@ -16,6 +16,7 @@ from cluster.failures import ClusterFailure
 from cluster.key import Key
 from controller._add_ons.desired_replicas import read_replicas
 from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
+from controller._add_ons.keep_available.causes import find_causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
 from controller._add_ons.keep_available.plan import (
     Applicant,
@@ -62,7 +63,7 @@ from rules._drain.hold.workload_answer import (
     record_replacement,
     wants_turn,
 )
-from rules.decode import DecodeError
+from rules.decode import DecodeError, Encoded
 from rules.policies import SURGE_RESPONDER
 
 _WORK_ITEM_KIND: Final = "availability"
@@ -110,6 +111,9 @@ class AvailabilityAddOn(AddOn):
         self._neighbors.clear()
         self._shared_pdbs.clear()
         self._index.follow(())
+
+    def on_pod_event(self, document: Encoded) -> None:
+        self._core.waits.causes.on_pod_event(document)
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
         old, new = change
@@ -173,6 +177,7 @@ class AvailabilityAddOn(AddOn):
         key = item.key
         inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
         self._index.follow(self._records)
+        causes = await find_causes(self._core.waits, self._index, key, self._holds_of(key))
         desired = await self._read_unready_pods(key) if inputs else None
         if not self._holds_of(key):
             self._turns.pop(key, None)
@@ -190,7 +195,7 @@ class AvailabilityAddOn(AddOn):
                 await self._publish_answers(plan.withheld(f"cannot read its state: {error}"))
                 raise
         self._turns[key] = plan.turn
-        await self._publish_answers(plan)
+        await self._publish_answers(plan, causes)
         await self._note_replacements(key, plan)
         last = (uid for uid, each in plan.answers.items() if each.protection in _ONLY_GOING_LAST)
         nodes = {plan.called[uid].hold.spec.node for uid in last}
@@ -426,9 +431,9 @@ class AvailabilityAddOn(AddOn):
                     turn.take(pod.name, pod.uid, time)
         return self._turns[key]
 
-    async def _publish_answers(self, plan: Plan) -> None:
+    async def _publish_answers(self, plan: Plan, causes: Sequence[str] = ()) -> None:
         for uid, answer in sorted(plan.answers.items(), key=lambda each: not each[1].has_turn):
-            await self._publish(plan.called[uid], answer, plan.time)
+            await self._publish(plan.called[uid], answer.with_causes(causes), plan.time)
 
     async def _publish(self, held: HeldPod, answer: WorkloadAnswer, now: datetime) -> None:
         change = partial(record_answer, answer=answer, inputs=held.inputs, now=now)
@@ -436,7 +441,8 @@ class AvailabilityAddOn(AddOn):
         has_new_problem = after.status.workload.problem and not before.status.workload.problem
         has_new_neighbor = _awaited_pod(after) and not _awaited_pod(before)
         goes_last = answer.protection in _ONLY_GOING_LAST and has_new_neighbor
-        if goes_last or (answer.problem and has_new_problem and not answer.is_replaced):
+        is_surged = answer.protection is Protection.SURGE  # surge has its own Events
+        if goes_last or (answer.problem and has_new_problem and not is_surged):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
 

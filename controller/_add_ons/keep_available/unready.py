@@ -29,18 +29,18 @@ class UnreadyTimes:
 
     def since(self, pod: CachedPod) -> datetime | None:
         """Return None if the pod is ready or terminating, or could not be read."""
-        return self._times.get(pod.uid) if _is_unready(pod) else None
+        return self._times.get(pod.uid) if is_unready(pod) else None
 
     def note_change(self, old: CachedPod, new: CachedPod | None) -> None:
         """Follow a change of the ready pod ``old``."""
-        if new and new.uid == old.uid and _is_unready(new):
+        if new and new.uid == old.uid and is_unready(new):
             self._times[old.uid] = self._cluster.time.now()
         else:
             self._times.pop(old.uid, None)
 
     async def read(self, pod: CachedPod) -> None:
         """Read an unready pod once. After a failure, the next call tries again."""
-        if not _is_unready(pod) or pod.uid in self._times:
+        if not is_unready(pod) or pod.uid in self._times:
             return
         with suppress(ClusterFailure, DecodeError):
             stored = decode(PodDetails, await self._cluster.get(PODS, pod.key))
@@ -50,6 +50,6 @@ class UnreadyTimes:
             self._times[pod.uid] = changed and min(changed, self._cluster.time.now())
 
 
-def _is_unready(pod: CachedPod) -> bool:
+def is_unready(pod: CachedPod) -> bool:
     health = pod.value.health
     return not (health.is_ready or health.is_deleted)

@@ -42,7 +42,8 @@ _CONFLICTS: Final = (
 """Words in kube-scheduler's message that suggest that running pods block the replacement. Other
 causes, such as a lack of capacity, are waited out because a node autoscaler may resolve them."""
 _TERMINATION_TIME: Final = timedelta(minutes=1)
-"""How long terminating pods may keep a new one from being created or scheduled."""
+"""How long terminating pods may keep a new one from being created or scheduled. Any denial of a
+new pod is shown for this long, so that the user can stop the drain."""
 _PDB_SETTLE_TIME: Final = timedelta(seconds=10)
 """How long a PDB must refuse before surge tries against the odds. Its status lags behind."""
 _LAST_POD_TIME: Final = timedelta(seconds=2)
@@ -225,7 +226,8 @@ def find_expired_limit(
     """Return a problem if ``keepAvailable`` has asked for the turn, and no longer waits for it."""
     if turn.keeps_turn or decision.holds or decision.surge_until or not decision.reason:
         return None
-    message = "; ".join(filter(None, (decision.message, last_reason)))
+    is_named = last_reason in decision.message
+    message = decision.message if is_named else f"{decision.message}; {last_reason}"
     return ReplacementProblem(FailureReason.NOT_READY, message)
 
 

@@ -73,6 +73,9 @@ class PodStates:
         now = self._core.cluster.time.now()
         return await self._core.waits.newly_ready.find_doubtful(pods, now)
 
+    async def find_unready_cause(self, pod: Key, uid: str) -> str:
+        return await self._core.waits.causes.of_unready_pod(pod, uid)
+
     async def is_unneeded(self, pod: Key, uid: str) -> bool:
         """Whether ``keepAvailable`` has added surge to a pod that needs no replacement.
 

@@ -36,6 +36,8 @@ class WaitingTurn:
     last_message: str = ""
     last_error: str = ""
     """Why surge's last request failed, until it reports a planned wait again."""
+    cause: str = ""
+    """Why a replacement that reports no error is not ready."""
     last_heartbeat: datetime | None = None
     refused_since: datetime | None = None
     """Since when a PDB would refuse the pod's eviction."""
@@ -61,7 +63,7 @@ class WaitingTurn:
 
     async def send_heartbeat(self, message: str, now: datetime) -> None:
         """Report a planned wait, and repeat it often enough to keep the turn."""
-        message += self.limit_text
+        message = self._with_cause(message) + self.limit_text
         self.last_error = ""
         is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
         if is_due or message != self.last_message:
@@ -69,8 +71,12 @@ class WaitingTurn:
             await self.send_report(message)
 
     def finish(self, problem: ReplacementProblem | None = None) -> None:
-        """End the turn. If time has run out while surge's requests failed, say why they did."""
-        if problem and problem.reason is FailureReason.NOT_READY and self.last_error:
-            problem = replace(problem, message=f"{problem.message}; last error: {self.last_error}")
+        """End the turn. If time has run out, say why, and why surge's requests have failed."""
+        if problem and problem.reason is FailureReason.NOT_READY:
+            error = f"; last error: {self.last_error}" if self.last_error else ""
+            problem = replace(problem, message=self._with_cause(problem.message) + error)
         if not self.result.done():
             self.result.set_result(problem)
+
+    def _with_cause(self, message: str) -> str:
+        return message if self.cause in message else f"{message}; {self.cause}"

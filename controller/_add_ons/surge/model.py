@@ -239,7 +239,7 @@ class Deployment(NamedTuple):
     autoscaler: Autoscaler | None = None
     spreads: Sequence[TopologySpread] = ()
     is_trouble_final: bool = False
-    """Whether waiting will not end ``trouble``."""
+    """Whether to give up at once if ``trouble`` is a denial. Usher itself does not set this."""
     is_unobserved: bool = False
     """Whether the Deployment's status is older than its spec, so that ``rollout`` is a guess."""
     exclusive_claim: str = ""

@@ -560,6 +560,8 @@ def _replacement_progress(surge: Surge, deployment: Deployment) -> str:
     for pod in pending:
         if pod.scheduling_error:
             return f"waiting for {pod.name} to be scheduled: {pod.scheduling_error}"
+        if pod.trouble and has_error(pod):
+            return f"waiting for {pod.name} to become ready: {pod.trouble.message}"
     if pending:
         return f"waiting for {', '.join(pod.name for pod in pending)} to become ready"
     return "waiting for a new pod"

@@ -11,14 +11,13 @@ from datetime import datetime, timedelta
 from typing import Any, Final, TypeAlias
 
 import structlog
-from cachetools import LRUCache, TTLCache
+from cachetools import LRUCache
 from msgspec.structs import replace
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster._caches.policy_cache import PolicyCache
 from cluster._drain.hold.nodes import NodeReader
 from cluster._leases.controller_lease import LeaderRole
-from cluster._responses.denials import reports_denial
 from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
 from cluster._responses.verdict import is_denial
 from cluster.backoff import backoff_delays, retry_delay
@@ -35,6 +34,7 @@ from controller._add_ons.surge._causes import (
     timeout_time,
 )
 from controller._add_ons.surge._field_owners import field_owners
+from controller._add_ons.surge._handover import STARTING
 from controller._add_ons.surge._karpenter.marker import KarpenterMarker
 from controller._add_ons.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
 from controller._add_ons.surge._pod_states import PodStates
@@ -73,10 +73,6 @@ _DEBOUNCE_SECONDS: Final = 0.2
 _PDB_DEBOUNCE_SECONDS: Final = 2.0
 _MIN_REMOVAL_TIMEOUT: Final = timedelta(seconds=30)
 """The least time for a scale-down or an eviction. The slowest drain tool retries after 20 s."""
-
-_QUOTA_RELEASE_SECONDS: Final = 60.0
-"""How long after a pod's deletion a quota may still make room for a replacement."""
-_MAX_NAMESPACES: Final = 1024
 _MAX_DEPARTING_PODS: Final = 4096
 
 _log = structlog.get_logger()
@@ -157,8 +153,6 @@ class SurgeReconciler:
         removal_timeout = max(settings.patience, _MIN_REMOVAL_TIMEOUT)
         self._removal = RemovalChecker(cluster, removal_timeout)
         self._awaited = AwaitedEvictions(states, record, removal_timeout)
-        self._deletions: TTLCache[str, bool] = TTLCache(_MAX_NAMESPACES, _QUOTA_RELEASE_SECONDS)
-        """The namespaces in which a pod was terminating a moment ago."""
         self._departing: LRUCache[str, WorkItem] = LRUCache(_MAX_DEPARTING_PODS)
         """By pod UID, the Deployment whose scale-down deletes it. It outlasts reads in flight."""
 
@@ -224,8 +218,6 @@ class SurgeReconciler:
             metadata = decode(MetadataOnlyObject, document).metadata
         except DecodeError:
             return  # the informer logs it
-        if metadata.deletion_timestamp:
-            self._deletions[metadata.namespace] = True
         for item in self._observer.on_pod_event(metadata, document):
             self._enqueue(item, _DEBOUNCE_SECONDS)
 
@@ -438,6 +430,9 @@ class SurgeReconciler:
         needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
         if seen.basis is Basis.NEW_READ and not needs_own_reads:
             self._observer.allow_reuse(item)
+        cause = await self._find_unready_cause(item, surge, observed.deployment)
+        for waiter in waiters:
+            waiter.cause = cause
         turns = [t for t in turns if not await self._stop_at_limit(item, t, surge, observed)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         replicas = await self._protection.read_replicas(surge, observed)
@@ -448,7 +443,6 @@ class SurgeReconciler:
                 pods=replicas,
                 obstacle=observed.deployment.obstacle or owner.obstacle or stuck,
                 last_failure=self._store.last_failure(item.target, observed.revision),
-                is_trouble_final=self._is_rejection_final(item.key.namespace, observed.deployment),
             )
         )
         now = self._cluster.time.now()
@@ -512,15 +506,15 @@ class SurgeReconciler:
         time, timeout = self._cluster.time, self._settings.patience
         return timedelta.max if is_recent(timeout, time.last_correction, time.now()) else timeout
 
-    def _is_rejection_final(self, namespace: str, deployment: model.Deployment) -> bool:
-        """Whether the API server will keep rejecting new pods, if it does now."""
-        if deployment.trouble is None or not reports_denial(deployment.trouble.message):
-            return False
-        if "quota" not in deployment.trouble.message:
-            return True
-        surges = (each.surge for _, each in self._store if each.namespace == namespace)
-        is_alone = sum(len(each.marked_pods) for each in surges) <= 1
-        return is_alone and namespace not in self._deletions
+    async def _find_unready_cause(
+        self, item: WorkItem, surge: Surge | None, deployment: model.Deployment
+    ) -> str:
+        """Explain a pod whose status has no error. The planner names those that have one."""
+        for pod in surge.pods_to_keep(deployment) if surge else ():
+            if self._states and pod.trouble == STARTING:
+                key = Key(item.key.namespace, pod.name)
+                return await self._states.find_unready_cause(key, pod.uid)
+        return ""
 
     async def _save_surge(self, item: WorkItem, before: Surge | None, after: Surge | None) -> None:
         await self._store.save(item.target, item.key, after)

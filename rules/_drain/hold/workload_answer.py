@@ -3,6 +3,7 @@
 The gate sees only one pod. The leader sees the whole workload, and answers in ``status.workload``.
 """
 
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -22,7 +23,6 @@ from rules._drain.hold.record import (
     WorkloadStatus,
     is_recent,
 )
-from rules._drain.wait.condition import NO_TURN
 from rules._text.texts import truncate
 
 _TURN_RENEWAL: Final = timedelta(seconds=4)
@@ -31,6 +31,7 @@ _BRIEF_ROOM: Final = timedelta(seconds=15)
 """A running drain fills a free place sooner. Recording that would cost two writes per held pod."""
 _FREE_REASON: Final = "keepAvailable lets the pod go at the next attempt"
 """Only an attempt ends the phase Waiting, so commands show the pod as held until then."""
+_UNUSED_TURN: Final = "the pod was not evicted during its turn"
 _SURGE_REASON: Final = "keepAvailable asks surge for a replacement at the next attempt"
 
 
@@ -84,6 +85,12 @@ class WorkloadAnswer(NamedTuple):
     @property
     def may_go_last(self) -> bool:
         return self.may_go_down or self.is_tied
+
+    def with_causes(self, causes: Sequence[str]) -> "WorkloadAnswer":
+        """Add why replacements are missing or unready, if the pod waits for one."""
+        if self.is_replaced or not (self.problem or self.protection is Protection.SURGE):
+            return self
+        return self._replace(problem="; ".join(filter(None, (self.problem, *causes))))
 
 
 def needs_fresh_facts(hold: EvictionHold, answer: WorkloadAnswer, now: datetime) -> bool:
@@ -170,7 +177,7 @@ def _next_status(stored: WorkloadStatus, answer: WorkloadAnswer, now: datetime) 
         return replace(status, turn_time=time, size=answer.size, ready=answer.ready)
     if status.takes_turns and is_recent(LAPSE_TIME, stored.turn_time, now):
         # The pod may have been evicted on the turn that is withdrawn here, so the size must stay.
-        problem = answer.problem or NO_TURN
+        problem = answer.problem or _UNUSED_TURN
         return replace(
             status,
             turn_time=stored.turn_time,
@@ -178,6 +185,9 @@ def _next_status(stored: WorkloadStatus, answer: WorkloadAnswer, now: datetime) 
             ready=stored.ready,
             problem=problem,
         )
+    if status.takes_turns and not answer.problem and stored.protection == status.protection:
+        # The pod no longer asks for a turn. If its limit has passed, the Warning needs this reason.
+        status = replace(status, problem=stored.problem)
     if stored.takes_turns and not stored.ready:
         return status  # an older release began this wait, and may have evicted pods since
     return replace(status, ready=max(stored.ready, answer.ready))

@@ -1,0 +1,33 @@
+"""Chooses the replacements to explain to the pods of a workload that wait for them."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from cluster.key import Key
+from controller._add_ons.hold_records.checker import WaitChecker
+from controller._add_ons.keep_available.unready import is_unready
+from controller._add_ons.wait_responder._workloads import WorkloadIndex
+from rules._drain.hold.record import EvictionHold
+
+_MANY_WAITING_PODS: Final = 10
+"""Each new cause costs a write per waiting pod, so more pods get one only if the drain stalls."""
+_MAX_CAUSES: Final = 2
+_SIZE_DURING_SURGE: Final = 2
+
+
+async def find_causes(
+    waits: WaitChecker, index: WorkloadIndex, workload: Key, holds: Sequence[EvictionHold]
+) -> list[str]:
+    """Say why the workload's pods are missing or unready, if a held pod waits for them."""
+    answers = {hold.metadata.name: hold.status.workload for hold in holds if hold.is_open}
+    waiting = [uid for uid, answer in answers.items() if answer.problem or answer.is_surged]
+    if not waiting or (len(waiting) > _MANY_WAITING_PODS and index.has_newly_ready_pod(workload)):
+        return []
+    pods, causes = index.replicas(workload), []
+    size = max(_SIZE_DURING_SURGE, *(hold.status.workload.size for hold in holds))
+    if len(pods) < size and (owner := waits.pods.owner(waiting[0])):
+        causes.append(await waits.causes.of_missing_pod(workload.namespace, owner))
+    unready = sorted((pod.key, pod.uid) for pod in pods if is_unready(pod))
+    for key, uid in unready[: _MAX_CAUSES - len(causes)]:
+        causes.append(await waits.causes.of_unready_pod(key, uid))
+    return list(filter(None, causes))
