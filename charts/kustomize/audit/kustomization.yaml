@@ -158,6 +158,12 @@ patches:
       verbs:
       - create
     - apiGroups:
+      - ''
+      resources:
+      - events
+      verbs:
+      - list
+    - apiGroups:
       - rbac.authorization.k8s.io
       resources:
       - clusterroles

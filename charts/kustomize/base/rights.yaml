@@ -178,6 +178,12 @@ rules:
   verbs:
   - create
 - apiGroups:
+  - ''
+  resources:
+  - events
+  verbs:
+  - list
+- apiGroups:
   - rbac.authorization.k8s.io
   resources:
   - clusterroles
