@@ -55,7 +55,7 @@ def pod_of(document):
 class WorldWithVolumes(HoldWorld):
     def __init__(self, chance):
         super().__init__(chance)
-        for resource in ("persistentvolumeclaims", "persistentvolumes"):
+        for resource in ("persistentvolumeclaims", "persistentvolumes", "events"):
             self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
 
 
