@@ -1,0 +1,33 @@
+"""What a guide switches off in the cluster, the steps that remove its feature switch on again."""
+
+import pytest
+
+from tests.docs.answer import Answer
+
+_UNINSTALL = ("upgrade-and-uninstall.md", "Uninstall")
+
+
+@pytest.mark.parametrize(
+    ("setting", "guide", "removals"),
+    [
+        (
+            "`-taint-eviction-controller`",
+            ("node-health.md", "Enable it"),
+            [("node-health.md", "Disable it")],
+        ),
+        (
+            "minReplicas: 1`",
+            ("drain-tools.md", "Vertical Pod Autoscaler"),
+            [("surge.md", "Disable surge"), ("keep-available.md", "Remove the policy"), _UNINSTALL],
+        ),
+    ],
+)
+def test_removal_names_the_setting_of_its_guide(setting, guide, removals):
+    for section in (guide, *removals):
+        assert setting in Answer(*section).text, section
+
+
+def test_uninstalling_warns_first_and_restores_taint_eviction():
+    before_helm = Answer(*_UNINSTALL).text.partition("helm uninstall")[0]
+    assert "releases every held pod" in before_helm
+    assert "node-health.md#disable-it" in before_helm
