@@ -111,13 +111,16 @@ def _verify(directory: Path, files: Files) -> None:
 
 
 def _back_up_plain_files(directory: Path, files: Files) -> None:
-    """Save the files that are about to be replaced and are in no generation: a user's own."""
+    """Save the files that are about to become links and are in no generation: a user's own.
+
+    That includes unchanged files, because later writes delete the generation that takes them over.
+    """
     plain = {
         name: content
         for name in files
         if not (directory / name).is_symlink() and (content := _read(directory / name))
     }
-    if all(content == files[name] for name, content in plain.items()):
+    if not plain:
         return
     if any(_read_all(each, plain) == plain for each in directory.glob(f"{_BACKUP_PREFIX}*")):
         return  # an earlier attempt has saved them

@@ -189,6 +189,19 @@ def test_key_of_the_user_is_saved_before_it_is_replaced(certs):
     assert saved.stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.parametrize("commands", [("issue", "rotate", "rotate"), ("issue", "issue", "rotate")])
+def test_valid_key_pair_of_the_user_is_saved_although_the_first_write_keeps_it(certs, commands):
+    certs("issue", "other")
+    Path("d").mkdir()
+    pair = {name: read("other")[name] for name in ("tls.crt", "tls.key")}
+    for name, content in pair.items():
+        Path("d", name).write_bytes(content)
+    for command in commands:
+        certs(command, "d", *(["--leaf"] if command == "rotate" else []))
+    (backup,) = Path("d").glob("..replaced-*")
+    assert {each.name: each.read_bytes() for each in backup.iterdir()} == pair
+
+
 def test_ca_key_survives_when_the_directory_receives_the_pairs_of_a_secret(certs):
     certs("issue", "d")
     key = read("d")["ca.key"]
