@@ -6,6 +6,7 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import Final
 
+from rules._admission.reapplied import OWN_RESPONDERS
 from rules.api import RESPONDERS_ANNOTATION
 
 _TYPO_SIMILARITY: Final = 0.85
@@ -14,6 +15,9 @@ _PREFIX_LENGTH: Final = RESPONDERS_ANNOTATION.index("/") + 1
 # A typo leaves either the start of the key intact, or most of its name.
 _FROM_START: Final = re.compile(r"[Uu](?i:sher)[\w./-]{15,32}")
 _NAME: Final = re.compile(r"evict\w{0,4}[-_.]?[Rr]espon\w{0,8}")
+_REAL_KEY: Final = re.compile(
+    rf"({re.escape(RESPONDERS_ANNOTATION)}|{re.escape(OWN_RESPONDERS)})\b"
+)
 
 
 def typo_message(meant: str) -> str:
@@ -42,5 +46,5 @@ def _candidates(text: str) -> Iterator[str]:
 def _is_misspelled(word: str) -> bool:
     # Without a domain, it is rather the name of an object, an image or a file.
     has_domain = "." in word[:_PREFIX_LENGTH]
-    is_right = re.match(rf"{re.escape(RESPONDERS_ANNOTATION)}\b", word)
+    is_right = _REAL_KEY.match(word)
     return has_domain and not is_right and has_similar_spelling(word, RESPONDERS_ANNOTATION)

@@ -17,7 +17,9 @@ from cli.validation._template_paths import PodTemplatePath, steps_of
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
 from cluster.files.positions import Step, format_field_path
+from rules._admission.reapplied import OWN_RESPONDERS
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
+from rules._drain.hold.annotations import KARPENTER_MARK
 from rules._drain.hold.record import OWNER_ANNOTATION, RELEASE_ANNOTATION
 from rules._drain.warnings.policies import NOT_A_SWITCH_VALUE, SWITCH_VALUES
 from rules._lifecycle.request_metadata import (
@@ -35,6 +37,8 @@ FIELD: Final = "evictionResponders"
 NATIVE: Final = f"spec.{FIELD}"
 _ANNOTATIONS: Final = (
     RESPONDERS_ANNOTATION,
+    OWN_RESPONDERS,
+    KARPENTER_MARK,
     CALLER_ANNOTATION,
     *CACHED_ANNOTATIONS,
     UNBLOCK_ANNOTATION,
@@ -189,6 +193,14 @@ def _warn_if_ignored_by_api(manifest: Manifest, root: Path, mode: str) -> Iterat
     else:
         return
     yield field_warning(manifest, checks.EFFECTIVE_RESPONDERS, message, paths[0])
+
+
+def needs_native_mode(manifest: Manifest) -> bool:
+    """Whether a pod or template of the object declares its responders only in the field."""
+    return any(
+        [path for path, _ in declared_responders(manifest.value, root)] == [root.child(NATIVE)]
+        for root in pod_template_paths(manifest)
+    )
 
 
 def _check_spelling_and_location(
