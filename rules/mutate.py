@@ -81,12 +81,16 @@ class MutationRun:
             if not facts.answers.keys() >= set(lookups):
                 unanswered.append(mutation.name)
                 continue
-            change = mutation.amend(new, document, old=self._request.old_object, setting=context)
-            if change is not None:
-                document, step = set_field(document, change.way, change.value)
-                new = decode_model(mutation.kind, document)
-                steps.append(step)
-                applied.append(AppliedMutation(mutation.name, change.note))
+            notes = []
+            for amend in filter(None, (mutation.amend, mutation.follow_up)):
+                change = amend(new, document, old=self._request.old_object, setting=context)
+                if change is not None:
+                    document, step = set_field(document, change.way, change.value)
+                    new = decode_model(mutation.kind, document)
+                    steps.append(step)
+                    notes.append(change.note)
+            if notes:
+                applied.append(AppliedMutation(mutation.name, "; ".join(notes)))
         return MutationResult(tuple(steps), tuple(applied), tuple(unanswered))
 
 

@@ -54,7 +54,7 @@ def with_own_count(request: Request, document: Document, result: MutationResult)
         return result  # after a reinvocation, the first count is the manifest's
     count = str(len(responders_of(pod)))
     # Add the annotation to those that the pod has, or that the mutation has just created.
-    is_native = result.steps[0].path.startswith("/spec")
+    is_native = result.steps[-1].path.startswith("/spec")
     patched = document if is_native else {"metadata": {"annotations": {}}}
     _, step = set_field(patched, (*_ANNOTATIONS, OWN_RESPONDERS), count)
     return MutationResult((*result.steps, step), result.made, result.unanswered)

@@ -69,3 +69,5 @@ class Mutation(Generic[ModelT]):
     amend: Mutator[ModelT]
     asks: MutationLookups[ModelT] | None = None
     """Lists the lookups that must succeed before the mutation runs."""
+    follow_up: Mutator[ModelT] | None = None
+    """Sets a second field, in the result of ``amend``."""

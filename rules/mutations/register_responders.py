@@ -2,7 +2,8 @@
 
 The pod's own entries come first, then ResponderPolicies, then ClusterResponderPolicies, each by
 name. The first entry for a name sets its priority, and entries beyond the limit of ten are dropped.
-Mirror pods, PodGroup pods and pods with an unreadable annotation are skipped.
+Mirror pods, PodGroup pods and pods with an unreadable annotation are skipped. In CRD mode, a list
+in ``spec.evictionResponders`` is also copied to the annotation, because the API server drops it.
 
 Why: a platform team can protect other teams' pods without changing their charts.
 Source: Usher's own mutation; see docs/policies.md.
@@ -12,6 +13,8 @@ After: the same with spec.evictionResponders: [{name: db.acme.io/failover, prior
 
 from collections.abc import Iterator
 from typing import Any, Final
+
+from msgspec import to_builtins
 
 from rules._rule_parts.mutation import ApiMode, FieldChange, Mutation, MutationContext
 from rules._rule_parts.patch import Document, compact_json
@@ -33,7 +36,7 @@ def _lookups(new: Pod, *, setting: MutationContext) -> Iterator[Lookup]:
     yield PoliciesLookup(setting.namespace)
     yield CLUSTER_POLICIES
     yield NamespaceLabels(setting.namespace)
-    if setting.mode == ApiMode.AUTO and not new.spec.eviction_responders:
+    if setting.mode == ApiMode.AUTO:
         yield NATIVE_RESPONDERS
 
 
@@ -62,6 +65,24 @@ def _mutate(
     if native.responders or _uses_native_api(setting):
         return FieldChange(_FIELD, responders, f"{'.'.join(_FIELD)}: {note}")
     return FieldChange(_ANNOTATION, compact_json(responders), f"{RESPONDERS_ANNOTATION}: {note}")
+
+
+def _copy_field_to_annotation(
+    new: Pod, document: Document, *, old: None, setting: MutationContext
+) -> FieldChange | None:
+    """Kubernetes 1.37 shows the field to mutating webhooks even if its feature gate is off."""
+    native, annotated = responder_lists(new, Path())
+    if not native.responders or annotated.problem or not _may_have_responders(new):
+        return None
+    if _uses_native_api(setting) or not any(_responders_from_policies(new, [], setting)):
+        return None
+    names = {each.name for each in native.responders}
+    if names <= {each.name for each in annotated.responders}:
+        return None
+    only_annotated = [to_builtins(each) for each in annotated.responders if each.name not in names]
+    responders = [*document["spec"]["evictionResponders"], *only_annotated]
+    note = f"{RESPONDERS_ANNOTATION}: the entries of {'.'.join(_FIELD)}"
+    return FieldChange(_ANNOTATION, compact_json(responders), note)
 
 
 def _may_have_responders(pod: Pod) -> bool:
@@ -98,4 +119,5 @@ MUTATION: Mutation[Pod] = Mutation(
     operation=Operation.CREATE,
     amend=_mutate,
     asks=_lookups,
+    follow_up=_copy_field_to_annotation,
 )

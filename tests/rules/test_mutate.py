@@ -251,6 +251,31 @@ def test_responders_are_added_to_the_field_if_the_pod_already_uses_it() -> None:
         ]
 
 
+BACKUP_ENTRY = {"name": "db.acme.io/backup", "priority": 9000}
+
+
+@pytest.mark.parametrize("how", [CRD, MutationPolicy()])
+@pytest.mark.parametrize(
+    ("field", "annotated", "expected"),
+    [
+        ([DRAIN_ENTRY], None, [DRAIN_ENTRY, FAILOVER_ENTRY]),
+        ([DRAIN_ENTRY], [DRAIN_ENTRY], [DRAIN_ENTRY, FAILOVER_ENTRY]),
+        ([DRAIN_ENTRY], [BACKUP_ENTRY], [DRAIN_ENTRY, FAILOVER_ENTRY, BACKUP_ENTRY]),
+        ([FAILOVER_ENTRY], None, [FAILOVER_ENTRY]),
+    ],
+)
+def test_selected_pod_keeps_all_responders_if_the_api_server_drops_the_field(
+    how, field, annotated, expected
+):
+    annotations = {ANNOTATION: json.dumps(annotated)} if annotated else {}
+    own = change(POD, {"spec.evictionResponders": field, "metadata.annotations": annotations})
+    known = facts(policy("a", FAILOVER), native=False)
+    pod = revised_pod(own, known, how)
+    assert json.loads(pod["metadata"]["annotations"][ANNOTATION]) == expected
+    assert revised_pod(pod, known, how) == pod
+    assert revised_pod(own, facts(native=False), how) == own
+
+
 def test_native_mode_copies_annotated_responders_into_the_field() -> None:
     own = change(POD, {"metadata.annotations": {ANNOTATION: json.dumps([DRAIN_ENTRY])}})
     pod = revised_pod(own, facts(policy("a", FAILOVER)), NATIVE)
@@ -376,7 +401,10 @@ def test_responder_registration_is_skipped_if_any_lookup_is_missing() -> None:
         NATIVE_RESPONDERS: True,
     }
     own = change(POD, {"spec.evictionResponders": [DRAIN_ENTRY]})
-    assert MutationRun(request("Pod", own), own).needed_lookups() == ASKED
+    assert MutationRun(request("Pod", own), own).needed_lookups() == {
+        **ASKED,
+        NATIVE_RESPONDERS: True,
+    }
     whole = facts(policy("a", FAILOVER))
     for missing in (*ASKED, NATIVE_RESPONDERS):
         known = Facts({key: answer for key, answer in whole.answers.items() if key != missing})

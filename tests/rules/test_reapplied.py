@@ -57,6 +57,14 @@ def test_reapplied_pod_manifest_keeps_its_stored_responders_although_policies_ha
     )
 
 
+def test_reapplied_pod_manifest_keeps_the_annotation_that_replaces_its_dropped_field():
+    stored = created(with_field(FIRST), CRD)
+    del stored["spec"]["evictionResponders"]
+    annotations = stored["metadata"]["annotations"]
+    assert (len(json.loads(annotations[ANNOTATION])), annotations[OWN_RESPONDERS]) == (2, "1")
+    assert restored("Pod", with_field(FIRST), stored)["metadata"]["annotations"] == annotations
+
+
 @pytest.mark.parametrize(("manifest", "mode"), MANIFESTS)
 def test_reapplied_pod_of_an_older_release_keeps_responders_only_if_current_policies_match(
     manifest, mode
