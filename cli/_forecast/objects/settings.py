@@ -7,6 +7,7 @@ from typing import NamedTuple
 from cluster._installation.upstream import UpstreamState, read_upstream_state
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT
 from rules._drain.hold.node import RECLAIM_TAINTS
+from rules._rule_parts.mutation import ApiMode
 from rules._text.durations import to_timedelta
 
 
@@ -27,6 +28,8 @@ class ControllerSettings(NamedTuple):
     """After an outage or a clock jump, the controller enforces no deadline before this time."""
     upstream: UpstreamState | None = None
     """None if the controller has not published it."""
+    mode: ApiMode | None = None
+    """Where Usher reads a pod's responders. None if the controller has not published it."""
 
     @property
     def is_standing_down(self) -> bool:
@@ -48,4 +51,5 @@ def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettin
         is_recorded=wait_limit is not None,
         is_paused="usher.dev/paused" in annotations,
         upstream=read_upstream_state(annotations),
+        mode=next((each for each in ApiMode if each == annotations.get("usher.dev/mode")), None),
     )

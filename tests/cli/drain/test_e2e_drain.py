@@ -177,12 +177,13 @@ def test_preflight_reports_a_bare_pod_and_overlapping_pdbs(bed: Bed) -> None:
 
 
 @native_only  # other API servers have no field for responders
-def test_preflight_fails_for_misplaced_responders(bed: Bed) -> None:
+def test_preflight_only_warns_of_misplaced_responders_that_run(bed: Bed) -> None:
     declared = json.dumps([{"name": FAILOVER, "priority": 9000}])
     bed.create_pod("db-0", annotations={RESPONDERS_ANNOTATION: declared})
     run = bed.drain(CLIENT)
-    assert run.returncode == 1
+    assert run.returncode == 0, run.stdout
     assert "misplaced-responders" in run.stdout
+    assert "Blocked" not in run.stdout
 
 
 def test_a_dry_run_on_the_server_writes_nothing(bed: Bed) -> None:

@@ -11,6 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.objects.settings import read_controller_settings
 from cli._forecast.preflight import reasons
 from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
@@ -120,13 +121,30 @@ def test_drain_flags_decide_which_pods_are_refused(
         (pod(annotations=annotated()), ApiMode.NATIVE, False),
     ],
 )
-def test_responders_in_a_place_that_the_api_mode_ignores_block_the_drain(
+def test_misplaced_responders_that_still_run_only_give_a_warning(
     one: DrainedPod,
     mode: ApiMode,
     is_misplaced: bool,  # noqa: FBT001
 ) -> None:
     found = remarks(check_pod(one, replace(STRICT, mode=mode)))
-    assert found == ([("misplaced-responders", "block")] if is_misplaced else [])
+    assert found == ([("misplaced-responders", "warn")] if is_misplaced else [])
+
+
+@pytest.mark.parametrize("api_mode", [ApiMode.CRD, ApiMode.NATIVE])
+@pytest.mark.parametrize(
+    ("one", "lease", "is_blocked"),
+    [
+        (pod(annotations=annotated(FAILOVER)), {"usher.dev/mode": "auto"}, False),
+        (pod(annotations=annotated(FAILOVER)), {"usher.dev/mode": "crd"}, False),
+        (pod(annotations=annotated(FAILOVER)), {"usher.dev/mode": "native"}, True),
+        (pod(annotations=annotated(FAILOVER)), {"usher.dev/upstream-controller": "active"}, True),
+        (pod(evictionResponders=declared(FAILOVER)), {"usher.dev/mode": "auto"}, False),
+        (pod(evictionResponders=declared(FAILOVER)), {"usher.dev/mode": "crd"}, True),
+    ],
+)
+def test_responders_that_the_controller_ignores_block_the_drain(one, lease, is_blocked, api_mode):
+    context = replace(STRICT, mode=api_mode, settings=read_controller_settings(lease))
+    assert (("misplaced-responders", "block") in remarks(check_pod(one, context))) == is_blocked
 
 
 def test_exhausted_or_overlapping_pdbs_are_reported() -> None:

@@ -2,7 +2,7 @@
 
 That is ``spec.evictionResponders`` in native mode, and the annotation
 ``usher.dev/eviction-responders`` in CRD mode. Usher's controller reads both unless ``--mode`` is
-set. Other controllers ignore the wrong one.
+set. Other controllers ignore the wrong one. If the responders still run, a drain only warns.
 
 Remedy: Move the list in the pod's template, and recreate the pod.
 
@@ -32,21 +32,32 @@ _PLACES = {
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
-    mode = context.mode
-    if mode is ApiMode.AUTO or not pod.responders:
+    if not pod.responders:
         return None
-    if responders_of(effective_responders_pod(pod, mode)):
-        return None
-    right, wrong = _PLACES[mode]
-    if context.settings.is_standing_down:
+    settings = context.settings
+    if settings.is_standing_down and _is_ignored(pod, ApiMode.NATIVE):
         effect = "Kubernetes' own controller ignores, so it is evicted without them"
-    else:
-        effect = "this cluster may ignore"
-    return CheckFinding(
-        DrainEffect.BLOCK,
-        f"lists its responders in {wrong}, which {effect}",
-        f"recreate it with {right}",
-    )
+        return _finding(DrainEffect.BLOCK, ApiMode.NATIVE, effect)
+    if settings.mode is not None and _is_ignored(pod, settings.mode):
+        effect = f"Usher ignores with mode={settings.mode}, so it is evicted without them"
+        finding = _finding(DrainEffect.BLOCK, settings.mode, effect)
+        return finding._replace(remedy=f"set the chart value mode=auto, or {finding.remedy}")
+    if _is_ignored(pod, context.mode):
+        effect = "only Usher reads in this cluster, and only with mode=auto"
+        return _finding(DrainEffect.WARN, context.mode, effect)
+    return None
 
 
-REASON = PreflightCheck("misplaced-responders", __doc__, (DrainEffect.BLOCK,), _check)
+def _is_ignored(pod: DrainedPod, mode: ApiMode) -> bool:
+    return not responders_of(effective_responders_pod(pod, mode))
+
+
+def _finding(effect: DrainEffect, mode: ApiMode, consequence: str) -> CheckFinding:
+    right, wrong = _PLACES[mode]
+    text = f"lists its responders in {wrong}, which {consequence}"
+    return CheckFinding(effect, text, f"recreate it with {right}")
+
+
+REASON = PreflightCheck(
+    "misplaced-responders", __doc__, (DrainEffect.WARN, DrainEffect.BLOCK), _check
+)
