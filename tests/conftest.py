@@ -96,7 +96,6 @@ _ONE_MODE: Final = {
     "controller/test_e2e_node_health.py": "crd-1.34",
     "controller/test_e2e_pause.py": "crd-1.34",
     "controller/test_e2e_takeover.py": "crd-1.34",
-    "docs/test_e2e_requesters.py": "crd-1.34",
     "e2e/test_availability.py": "crd-1.30",
 }
 """Files that share a fixture with several modes, but would prove the same thing in each."""

@@ -22,14 +22,15 @@ _PATIENT = {
 """For a loaded machine. tests/nodes runs the page without further values."""
 
 
-@pytest.fixture
-def cluster(tmp_path_factory):
+@pytest.fixture(params=[Mode.CRD_1_34, Mode.CRD], ids=str)
+def cluster(tmp_path_factory, request):
     folder = tmp_path_factory.mktemp("guide")
-    with running_cluster(Mode.CRD_1_34, folder, restricted=True) as cluster:
+    with running_cluster(request.param, folder, restricted=True) as cluster:
         yield cluster
 
 
 def test_webhook_guide_works_from_install_to_cleanup(cluster, tmp_path):
     environment = {"KUBECONFIG": str(cluster.plane.kubeconfig()), "HOME": str(tmp_path)}
-    terminal = Terminal(SimpleNamespace(environment=environment), tmp_path)
+    kubectl = cluster.plane.binary("kubectl")
+    terminal = Terminal(SimpleNamespace(environment=environment), tmp_path, kubectl)
     follow_guide(terminal, shlex.join(flags(SMALL | _PATIENT)))

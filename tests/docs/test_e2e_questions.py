@@ -142,10 +142,10 @@ class Scene(Pods):
         self.kubectl("delete", "pods,evictionholds", "--all", "--ignore-not-found", "--wait=false")
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
+@pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.CRD], ids=str)
+def cluster(tmp_path_factory, request):
     folder = tmp_path_factory.mktemp("questions")
-    with running_cluster(Mode.CRD_1_30, folder, restricted=True) as cluster:
+    with running_cluster(request.param, folder, restricted=True) as cluster:
         release = Release(cluster)
         release.install(VALUES)
         cluster.await_rollout()

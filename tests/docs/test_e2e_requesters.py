@@ -1,4 +1,4 @@
-"""The commands of docs/requesters.md work in both modes."""
+"""The commands of docs/requesters.md work in both modes, with the kubectl of each release."""
 
 import subprocess
 from pathlib import Path
@@ -10,7 +10,7 @@ from tests.controller.program import Users, controller, prepared_cluster, states
 from tests.e2e.api import Object
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page, run_shell
-from tools.controlplane import Mode, binary_path
+from tools.controlplane import Mode
 
 __all__ = ["controller", "users"]
 pytestmark = pytest.mark.e2e
@@ -19,7 +19,7 @@ FAILOVER: Final = "db.acme.io/failover"
 ASK, LOOK, TAKE_BACK = blocks(page("requesters.md"), "sh")
 
 
-@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34, Mode.CRD], ids=str)
 def cluster(request):
     with prepared_cluster(request.param, hardened=True) as cluster:
         yield cluster
@@ -30,7 +30,9 @@ def typed(users: Users, folder: Path, script: str) -> subprocess.CompletedProces
     script = script.replace("namespace: db", f"namespace: {users.namespace}")
     script = script.replace("-n db", f"-n {users.namespace}")
     kubeconfig = str(users.cluster.plane.kubeconfig())
-    run = run_shell(script, folder, binary_path("kubectl-1.34").parent, KUBECONFIG=kubeconfig)
+    run = run_shell(
+        script, folder, users.cluster.plane.binary("kubectl").parent, KUBECONFIG=kubeconfig
+    )
     assert run.returncode == 0, run.stdout + run.stderr
     return run
 
@@ -58,3 +60,11 @@ def test_documented_withdrawal_cancels_the_eviction(users: Users, tmp_path: Path
     typed(users, tmp_path / "gone", delete + name)
     assert users.list("evictionrequests") == []
     assert users.get("pods", "db-0") is not None
+
+
+def test_documented_command_also_applies_a_changed_request(users: Users, tmp_path: Path) -> None:
+    users.create_pod("db-0", FAILOVER)
+    apply, _, _ = ASK.partition("kubectl wait")
+    typed(users, tmp_path / "ask", apply)
+    typed(users, tmp_path / "change", apply.replace("intent: Eviction", "intent: Withdrawn"))
+    assert users.get("evictionrequests", "drain-db-0")["spec"]["intent"] == "Withdrawn"

@@ -47,9 +47,9 @@ MAY_USE_NAME = {
 }
 
 
-@pytest.fixture
-def cluster(tmp_path_factory):
-    with running_cluster(Mode.CRD_1_34, tmp_path_factory.mktemp("rollout"), audit=True) as cluster:
+@pytest.fixture(params=[Mode.CRD_1_34, Mode.CRD], ids=str)
+def cluster(tmp_path_factory, request):
+    with running_cluster(request.param, tmp_path_factory.mktemp("rollout"), audit=True) as cluster:
         yield cluster
 
 

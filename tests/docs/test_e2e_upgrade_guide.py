@@ -19,6 +19,7 @@ from tests.docs.upgrade_guide import (
 )
 from tests.e2e.waiting import eventually, repeatedly
 from tests.outage.history import recording
+from tools.controlplane import Mode
 from tools.controlplane.fake_kubelet import RUN_SECONDS, STOP_SECONDS
 from tools.generate.check_scene import HOSTNAME
 
@@ -27,10 +28,10 @@ pytestmark = pytest.mark.e2e
 PRIMARY = {"role": "primary"}
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
+@pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.CRD], ids=str)
+def cluster(tmp_path_factory, request):
     with (
-        without_usher(hardened=True) as cluster,
+        without_usher(hardened=True, mode=request.param) as cluster,
         installed(cluster, tmp_path_factory.mktemp("usher")),
     ):
         yield cluster

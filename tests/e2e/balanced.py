@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from tests.fakes.programs.load_balancer import running_service
+from tests.fakes.programs.load_balancer import Service, running_service
 from tools.controlplane import ControlPlane
 from tools.controlplane.client import ApiClient
 from tools.controlplane.commands import environment
@@ -14,8 +14,9 @@ from tools.controlplane.process import ChildProcess, wait_until
 class ApiServer:
     """An API server that keeps its port when it restarts."""
 
-    def __init__(self, plane: ControlPlane, name: str) -> None:
+    def __init__(self, plane: ControlPlane, name: str, balancer: Service) -> None:
         self.port = free_port()
+        self._balancer = balancer
         self._plane = plane
         self._process = ChildProcess(name, plane.folder / f"{name}.log")
 
@@ -23,6 +24,14 @@ class ApiServer:
         """Return when it is ready."""
         self._process.start(self._plane.apiserver_command(self.port), environment())
         wait_until(self._is_ready, self._process)
+
+    def restart(self) -> None:
+        """Restart in the plane's current mode, and get no new connection meanwhile."""
+        backends = self._balancer.backends
+        self._balancer.backends = [port for port in backends if port != self.port]
+        self.terminate()
+        self.start()
+        self._balancer.backends = backends
 
     def terminate(self) -> None:
         """Send SIGTERM, and SIGKILL if open watches keep it running."""
@@ -47,7 +56,7 @@ def two_api_servers(plane: ControlPlane) -> Iterator[list[ApiServer]]:
     with running_service(plane.port) as balancer, ExitStack() as stack:
         servers = []
         for name in ("kube-apiserver-a", "kube-apiserver-b"):
-            server = ApiServer(plane, name)
+            server = ApiServer(plane, name, balancer)
             stack.callback(server.kill)
             server.start()
             servers.append(server)

@@ -14,7 +14,7 @@ from tools.controlplane import Mode
 __all__ = ["controller", "usher"]
 
 
-@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34], ids=str)
+@pytest.fixture(scope="module", params=[Mode.NATIVE, Mode.CRD_1_34, Mode.CRD], ids=str)
 def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     with prepared_cluster(request.param, hardened=True, restricted=True) as cluster:
         yield cluster

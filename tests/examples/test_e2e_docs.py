@@ -10,7 +10,6 @@ from tests.e2e.waiting import eventually
 from tests.examples.manifests import rights
 from tests.examples.responding import EXAMPLES, NAME, Database
 from tests.examples.shell import blocks, page, run_shell
-from tools.controlplane import binary_path
 
 pytestmark = pytest.mark.e2e
 
@@ -64,7 +63,7 @@ def _take_first_steps(cluster: Cluster, folder: Path) -> None:
     (home / ".kube" / "config").write_bytes(cluster.plane.kubeconfig().read_bytes())
     (folder / "examples").symlink_to(EXAMPLES)
     run = run_shell(
-        script, folder, binary_path("kubectl-1.34").parent, HOME=str(home), KUBECONFIG=""
+        script, folder, cluster.plane.binary("kubectl").parent, HOME=str(home), KUBECONFIG=""
     )
     assert run.returncode == 0, run.stdout + run.stderr
     assert "Drained: promoting a replica of db-0" in run.stdout

@@ -7,12 +7,12 @@ from tools.binaries import binary_path
 
 
 class Terminal:
-    def __init__(self, cluster, folder):
+    def __init__(self, cluster, folder, kubectl=None):
         self.folder = folder
         self._environment = {name: cluster.environment[name] for name in ("KUBECONFIG", "HOME")}
         (folder / "bin").mkdir()
         (folder / "bin/helm").symlink_to(binary_path("helm"))
-        (folder / "bin/kubectl").symlink_to(binary_path("kubectl-1.30"))
+        (folder / "bin/kubectl").symlink_to(kubectl or binary_path("kubectl-1.30"))
         for name in ("charts", "examples"):
             (folder / name).symlink_to(ROOT / name)
 

@@ -55,8 +55,8 @@ class Bed:
 
 
 @contextmanager
-def without_usher(*controller_manager_flags, hardened=False):
-    plane = ControlPlane(Mode.CRD_1_30, workloads=True, hardened=hardened)
+def without_usher(*controller_manager_flags, hardened=False, mode=Mode.CRD_1_30):
+    plane = ControlPlane(mode, workloads=True, hardened=hardened)
     with plane, closing(Cluster(plane)) as cluster:
         plane.start_controller_manager(*controller_manager_flags)
         plane.start_scheduler()
