@@ -10,6 +10,7 @@ use_directory_urls: false
 nav:
   - Start:
       - Overview: index.md
+      - Try the rules: try-the-rules.md
       - Quick start: quick-start.md
       - Concepts: concepts.md
       - Install: install.md

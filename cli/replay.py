@@ -33,6 +33,7 @@ from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Policy, Validation
 from rules.facts import Facts
 from webhook._type_errors import type_error_verdict
+from webhook._unjudged import unjudged_warnings
 from webhook.response import respond
 from webhook.review import decode
 
@@ -152,6 +153,8 @@ def _replay_line(
             found = authorizer.check_permissions(review.user, validation.needed_lookups())
             facts = Facts({**facts.answers, **found.answers})
         verdict = validation.verdict(facts)
+    for warning in unjudged_warnings(review, ADMITTED):  # the summary names skipped guards
+        click.echo(f"{line}: warning: {printable(warning)}", err=True)
     counts.answered += 1
     counts.denied += not verdict.allowed
     counts.unanswered.update(verdict.unanswered)

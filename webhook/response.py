@@ -22,6 +22,7 @@ from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
 from rules.mutate import MutationResult
 from rules.rule import DenialReason, Enforcement
 from webhook._trail import request_change
+from webhook._unjudged import unjudged_warnings
 from webhook.review import KIND, Review, resource_plural
 
 MAX_CAUSES: Final = 100
@@ -60,9 +61,10 @@ def encode(review: Review, verdict: Verdict) -> bytes:
 def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
     """Build the AdmissionReview response of /validate, deterministically."""
     response: dict[str, Any] = {"uid": review.uid, "allowed": True}
+    warnings = unjudged_warnings(review, verdict)
     if verdict.violations:
         warned = verdict.violations_by_enforcement(Enforcement.WARN)
-        warnings = [f"{each.error} (rule {each.rule})" for each in warned]
+        warnings += [f"{each.error} (rule {each.rule})" for each in warned]
         if denied := verdict.denied:
             response["allowed"] = False
             response["status"] = _denial_status(review, denied)
@@ -70,10 +72,10 @@ def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
                 # For this reason kubectl prints only the causes, whose wording is Kubernetes'.
                 hint = f"denied by {_rule_names(denied)}; see 'usher explain {denied[0].rule}'"
                 warnings.insert(0, hint)
-        if warnings:
-            response["warnings"] = truncate_warnings(warnings)
     if _is_probe(review):
-        response["warnings"] = [WEBHOOK_ANSWER, *response.get("warnings", ())]
+        warnings.insert(0, WEBHOOK_ANSWER)
+    if warnings:
+        response["warnings"] = truncate_warnings(warnings)
     response["auditAnnotations"] = _audit_annotations(verdict)
     if response["allowed"] and (change := request_change(review)):
         response["auditAnnotations"] |= change.audit_annotations()

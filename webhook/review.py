@@ -72,6 +72,7 @@ class _AdmissionRequest(Struct, frozen=True, gc=False, rename="camel"):
     object: Raw = _ABSENT
     old_object: Raw = _ABSENT
     dry_run: bool = False
+    request_kind: Raw = _ABSENT
 
 
 class _AdmissionReview(Struct, frozen=True, gc=False, rename="camel"):
@@ -114,6 +115,10 @@ class Review(Struct, frozen=True, gc=False):
     """Whether the request's object has undecodable fields, which ``request`` lacks."""
     type_errors: tuple[FieldError, ...] = ()
     """The errors of those fields, unless the stored object has the same values."""
+    version: str = ""
+    """The version in ``request.kind``."""
+    is_hand_written: bool = False
+    """Whether it lacks ``request.requestKind``, which every API server sends."""
 
     def document(self) -> Document:
         """Decode the request's object with all its fields. Raises DecodeError."""
@@ -166,6 +171,8 @@ def decode(data: bytes, now: datetime) -> Review:
         api_version=api_version,
         is_partial=bool(new.undecodable),
         type_errors=_new_type_errors(new, old) if new.undecodable else (),
+        version=kind.version,
+        is_hand_written=wire.request_kind is _ABSENT,
     )
 
 

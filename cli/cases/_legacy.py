@@ -20,6 +20,7 @@ class Case(ApiType):
     now: Time | None = None
     denied: tuple[str, ...] = ()
     warned: tuple[str, ...] | None = None
+    stored: ClassVar[bool] = False
 
 
 class CaseFile(ApiType):

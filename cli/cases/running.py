@@ -52,6 +52,8 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             namespace=table.namespace,
             mode=table.mode,
             stored=_load_old_objects(case, folder),
+            standing=case.stored,
+            stored_option="'stored: true'",
             patch=case.patch,
             field_manager=case.field_manager,
         )
@@ -67,7 +69,8 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
                 labels = case.namespace_labels
             surroundings = Surroundings(policies, labels, "namespace" in table.model_fields_set)
             effects = apply_policies(case, parts, surroundings, deployments, settings)
-        yield Result(case.name, tuple(_case_failures(case, reports, effects, settings)))
+        faults = tuple(_case_failures(case, reports, effects, settings))
+        yield Result(case.name, faults, tuple(_status_warnings(case, reports)))
 
 
 def _load_authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
@@ -107,6 +110,16 @@ def _case_failures(
     yield from _unmet_expectations("denied", case.denied, findings, Severity.ERROR)
     if case.warned is not None:
         yield from _unmet_expectations("warned of", case.warned, findings, Severity.WARNING)
+
+
+def _status_warnings(case: Case, reports: Sequence[DocumentReport]) -> Iterator[str]:
+    """Yield the violations in a status that the write ignores, unless ``warned`` judges them."""
+    if case.warned is not None:
+        return
+    for report in reports:
+        for finding in report.findings if report.ignores_status else ():
+            if finding.severity == Severity.WARNING and finding.field.startswith("status."):
+                yield f"{finding.text} [{finding.rule}]"
 
 
 def _unmet_expectations(

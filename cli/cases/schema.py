@@ -54,6 +54,8 @@ class Case(FileModel):
     operation: Operation | None = None
     """Defaults to UPDATE for objects in old, and to CREATE for the rest."""
     subresource: str = ""
+    stored: bool = False
+    """Validate object as stored, so that a violation in its status is an error."""
     patch: PatchType | None = None
     """Treat object as a patch of this type to old."""
     field_manager: str = "kubectl"
@@ -86,6 +88,12 @@ class Case(FileModel):
                 "policies, namespaceLabels, selectedBy and responders apply only to a new object; "
                 "remove old, patch, subresource and operation"
             )
+        return self
+
+    @model_validator(mode="after")
+    def _check_stored(self) -> Self:
+        if self.stored and (self.subresource or self.operation == Operation.DELETE):
+            raise ValueError("stored cannot be combined with subresource or operation: DELETE")
         return self
 
 

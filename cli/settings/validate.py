@@ -77,7 +77,11 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
         ),
     ] = "kubectl"
     stored: Annotated[
-        bool, Option("Validate objects as stored, including their status, instead of as writes.")
+        bool,
+        Option(
+            "Validate objects as stored, so that a violation in their status is an error. With "
+            "--old, also validate the change of the status."
+        ),
     ] = False
     user: Annotated[
         str | None,
@@ -134,8 +138,8 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
             yield "name a FILE or a DIR, or '-' for standard input"
         if [self.old, *self.rbac, *set(self.paths)].count(STANDARD_INPUT) > 1:
             yield "standard input ('-') can be read only once"
-        if self.stored and (self.old or self.operation or self.subresource or self.user):
-            yield "--stored cannot be combined with --old, --operation, --subresource or --as"
+        if self.stored and (self.subresource or self.operation == Operation.DELETE):
+            yield "--stored cannot be combined with --subresource or --operation DELETE"
         if self.old is None:
             updates = {
                 "--subresource": self.subresource,

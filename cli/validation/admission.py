@@ -21,6 +21,7 @@ from cli.validation._mentions import CHECKED_MENTIONS, count_mentions, unchecked
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import may_name_own_kind
 from cli.validation._placeholders import validate_around
+from cli.validation._status import status_findings
 from cli.validation._template_paths import steps_of
 from cli.validation._yaml_flaws import yaml_flaw_findings
 from cli.validation.findings import DocumentReport, Finding, Severity
@@ -36,15 +37,16 @@ from cli.validation.responder_declarations import (
     declared_responders,
     find_misplaced,
     find_responder_like_keys,
+    needs_native_mode,
     pod_at_path,
     pod_template_paths,
 )
 from cli.validation.skipped_guards import NEEDS, RBAC, USER
-from cli.validation.stored_status import validate_stored_status
 from cli.validation.suppressions import suppress
+from rules._admission.status import has_status, status_violations
 from rules._drain.wait.table import is_duration
 from rules._drain.warnings.target_uid import EVICTS_SUCCESSOR
-from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
+from rules.api import RESPONDERS_ANNOTATION, EvictionRequest, EvictionResponder, Pod
 from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
 from rules.evaluate import Policy, Validation, Violation
 from rules.facts import NO_FACTS
@@ -84,7 +86,7 @@ class ValidationSettings:
     strict: bool = False
     stored: StoredObjects = _NOTHING_STORED
     standing: bool = False
-    """Validate objects as stored, including their status, instead of as writes."""
+    """Validate the status too, as that of a stored object."""
     patch: PatchType | None = None
     """The patch type of the input, or None for whole objects."""
     field_manager: str = ""
@@ -95,6 +97,8 @@ class ValidationSettings:
     """Whether it is known that nothing replaces a ``${var}`` that is still in the object."""
     lists_unchecked: bool = False
     """Whether every mention of Usher's API is judged or reported, in objects of any kind."""
+    stored_option: str = "--stored"
+    """How the user sets ``standing``."""
 
     @property
     def identity_flags(self) -> list[str]:
@@ -125,12 +129,18 @@ def validate_manifest(
             manifest = apply_patch(
                 manifest, terms.stored, terms.patch, terms.field_manager, terms.subresource
             )
-        return _validate(manifest, terms, alone=alone)
+        return _with_mode_need(_validate(manifest, terms, alone=alone), manifest, terms.mode)
     except NoSingleMatch as error:
         finding = field_input_error(manifest, checks.STORED_OBJECT, str(error))
     except PatchError as error:
         finding = field_input_error(manifest, checks.FITTING_PATCH, str(error))
     return manifest_report(manifest, [finding])
+
+
+def _with_mode_need(report: DocumentReport, manifest: Manifest, mode: str) -> DocumentReport:
+    if mode == "auto" and not report.skipped and needs_native_mode(manifest):
+        return dataclasses.replace(report, needs_native_mode=True)
+    return report
 
 
 def _validate(manifest: Manifest, settings: ValidationSettings, *, alone: bool) -> DocumentReport:
@@ -175,6 +185,9 @@ def _validate_known_kind(
         request = _admission_request(manifest, new, old, schema, settings)
         violations, unanswered = _run_rules(request, settings)
         findings += (_to_finding(manifest, each, request, settings) for each in violations)
+        if not settings.standing:
+            option = settings.stored_option
+            findings += status_findings(manifest, request, settings.policy, violations, option)
     if settings.lists_unchecked and _has_other_mentions(manifest, schema):
         carried = _carried_reports(manifest, pod_template_paths(manifest), settings)
         findings += (finding for each in carried for finding in each.findings)
@@ -388,9 +401,11 @@ def _run_rules(
     verdict = validation.verdict(facts)
     if not settings.standing:
         return list(verdict.violations), verdict.unanswered
-    # A stored object has no writer, so identity guards do not apply.
-    unanswered = tuple(name for name in verdict.unanswered if USER not in NEEDS[name])
-    return [*verdict.violations, *validate_stored_status(request, settings.policy)], unanswered
+    unanswered = verdict.unanswered
+    if request.old_object is None and request.user is None:
+        # A stored object has no writer, so identity guards do not apply.
+        unanswered = tuple(name for name in unanswered if USER not in NEEDS[name])
+    return [*verdict.violations, *status_violations(request, settings.policy)], unanswered
 
 
 def violation_finding(manifest: Manifest, violation: Violation, path: Path) -> Finding:
@@ -422,6 +437,4 @@ def _has_unvalidated_status(decoded: ValidatedObject | None, settings: Validatio
     """Whether the manifest has a status that the API server would ignore in this operation."""
     if settings.standing or settings.subresource or settings.operation == Operation.DELETE:
         return False
-    return isinstance(decoded, Eviction | EvictionRequest) and (
-        decoded.status != type(decoded)().status
-    )
+    return has_status(decoded)

@@ -81,6 +81,8 @@ class DocumentReport:
     ignores_status: bool = False
     template: str = ""
     """The Helm template that produced it, if any."""
+    needs_native_mode: bool = False
+    """Whether its responders run only in native mode, and the mode is unknown."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,18 +1,19 @@
 """Describe what a validation run did not check."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from cli.validation.findings import Notice, Report
 from cli.validation.skipped_guards import explain_skipped_guards
 from rules._text.texts import pluralize
+from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import KIND_SCHEMAS
 
-_LISTED_PATHS: Final = 5
+_LISTED_NAMES: Final = 5
 
 
 def notices(report: Report, given: list[str], *, expects_objects: bool) -> Iterator[Notice]:
-    """Yield a notice about the objects, guards, statuses and paths that validation skipped.
+    """Yield a notice about the objects, guards, statuses, modes and paths that were not checked.
 
     ``given`` lists the identity flags that were set. ``expects_objects`` is true for a directory or
     pipe, where finding nothing to validate is probably a mistake.
@@ -29,12 +30,19 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
         yield Notice(explain_skipped_guards(report.skipped_guards, given))
     if ignored := sum(document.ignores_status for document in documents):
         yield Notice(
-            f"the status of {pluralize(ignored, 'object')} was ignored, as an API server would "
-            "ignore it in this write; use --stored to validate it"
+            f"an API server would ignore the status of {pluralize(ignored, 'object')} in this "
+            "write, so its violations are only warnings; --stored makes them errors"
+        )
+    if native := [str(document.object) for document in documents if document.needs_native_mode]:
+        yield Notice(
+            "spec.evictionResponders needs native mode, and other clusters drop or reject it; pass "
+            f"--mode native, or add the annotation {RESPONDERS_ANNOTATION} to: {_first_few(native)}"
         )
     if report.left_out:
-        names = ", ".join(report.left_out[:_LISTED_PATHS])
-        more = len(report.left_out) - _LISTED_PATHS
-        yield Notice(
-            f"left out: {names}" + (f", and {more} more (see -o json)" if more > 0 else "")
-        )
+        is_cut = len(report.left_out) > _LISTED_NAMES
+        yield Notice(f"left out: {_first_few(report.left_out)}{' (see -o json)' if is_cut else ''}")
+
+
+def _first_few(names: Sequence[str]) -> str:
+    more = len(names) - _LISTED_NAMES
+    return ", ".join(names[:_LISTED_NAMES]) + (f", and {more} more" if more > 0 else "")

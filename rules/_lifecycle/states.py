@@ -48,6 +48,8 @@ PROCESSED: Final[frozenset[str]] = frozenset(
 )
 """States that a responder reaches from Active and never leaves."""
 
+ONLY_ONE_ACTIVE: Final = "only one responder may be 'Active' at a time"
+
 TRANSITIONS: Final[Mapping[str, frozenset[str]]] = {
     ResponderState.INACTIVE: INACTIVE | ACTIVE,
     ResponderState.ACTIVE: ACTIVE | PROCESSED,

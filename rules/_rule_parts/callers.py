@@ -15,7 +15,8 @@ SUPERUSERS: Final = "system:masters"
 """The group that bypasses authorization."""
 _MANAGER: Final = "system:kube-controller-manager"
 _SA_PREFIX: Final = "system:serviceaccount:kube-system:"
-CONTROLLERS: Final = frozenset({_MANAGER, f"{_SA_PREFIX}evictionrequest-controller"})
+_CONTROLLER: Final = f"{_SA_PREFIX}evictionrequest-controller"
+CONTROLLERS: Final = frozenset({_MANAGER, _CONTROLLER})
 """Users that may write the controller's fields of an Eviction."""
 EVICTORS: Final = frozenset({_MANAGER, f"{_SA_PREFIX}imperative-eviction-responder-controller"})
 """Users that may respond as the default evictor."""
@@ -27,6 +28,8 @@ COLLECTORS: Final = frozenset(
     }
 )
 """Users that delete objects whose owner or namespace is gone."""
+
+_NO_USER: Final = "a request without userInfo.username"
 
 
 class Caller(NamedTuple):
@@ -47,3 +50,15 @@ def classify_caller(user: User, controllers: AbstractSet[str] = frozenset()) -> 
         is_evictor=is_ours or user.name in EVICTORS,
         is_collector=user.name in COLLECTORS,
     )
+
+
+def describe_user(user: User) -> str:
+    """Name the user in a denial. Only a hand-written review can lack one."""
+    return f"'{user.name}'" if user.name else _NO_USER
+
+
+def only_controllers(user: User, remedy: str) -> str:
+    """Return the end of a denial for a user who is no controller."""
+    if not user.name:
+        remedy = f"name a controller there, such as '{_CONTROLLER}'"
+    return f"by controllers only, and {describe_user(user)} is not one; {remedy}"

@@ -13,7 +13,8 @@ Refused: Active, Inactive → Active, Active; Completed, Active → Active, Inac
 
 from collections.abc import Iterator
 
-from rules.api import Eviction
+from rules._lifecycle.states import ONLY_ONE_ACTIVE
+from rules.api import Eviction, ResponderState
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Rule
 
@@ -27,7 +28,13 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
         if step.report is not None and not step.on_course:
             allowed = " or ".join(f"'{state}'" for state in sorted(step.expectation.states))
             detail = f"must be {allowed}, because {step.expectation.reason}"
+            if step.responder.state == ResponderState.ACTIVE and _count_active(new) > 1:
+                detail += f"; {ONLY_ONE_ACTIVE}"
             yield invalid(_FIELD.at(step.place).child("state"), step.responder.state, detail)
+
+
+def _count_active(eviction: Eviction) -> int:
+    return sum(each.state == ResponderState.ACTIVE for each in eviction.status.target_responders)
 
 
 RULE: Rule[Eviction] = Rule(

@@ -19,6 +19,7 @@ Example:
 from collections.abc import Iterator
 from typing import Final
 
+from rules._rule_parts.callers import only_controllers
 from rules.api import Eviction, EvictionRequest
 from rules.facts import USER_LOOKUP, Lookup
 from rules.field import FieldError, Path, forbidden
@@ -32,6 +33,7 @@ _FIELDS: Final = (
     Path("status.targetResponders"),
 )
 """The controller's fields in Evictions and EvictionRequests."""
+_REMEDY: Final = "if it should be, list it under 'controllers' in the configuration of usher serve"
 
 
 def _lookups(new: _Object, *, old: _Object, context: Context) -> Iterator[Lookup]:
@@ -43,13 +45,8 @@ def _check(new: _Object, *, old: _Object, context: Context) -> Iterator[FieldErr
     if context.caller.is_superuser or context.caller.is_controller:
         return
     for field in _FIELDS:
-        if field not in context.changed:
-            continue
-        yield forbidden(
-            field,
-            f"may be changed by controllers only, and '{context.user.name}' is not one; if it "
-            "should be, list it under 'controllers' in the configuration of usher serve",
-        )
+        if field in context.changed:
+            yield forbidden(field, f"may be changed {only_controllers(context.user, _REMEDY)}")
 
 
 RULE: Rule[_Object] = Rule(

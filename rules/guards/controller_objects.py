@@ -27,6 +27,7 @@ Example:
 
 from collections.abc import Iterator
 
+from rules._rule_parts.callers import only_controllers
 from rules._rule_parts.ownership import changed_ownership
 from rules.api import Eviction
 from rules.facts import USER_LOOKUP, Lookup
@@ -66,9 +67,7 @@ def _check(new: Eviction, *, old: Eviction | None, context: Context) -> Iterator
         else:
             what = f"Evictions may be {context.operation.lower()}d"
             remedy = _REMEDIES[context.operation]
-        yield forbidden(
-            field, f"{what} by controllers only, and '{context.user.name}' is not one; {remedy}"
-        )
+        yield forbidden(field, f"{what} {only_controllers(context.user, remedy)}")
 
 
 def _protected_fields(new: Eviction, old: Eviction | None, context: Context) -> Iterator[Path]:

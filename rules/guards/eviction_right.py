@@ -37,6 +37,7 @@ from rules._lifecycle.request_metadata import (
     is_descheduler_request,
     is_queued,
 )
+from rules._rule_parts.callers import describe_user
 from rules.api import EvictionRequest, Intent
 from rules.facts import EvictPermissionLookup, Lookup, TargetLookup, evict_permission
 from rules.field import FieldError, Path, forbidden
@@ -63,7 +64,7 @@ def _check(
         whose = "" if access.pod == lookup.target.name else ", whose UID this is,"
         yield forbidden(
             _FIELD,
-            f"'{context.user.name}' may not evict pod '{access.pod}'{whose} in namespace "
+            f"{describe_user(context.user)} may not evict pod '{access.pod}'{whose} in namespace "
             f"'{context.namespace}'; a Role with this rule grants it: {permission.rbac_rule}",
         )
 

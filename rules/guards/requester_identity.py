@@ -40,6 +40,7 @@ from collections.abc import Iterator
 from rules._lifecycle.old_hold_format import HOLD_ANNOTATIONS
 from rules._lifecycle.request_metadata import ANNOTATION_PREFIX, is_gate_request
 from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules._rule_parts.callers import describe_user
 from rules._rule_parts.ownership import changed_ownership
 from rules.api import EvictionRequest
 from rules.facts import Lookup, Permission, requester_permission
@@ -80,7 +81,7 @@ def _check(
         grant = "a Role"
     yield forbidden(
         _FIELD,
-        f"'{context.user.name}' may not {denied}; {grant} with this rule grants it: "
+        f"{describe_user(context.user)} may not {denied}; {grant} with this rule grants it: "
         f"{permission.rbac_rule}",
     )
 

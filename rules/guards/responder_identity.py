@@ -36,6 +36,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from rules._lifecycle.reports import ResponderReport
+from rules._rule_parts.callers import describe_user
 from rules.api import EVICTOR, Eviction
 from rules.facts import Lookup, responder_permission
 from rules.field import FieldError, forbidden
@@ -53,8 +54,9 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
         if not context.facts.permits(permission):
             yield forbidden(
                 report.path,
-                f"'{context.user.name}' may not respond as '{report.new.name}' in namespace "
-                f"'{context.namespace}'; a Role with this rule grants it: {permission.rbac_rule}",
+                f"{describe_user(context.user)} may not respond as '{report.new.name}' in "
+                f"namespace '{context.namespace}'; a Role with this rule grants it: "
+                f"{permission.rbac_rule}",
             )
 
 

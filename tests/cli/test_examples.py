@@ -7,15 +7,14 @@ from tests.examples.shell import ROOT
 EXAMPLES = ROOT / "examples"
 
 
-def test_examples_outside_the_invalid_folder_are_valid(usher):
-    run = usher(
-        "validate", "--fail-on-warnings", "--fail-on-unchecked", "--exclude", "invalid", EXAMPLES
-    )
+def test_examples_are_valid_unless_they_show_a_denial(usher):
+    excluded = ("--exclude", "invalid", "--exclude", "families")
+    run = usher("validate", "--fail-on-warnings", "--fail-on-unchecked", *excluded, EXAMPLES)
     assert run.exit_code == 0, run.stdout + run.stderr
 
 
 def test_each_invalid_example_has_one_error(usher):
-    run = usher("validate", EXAMPLES)
+    run = usher("validate", EXAMPLES / "invalid")
     assert run.exit_code == 1
     assert re.findall(r"([a-z-]+\.yaml).*: error: .* \[([a-z-]+)\]", run.stdout) == [
         ("priority-out-of-range.yaml", "maximum-values"),

@@ -156,7 +156,7 @@ def test_sarif_is_valid_and_complete(usher: Usher) -> None:
     assert {rule["id"] for rule in rules} <= set(rule_docs())
     assert all(rule["help"]["text"] and rule["help"]["markdown"] for rule in rules)
     assert all(rule["fullDescription"]["text"] for rule in rules)
-    (notice,) = run["invocations"][0]["toolExecutionNotifications"]
+    notice, _ = run["invocations"][0]["toolExecutionNotifications"]
     assert notice["message"]["text"].startswith("guards skipped: ")
     levels = [(result["ruleId"], result["level"]) for result in run["results"]]
     assert levels == [
@@ -191,8 +191,9 @@ def test_sarif_names_absolute_paths_as_uris(usher: Usher, tmp_path: Path) -> Non
 
 @pytest.mark.usefixtures("manifests")
 def test_github_commands_are_escaped(usher: Usher) -> None:
-    *commands, notice, summary = _run(usher, "github").splitlines()
+    *commands, notice, mode_notice, summary = _run(usher, "github").splitlines()
     assert len(commands) == 5
+    assert mode_notice.endswith(r"Pod 50%25, <&>\x0d\x0ax")
     assert notice.startswith("::notice::guards skipped: ")
     assert summary == "2 files, 5 documents: 4 errors, 1 warning, 1 skipped"
     assert commands[0].startswith(

@@ -218,7 +218,8 @@ def test_an_unreadable_file_does_not_stop_the_others(usher: Usher, monkeypatch: 
         (["--operation", "CREATE", "--old", ".", "."], "cannot be combined with --old"),
         (["--old", "-", "-"], "can be read only once"),
         (["--old", "missing", "file.yaml"], "missing: no such file or directory"),
-        (["--stored", "--old", ".", "."], "cannot be combined with --old"),
+        (["--stored", "--operation", "DELETE", "."], "--stored cannot be combined with"),
+        (["--stored", "--subresource", "status", "--old", ".", "."], "--stored cannot be combined"),
         (["--operation", "DELETE", "--old", ".", "."], "cannot be combined with --old"),
         (["-o", "json", "-o", "text", "."], "standard output can hold one report"),
         (["--now", "yesterday", "."], "RFC 3339 time such as"),
@@ -459,6 +460,8 @@ def test_responders_in_a_place_that_the_api_mode_ignores_are_a_warning(usher: Us
         assert found(mode, both) == []
     for file in (native, annotated, both):
         assert found("auto", file) == []
+        assert ("needs native mode" in usher("validate", file).stderr) == (file == native)
+    assert "needs native mode" not in usher("validate", "--mode", "native", native).stderr
 
 
 # --- old and new --------------------------------------------------------------------------------
@@ -544,10 +547,12 @@ def test_status_subresource_validates_status_and_ignores_spec(usher: Usher) -> N
     assert _found(_change(usher, EVICTION, late, *status)) == [
         ("error", 12, "status.responders[0].heartbeatTime", "heartbeat-times")
     ]
-    # A status write ignores the spec, and any other write ignores the status.
+    # A status write ignores the spec, and any other write only warns about the status.
     moved = HEARTBEAT.replace("name: db-0", "name: db-1")
     assert _found(_change(usher, EVICTION, moved, *status)) == []
-    assert _found(_change(usher, EVICTION, late)) == []
+    assert _found(_change(usher, EVICTION, late)) == [
+        ("warning", 12, "status.responders[0].heartbeatTime", "heartbeat-times")
+    ]
     assert _found(_change(usher, EVICTION, moved)) == [
         ("error", 5, "spec.target", "immutable-fields")
     ]

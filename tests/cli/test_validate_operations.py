@@ -7,7 +7,7 @@ from textwrap import indent
 
 import pytest
 
-from cli.validation.stored_status import validate_stored_status
+from rules._admission.status import validate_stored_status
 from rules.evaluate import evaluate
 from rules.request import STATUS, Operation
 from tests.builders.yaml_manifests import EVICTION, POD, REQUEST, ROLE
@@ -96,13 +96,13 @@ def test_invalid_stored_status_is_reported(
 def test_ignored_status_gives_a_notice(usher: Usher) -> None:
     text = f"{EVICTION}---\n{REQUEST}"
     run = usher("validate", "-", stdin=text)
-    assert "the status of 1 object was ignored" in run.stderr
+    assert "would ignore the status of 1 object" in run.stderr
     assert "--stored" in run.stderr
     assert (
-        "was ignored"
+        "would ignore"
         in json.loads(usher("validate", "-o", "json", "-", stdin=text).stdout)["notices"][-1]
     )
-    assert "was ignored" not in usher("validate", "--stored", "-", stdin=text).stderr
+    assert "would ignore" not in usher("validate", "--stored", "-", stdin=text).stderr
 
 
 def test_stored_objects_need_no_user_identity(usher: Usher) -> None:

@@ -11,9 +11,9 @@ _USHER = "system:serviceaccount:usher-system:usher"
 _DENIAL = r"\(rules? [a-z-]+|\[[a-z-]+\]"
 
 
-def transcript(heading):
+def transcript(heading, page_name=PAGE):
     """Return each command under a heading, with the output that the page shows for it."""
-    text = "".join(Answer(PAGE, heading).blocks("console"))
+    text = "".join(Answer(page_name, heading).blocks("console"))
     return re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", text, re.MULTILINE)
 
 

@@ -1,0 +1,59 @@
+"""The commands of docs/try-the-rules.md print what the page shows."""
+
+import re
+import shlex
+import subprocess
+from contextlib import contextmanager
+
+import pytest
+
+from rules import FAMILIES
+from tests.docs.webhook_guide import shows, transcript
+from tests.e2e.quick_usher import usher_command
+from tests.examples.shell import ROOT, blocks, page, run_shell
+from tests.needs import needs_program
+
+PAGE = "try-the-rules.md"
+SERVE, FUNCTION = blocks(page(PAGE), "sh")
+_FREE_PORTS = ("--port", "0", "--health-port", "0", "--drain-seconds", "0")
+
+
+@contextmanager
+def serving():
+    """Run the page's server, and yield its port."""
+    _, *arguments = shlex.split(SERVE)
+    command = [*usher_command(), *arguments, *_FREE_PORTS]
+    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            urls = (re.search(r"https://localhost:(\d+)/", line) for line in server.stdout)
+            yield next(filter(None, urls))[1]
+        finally:
+            server.terminate()
+
+
+def check_section(heading, folder, prelude=""):
+    for number, (command, shown) in enumerate(transcript(heading, PAGE)):
+        directory = folder / str(number)
+        directory.mkdir()
+        (directory / "examples").symlink_to(ROOT / "examples")
+        run = run_shell(prelude + command, directory)
+        assert shows(run.stdout, shown), run.stdout + run.stderr
+        assert run.returncode == ("error:" in shown)
+
+
+@pytest.mark.parametrize("heading", ["With curl", "With usher validate"])
+def test_section_tries_every_family(heading):
+    commands = " ".join(command for command, _ in transcript(heading, PAGE))
+    assert [family for family in FAMILIES if family not in commands] == []
+
+
+@pytest.mark.slow
+@needs_program("curl")
+def test_reviews_get_the_answers_that_the_page_shows(tmp_path):
+    with serving() as port:
+        check_section("With curl", tmp_path, FUNCTION.replace(":9443", f":{port}"))
+
+
+@pytest.mark.slow
+def test_manifests_get_the_findings_that_the_page_shows(tmp_path):
+    check_section("With usher validate", tmp_path)
