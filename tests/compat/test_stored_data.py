@@ -200,6 +200,17 @@ def test_lease_keeps_its_leader_pause_and_rate_limits(release):
         assert state.pause.since == parse_time(annotation(lease, "usher.dev/paused-time"))
 
 
+def test_lease_with_the_clock_error_of_0_10_keeps_its_leader_pause_and_settings():
+    (lease,) = lines("cb082fc9", "clock-jump.jsonl")
+    assert annotation(lease, "usher.dev/clock-error-seconds") == "599"
+    key = Key(lease["metadata"]["namespace"], lease["metadata"]["name"])
+    state = leadership_of(key, lease, parse_time(lease["spec"]["renewTime"]))
+    assert state.leader
+    assert state.pause.reason == "storage incident"
+    settings = read_controller_settings(lease["metadata"]["annotations"])
+    assert (settings.wait_limit, settings.mode) == (timedelta(days=1), None)
+
+
 @pytest.mark.parametrize("release", RELEASES[10:])
 async def test_drain_reads_the_common_labels_from_the_stored_lease(release, monkeypatch):
     (lease,) = stored(release, "Lease")
@@ -307,6 +318,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("9c0103e5", 67),
         ("29065d37", 72),
         ("6dac9bea", 76),
+        ("cb082fc9", 76),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):
