@@ -34,10 +34,10 @@ from cli.validation.reporting import (
 )
 from cli.validation.responder_declarations import (
     FIELD,
+    NATIVE,
     declared_responders,
     find_misplaced,
     find_responder_like_keys,
-    needs_native_mode,
     pod_at_path,
     pod_template_paths,
 )
@@ -138,8 +138,10 @@ def validate_manifest(
 
 
 def _with_mode_need(report: DocumentReport, manifest: Manifest, mode: str) -> DocumentReport:
-    if mode == "auto" and not report.skipped and needs_native_mode(manifest):
-        return dataclasses.replace(report, needs_native_mode=True)
+    """Mark an object whose pod declares its responders only in the field."""
+    for root in pod_template_paths(manifest) if mode == "auto" and not report.skipped else ():
+        if [path for path, _ in declared_responders(manifest.value, root)] == [root.child(NATIVE)]:
+            return dataclasses.replace(report, needs_native_mode=True)
     return report
 
 

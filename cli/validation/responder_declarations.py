@@ -195,14 +195,6 @@ def _warn_if_ignored_by_api(manifest: Manifest, root: Path, mode: str) -> Iterat
     yield field_warning(manifest, checks.EFFECTIVE_RESPONDERS, message, paths[0])
 
 
-def needs_native_mode(manifest: Manifest) -> bool:
-    """Whether a pod or template of the object declares its responders only in the field."""
-    return any(
-        [path for path, _ in declared_responders(manifest.value, root)] == [root.child(NATIVE)]
-        for root in pod_template_paths(manifest)
-    )
-
-
 def _check_spelling_and_location(
     manifest: Manifest, found: tuple[ManifestKey, ...], roots: tuple[Path, ...], *, strict: bool
 ) -> Iterator[Finding]:

@@ -39,7 +39,7 @@ def status_violations(request: Request, policy: Policy) -> list[Violation]:
     """Validate the object's status as an update of the old object, if any, and by itself."""
     if not has_status(request.object):
         return []
-    found = []
+    found: list[Violation] = []
     if request.old_object is not None:
         found += evaluate(_as_status_update(request, request.old_object), policy).violations
     return [*found, *not_among(found, validate_stored_status(request, policy))]
