@@ -64,6 +64,7 @@ _LONGEST_FIRST = (
     "e2e/test_crds.py",
     "controller/test_e2e_chaos.py",
     "wait/test_e2e_probes.py",
+    "wait/test_e2e_causes.py",
     "upstream/test_e2e_switches.py",
     "chart/test_e2e_gate_secret.py",
     "chart/test_e2e_backstop.py",
