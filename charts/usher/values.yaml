@@ -4,7 +4,7 @@
 #   audit                          try Usher without blocking anything
 #   registration.pods.policies     let policies add responders to pods; `wait` needs nothing
 #   surge.enabled                  start a replacement before a Deployment's pod is evicted
-#   registration.gate.failClosed   protect pods with responders while Usher is down
+#   registration.gate.failClosed   protect the pods of labeled namespaces while Usher is down
 #   controller.waitLimit           the longest that a policy may hold a pod
 #
 # Durations are seconds, or strings such as 90s, 1h30m and 7d.
@@ -131,20 +131,22 @@ registration:
     # While the webhook is unavailable, `Ignore` evicts pods that are not held yet, and `Fail` blocks
     # all evictions. See also `failClosed`.
     failurePolicy: Ignore
-    # While the webhook is unavailable, also block evictions of pods that list responders. This does
-    # not cover pods that only a `wait` policy selects. Before Kubernetes 1.36, it blocks all
-    # evictions in namespaces labeled `usher.dev/fail-closed=true` instead. From 1.36, aggregated API
-    # servers that may not list pods fail their readiness check while this is on.
+    # While the webhook is unavailable, block all evictions in namespaces labeled
+    # `usher.dev/fail-closed=true`. From Kubernetes 1.36, also block those of pods that list
+    # responders; aggregated API servers that may not list pods then fail their readiness check.
+    # When you turn this on, those evictions fail until the first new pod has started.
     failClosed: false
-    # Limit `failClosed` to matching pods (Kubernetes 1.36 and newer). Set it for namespaces with
-    # hundreds of pods: on each eviction, the API server checks every selected pod in the namespace.
+    # Limit the pods that `failClosed` covers for their responders (Kubernetes 1.36 and newer). Set it
+    # for namespaces with hundreds of pods: on each eviction, the API server checks every selected
+    # pod in the namespace.
     failClosedPodSelector: {}
     # Secret part of the gate's URL: 32 to 128 lowercase letters and digits. Only calls that include
     # it can start responders. If empty, Helm or the certificate agent generates one. Set it if you
     # render the chart without a cluster and use `webhook.url` or another certificate source.
     secret: ""
-    # Webhook timeout in seconds (1 to 30). While Usher hangs, every eviction takes twice this long.
-    # Above 15, evictions then fail, because the API server ends a request after 34 seconds.
+    # Timeout of the first try in seconds (1 to 30). Two further tries get half of it each, so while
+    # Usher hangs, every eviction takes twice this long. Above 15, evictions then fail, because the
+    # API server ends a request after 34 seconds.
     timeoutSeconds: 10
     # Limit the webhook to matching namespaces.
     namespaceSelector: {}
@@ -244,7 +246,8 @@ webhook:
   # Plain HTTP port for health checks and metrics.
   healthPort: 8080
   # `https://host[:port][/path]` of the webhook, for API servers that cannot reach Services. The
-  # host is added to the certificate.
+  # host is added to the certificate. On a running release, see
+  # docs/upgrade-and-uninstall.md#change-a-value.
   url: ""
   # Maximum number of requests that wait for their body, and of requests that wait for the API
   # server.
@@ -363,14 +366,16 @@ topology: sidecar
 replicas: 3
 # Scale the webhook by CPU usage. Requires topology `separate`.
 autoscaling:
-  # Create a HorizontalPodAutoscaler.
+  # Create a HorizontalPodAutoscaler. When you turn this on, the webhook has one pod until the
+  # autoscaler acts.
   enabled: false
   # Maximum number of pods. The minimum is `replicas`.
   maxReplicas: 10
   # Target CPU usage, as a percentage of the request.
   targetCPU: 80
 # Deployment strategy, merged with the default: `maxUnavailable: 0` and `maxSurge: 1`, or the
-# reverse with `hostNetwork`, where two pods cannot share a node.
+# reverse for several replicas with `hostNetwork`, where two pods cannot share a node. A strategy
+# that stops all pods at once, such as `Recreate`, leaves pods unprotected during each rollout.
 strategy: {}
 # Old ReplicaSets to keep for a rollback.
 revisionHistoryLimit: 3
@@ -450,7 +455,8 @@ extraVolumeMounts: []
 # -- Service
 
 service:
-  # Port that API servers call.
+  # Port that API servers call. On a running release, see
+  # docs/upgrade-and-uninstall.md#change-a-value.
   port: 443
   # Annotations of the Service.
   annotations: {}
@@ -466,7 +472,7 @@ serviceAccount:
   # created unless `rbac.create` is false too.
   create: true
   # Defaults to the full name. Topology `separate` appends `-controller` and `-certs` for those
-  # components.
+  # components. After a change, old pods deny or fail requests until the rollout replaces them.
   name: ""
   # Annotations of the ServiceAccounts.
   annotations: {}
@@ -611,7 +617,8 @@ flowSchema:
 
 # Replaces the chart name in object names.
 nameOverride: ""
-# Replaces the generated prefix of object names. At most 50 characters.
+# Replaces the generated prefix of object names. At most 50 characters. Before you rename a running
+# release, see docs/upgrade-and-uninstall.md#change-a-value.
 fullnameOverride: ""
 # Extra labels for every object of the chart, and for every object that Usher's pods create. Do not
 # include a label by which a GitOps tool tracks its objects: it could prune Usher's Secret, Lease and

@@ -186,13 +186,12 @@ def test_running_agent_logs_the_cause_and_exports_the_metric(drain):
     def log():
         return cluster.log(pod["metadata"]["name"], "certs")
 
-    cluster.plane.kubectl("delete", _GATE, check=True)
+    cluster.plane.kubectl("delete", _GATE, f"{_GATE}-retry", check=True)
     eventually(lambda: metric() == "1", "the metric has the cause")
-    assert '"configurations":["MutatingWebhookConfiguration/usher-gate"]' in log()
+    missing = [f"MutatingWebhookConfiguration/usher-gate{each}" for each in ("", "-retry")]
+    assert f'"configurations":{json.dumps(missing, separators=(",", ":"))}' in log()
     problems = _problems(cluster)
-    assert problems["broken-registration"]["subjects"] == [
-        "MutatingWebhookConfiguration/usher-gate"
-    ]
+    assert problems["broken-registration"]["subjects"] == missing
     assert problems["gate-wrong-secret"]["remedy"] == "fix the problem broken-registration first"
 
     helm_4(cluster, _VALUES)

@@ -40,8 +40,8 @@ from tools.controlplane.process import ChildProcess
 
 pytestmark = pytest.mark.e2e
 
-# The readiness probe keeps its default. Both calls to a frozen replica must time out before that
-# probe removes the replica, or the admission policy would have nothing to deny.
+# The readiness probe keeps its default. A call to a frozen replica must time out before that probe
+# removes the replica.
 _QUICK_START = {name: value for name, value in QUICK.items() if "startup" in name}
 _QUICK_START["registration.gate.timeoutSeconds"] = 3
 _DATABASES, _RUNNERS = ["db-0", "db-1"], [f"runner-{number}" for number in range(10)]
@@ -117,6 +117,11 @@ def _gate_calls(replica):
     return sum(map(float, re.findall(r"\nusher_webhook_gate_calls_total\S* (\S+)", text)))
 
 
+def _lost_first_tries(cluster):
+    metric = r'\napiserver_admission_webhook_fail_open_count\{name="start.gate.usher.dev"\S* (\S+)'
+    return sum(map(float, re.findall(metric, cluster.call("GET", "/metrics"))))
+
+
 def _wait_for_policy(pods, name):
     """API servers discover a new CRD within 30 seconds. Until then, the policy denies nothing."""
     with _frozen(pods.cluster, *pods.cluster.pods()):
@@ -152,8 +157,12 @@ def _install_and_fail(release, values, namespace):
         before = {pod["metadata"]["name"]: _gate_calls(pod) for pod in cluster.pods()}
         eventually(lambda: retry_all() == {429}, "all replicas answer")
         busiest = max(cluster.pods(), key=lambda p: _gate_calls(p) - before[p["metadata"]["name"]])
+        lost = _lost_first_tries(cluster)
         with _frozen(cluster, busiest):
-            eventually(lambda: 403 in retry_all(), "a call reaches the frozen replica")
+            eventually(
+                lambda: retry_all() and _lost_first_tries(cluster) > lost,
+                "a call reaches the frozen replica",
+            )
             pods.create("plain-0")
             eventually(lambda: pods.evict("plain-0") == 201, "other pods are evicted")
     assert pods.names() == held

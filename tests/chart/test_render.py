@@ -246,7 +246,7 @@ def test_referenced_ports_and_volumes_exist(case: str) -> None:
     for policy in _ingress_policies(rendered(case)):
         allowed = {port["port"] for rule in policy["spec"]["ingress"] for port in rule["ports"]}
         found = _ports(deployments, policy["spec"]["podSelector"]["matchLabels"])
-        assert allowed == {port for port in found if isinstance(port, int)}
+        assert allowed == {"https", *(port for port in found if isinstance(port, int))}
 
 
 def _ingress_policies(found: Rendered) -> list[Object]:
@@ -411,6 +411,7 @@ def test_only_the_main_validating_webhook_fails_closed_by_default() -> None:
         "pods.validate.usher.dev": "Ignore",
         "gate.usher.dev": "Ignore",
         "start.gate.usher.dev": "Ignore",
+        "retry.gate.usher.dev": "Ignore",
         "mutate.usher.dev": "Ignore",
         "pod-updates.mutate.usher.dev": "Ignore",
     }
@@ -486,7 +487,7 @@ def test_webhook_is_registered_for_every_kind_that_can_declare_responders() -> N
 
 
 def test_gate_is_registered_for_evictions_without_dry_run_side_effects() -> None:
-    webhook = _webhooks(rendered("defaults"))["gate.usher.dev"]
+    webhook = _webhooks(rendered("defaults"))["start.gate.usher.dev"]
     (rule,) = webhook["rules"]
     assert (rule["operations"], rule["resources"]) == (["CREATE"], ["pods/eviction"])
     assert (webhook["sideEffects"], webhook["timeoutSeconds"]) == ("NoneOnDryRun", 10)
@@ -1220,6 +1221,33 @@ def test_notes_warn_of_peers_in_a_disabled_network_policy(key):
     assert warning in _notes("defaults", flags=(peer,))
     assert warning not in _notes("defaults", flags=(peer, "--set=networkPolicy.enabled=true"))
     assert warning not in _notes("defaults")
+
+
+@pytest.mark.parametrize(
+    ("values", "is_warned"),
+    [
+        ("replicas=1", False),
+        ("replicas=1,hostNetwork=true", False),
+        ("replicas=2,hostNetwork=true", False),
+        ("strategy.type=Recreate", True),
+        ("strategy.type=Recreate,registration.gate.failurePolicy=Fail", False),
+        ("replicas=1,strategy.rollingUpdate.maxSurge=0", True),
+        ("strategy.rollingUpdate.maxUnavailable=3", True),
+        ("strategy.rollingUpdate.maxUnavailable=99%", False),
+        ("strategy.rollingUpdate.maxUnavailable=100%", True),
+    ],
+)
+def test_notes_warn_of_a_strategy_that_stops_all_pods(values, is_warned):
+    assert (
+        "stops all of Usher's pods" in _notes("defaults", flags=(f"--set={values}",))
+    ) is is_warned
+
+
+@pytest.mark.parametrize(("replicas", "unavailable"), [(1, 0), (2, 1)])
+def test_old_pod_on_the_host_network_stops_first_unless_it_is_the_only_one(replicas, unavailable):
+    spec = render({"hostNetwork": True, "replicas": replicas}).one("Deployment")["spec"]
+    wanted = {"maxUnavailable": unavailable, "maxSurge": 1 - unavailable}
+    assert spec["strategy"]["rollingUpdate"] == wanted
 
 
 def test_no_webhook_rule_has_the_wildcard_scope() -> None:

@@ -16,7 +16,7 @@ PINNED = "pinned"
 """The workload whose eviction an admission policy denies to every user but the controller."""
 SEALED = "sealed"
 """The workload whose eviction that policy denies to every user."""
-_GATE_SECONDS, _VALIDATE_SECONDS, _MUTATE_SECONDS = 10, 5, 3
+_GATE_SECONDS, _RETRY_SECONDS, _VALIDATE_SECONDS, _MUTATE_SECONDS = 10, 5, 5, 3
 _VALIDATED = {"evictions": "Eviction", "evictionrequests": "EvictionRequest"}
 
 
@@ -57,13 +57,17 @@ class Admission:
             body = body | {"deleteOptions": body.get("deleteOptions", {}) | {"dryRun": ["All"]}}
         document = _review(request, ("policy", "v1", "Eviction"), body, None)
         has_answered = await self._call("start.gate.usher.dev", "/gate", _GATE_SECONDS, document)
+        if not has_answered:
+            has_answered = await self._call(
+                "retry.gate.usher.dev", "/gate", _RETRY_SECONDS, document
+            )
         if not has_answered and self._storage.is_backstopped(uid):
             raise _policy_denial(request, "usher-gate", "the pod is still held")
         workload = request.name.rpartition("-")[0]
         if workload == SEALED or (workload == PINNED and request.user != CONTROLLER):
             raise _policy_denial(request, workload, "this pod may not be evicted")
         if not has_answered:
-            await self._call("gate.usher.dev", "/gate", _GATE_SECONDS, document)
+            await self._call("gate.usher.dev", "/gate", _RETRY_SECONDS, document)
 
     async def _call(self, webhook, path, seconds, document):
         """Return the webhook's answer, or None without one. Raise its denial."""

@@ -37,8 +37,8 @@ certificate agent share one. Disabling a feature removes the permissions that on
 [Security](security.md#if-ushers-serviceaccount-is-compromised) describes the risks.
 
 The certificate agent may patch exactly the webhook configurations of the release, so that list of
-names also includes `usher-gate-closed` when it exists. A `patch` that an admission policy limits
-has a ClusterRole of its own, with that policy's name.
+names also includes `usher-gate-closed` and `usher-gate-closed-namespaces` when they exist. A
+`patch` that an admission policy limits has a ClusterRole of its own, with that policy's name.
 """
 _ROLES: Final = {
     "usher": "Webhook",

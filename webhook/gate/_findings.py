@@ -52,7 +52,7 @@ class EvictionCall(NamedTuple):
         """Say why a read-only call starts neither a clock nor a responder."""
         if self.is_dry_run:
             return "a dry run starts none"
-        # The second webhook has no secret. It holds a call that the first has not answered.
+        # The last try has no secret. It holds a call that the earlier ones have not answered.
         return (
             "the call to start.gate.usher.dev failed, timed out or had a wrong secret, "
             "and a call without the gate's secret starts none"

@@ -264,6 +264,7 @@ patches:
       - usher
       - usher-pod-updates
       - usher-gate
+      - usher-gate-retry
       verbs:
       - get
     - apiGroups:

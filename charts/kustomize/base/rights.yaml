@@ -284,6 +284,7 @@ rules:
   - usher
   - usher-pod-updates
   - usher-gate
+  - usher-gate-retry
   verbs:
   - get
 - apiGroups:
@@ -329,6 +330,7 @@ rules:
   - usher
   - usher-pod-updates
   - usher-gate
+  - usher-gate-retry
   resources:
   - mutatingwebhookconfigurations
   verbs:

@@ -47,6 +47,54 @@ webhooks:
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
+  name: usher-gate-retry
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.11.0
+  annotations:
+    admissions.enforcer/disabled: 'true'
+    usher.dev/inject-gate-secret: 'true'
+webhooks:
+- name: retry.gate.usher.dev
+  admissionReviewVersions:
+  - v1
+  sideEffects: NoneOnDryRun
+  matchPolicy: Equivalent
+  timeoutSeconds: 5
+  clientConfig:
+    service:
+      namespace: usher-system
+      name: usher
+      port: 443
+  objectSelector:
+    matchExpressions:
+    - key: usher.dev/admitted
+      operator: DoesNotExist
+  failurePolicy: Ignore
+  namespaceSelector:
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values:
+      - kube-system
+      - kube-node-lease
+      - usher-system
+  rules:
+  - apiGroups:
+    - ''
+    apiVersions:
+    - v1
+    operations:
+    - CREATE
+    resources:
+    - pods/eviction
+    scope: Namespaced
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
   name: usher
   labels:
     app.kubernetes.io/instance: usher
@@ -164,7 +212,7 @@ webhooks:
   - v1
   sideEffects: NoneOnDryRun
   matchPolicy: Equivalent
-  timeoutSeconds: 10
+  timeoutSeconds: 5
   clientConfig:
     service:
       namespace: usher-system

@@ -148,6 +148,7 @@ spec:
         - --mutating=usher
         - --mutating=usher-pod-updates
         - --mutating=usher-gate
+        - --mutating=usher-gate-retry
         - --validating=usher
         - --validating=usher-withdrawals
         - --validating=usher-policies

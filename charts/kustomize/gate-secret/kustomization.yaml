@@ -15,7 +15,7 @@ patches:
                   - name: USHER_GATE_SECRET
                     valueFrom:
                       secretKeyRef: {name: usher-gate, key: secret, optional: false}
-  - target: {kind: MutatingWebhookConfiguration, name: usher-gate}
+  - target: {kind: MutatingWebhookConfiguration, name: "usher-gate(-retry)?"}
     patch: |
       - {op: replace, path: /metadata/annotations/usher.dev~1inject-gate-secret, value: "false"}
       - {op: add, path: /webhooks/0/clientConfig/service/path, value: /gate/SECRET}
@@ -23,5 +23,8 @@ replacements:
   - source: {kind: Secret, name: usher-gate, fieldPath: stringData.secret}
     targets:
       - select: {kind: MutatingWebhookConfiguration, name: usher-gate}
+        fieldPaths: [webhooks.0.clientConfig.service.path]
+        options: {delimiter: /, index: 2}
+      - select: {kind: MutatingWebhookConfiguration, name: usher-gate-retry}
         fieldPaths: [webhooks.0.clientConfig.service.path]
         options: {delimiter: /, index: 2}

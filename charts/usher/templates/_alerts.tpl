@@ -44,7 +44,7 @@ or increase({{ $counter }}[{{ $range }}])
 {{- $threeScrapes := mul 3 (include "usher.scrapeSeconds" .values) -}}
 {{- $short := include "usher.atLeast" (list "5m" $threeScrapes) -}}
 {{- $long := include "usher.atLeast" (list "10m" $threeScrapes) -}}
-{{- $webhooks := `name=~"(((pods|pod-updates|policies|withdrawals)[.])?(validate|mutate)|((start|closed)[.])?gate)[.]usher[.]dev"` -}}
+{{- $webhooks := `name=~"(((pods|pod-updates|policies|withdrawals)[.])?(validate|mutate)|((start|retry|closed|namespaces[.]closed)[.])?gate)[.]usher[.]dev"` -}}
 {{- $memoryLimit := include "usher.bytes" (dig "limits" "memory" "" (default dict .values.controller.resources)) -}}
 {{- $validating := .values.registration.validating.timeoutSeconds -}}
 {{- $mutating := .values.registration.mutating.timeoutSeconds -}}

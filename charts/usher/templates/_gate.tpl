@@ -1,19 +1,81 @@
 {{/* The webhooks on pods/eviction, as a YAML list.
 
-     The mutating webhook does the work. It has the secret, and labels the calls that it admits.
+     The mutating webhooks do the work. They have the secret, and label the calls that they admit.
+     The second repeats a failed call before the admission policy for held pods can deny it.
      The validating webhooks call the read-only /gate, because API servers show clients the URL of
-     a webhook that fails closed. One that fails open only gets calls without the label: a second
-     try after a failed call, and the only gate until an upgrade's new caBundle is written. */}}
+     a webhook that fails closed. One that fails open is the last try, and the only gate until an
+     upgrade's new caBundle is written. */}}
 {{- define "usher.gateWebhooks" -}}
 {{- if ne .Values.gate "off" -}}
 {{- $gate := .Values.registration.gate -}}
 {{- $path := ternary "" (printf "/gate/%s" (default "open" $gate.secret)) (not (empty (include "usher.agentHasGateSecret" .))) -}}
-- {kind: Mutating, suffix: -gate, name: start.gate.usher.dev, path: {{ quote $path }}, failurePolicy: Ignore}
-- {kind: Validating, suffix: -gate, name: gate.usher.dev, path: /gate, failurePolicy: {{ include "usher.failurePolicy" (list . $gate.failurePolicy) }}}
+{{- $policy := ternary "Fail" (include "usher.failurePolicy" (list . $gate.failurePolicy)) .Values._reroutesOpenGate -}}
+{{- $timeouts := include "usher.gateTimeouts" (list (int $gate.timeoutSeconds) $policy) | fromYaml -}}
+- kind: Mutating
+  suffix: -gate
+  name: start.gate.usher.dev
+  path: {{ quote $path }}
+  failurePolicy: Ignore
+- kind: Mutating
+  suffix: -gate-retry
+  name: retry.gate.usher.dev
+  path: {{ quote $path }}
+  failurePolicy: Ignore
+  timeoutSeconds: {{ $timeouts.retry }}
+  skipsAdmitted: true
+- kind: Validating
+  suffix: -gate
+  name: gate.usher.dev
+  path: /gate
+  failurePolicy: {{ $policy }}
+  timeoutSeconds: {{ $timeouts.last }}
+  {{- /* Clients can set the label themselves, so a webhook that fails closed does not trust it. */}}
+  skipsAdmitted: {{ eq $policy "Ignore" }}
+{{- /* Helm creates this one before it changes the next, so a cluster upgrade leaves no gap. */}}
+{{- if eq (include "usher.failClosedBy" .) "pod" }}
+- kind: Validating
+  suffix: -gate-closed-namespaces
+  name: namespaces.closed.gate.usher.dev
+  path: /gate
+  failurePolicy: Fail
+  failClosedBy: namespace
+{{- end }}
 {{- with include "usher.failClosedBy" . }}
-- {kind: Validating, suffix: -gate-closed, name: closed.gate.usher.dev, path: /gate, failurePolicy: Fail, failClosedBy: {{ . }}}
+- kind: Validating
+  suffix: -gate-closed
+  name: closed.gate.usher.dev
+  path: /gate
+  failurePolicy: Fail
+  failClosedBy: {{ . }}
 {{- end }}
 {{- end -}}
+{{- end -}}
+
+{{/* The timeouts of the second and the last try. Takes (list timeoutSeconds failurePolicy).
+
+     API servers end an eviction after 34 seconds, and one that fails open must pass before that.
+     So the two tries share one timeout. A last try that fails closed gets every call, and needs the
+     whole timeout. Its exempt users wait only for the first two tries. */}}
+{{- define "usher.gateTimeouts" -}}
+{{- $whole := first . -}}
+{{- $half := div (add1 $whole) 2 -}}
+{{- if eq (last .) "Fail" -}}
+{retry: {{ min $half (sub 32 $whole) }}, last: {{ $whole }}}
+{{- else -}}
+{retry: {{ $half }}, last: {{ max 1 (sub $whole $half) }}}
+{{- end -}}
+{{- end -}}
+
+{{/* The values that decide where API servers call the gate, and which CA they need, as a digest.
+     When one changes, the registration and the running pods disagree until the rollout ends. */}}
+{{- define "usher.gateRoute" -}}
+{{- $v := .Values -}}
+{{- list
+  (include "usher.fullname" .)
+  (default (toString (int $v.service.port)) $v.webhook.url)
+  $v.certificates.source
+  (include "usher.secretName" .)
+  | toJson | sha256sum -}}
 {{- end -}}
 
 {{/* Not empty if the certificate agent can generate the gate secret and write the webhook's path.
@@ -77,7 +139,7 @@ matchExpressions:
   - {key: usher.dev/admitted, operator: DoesNotExist}
 {{- end -}}
 
-{{/* How the evictions that fail closed are selected: by "pod", by "namespace", or not at all. */}}
+{{/* How closed.gate.usher.dev selects evictions: by "pod", by "namespace", or not at all. */}}
 {{- define "usher.failClosedBy" -}}
 {{- if and .Values.registration.gate.failClosed (eq (include "usher.gate" .) "hold") -}}
 {{- ternary "pod" "namespace" (semverCompare ">=1.36.0-0" .Capabilities.KubeVersion.Version) -}}

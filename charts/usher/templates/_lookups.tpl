@@ -22,6 +22,15 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty if this upgrade changes usher.gateRoute, and the gate would fail open meanwhile. */}}
+{{- define "usher.reroutesOpenGate" -}}
+{{- if and (eq (include "usher.gate" .) "hold") (eq .Values.registration.gate.failurePolicy "Ignore") -}}
+{{- $role := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "usher.dev:one-release-in-a-cluster" -}}
+{{- $installed := dig "metadata" "annotations" "checksum/gate-route" "" $role -}}
+{{- if and $installed (ne $installed (include "usher.gateRoute" .)) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The expressions that AKS has already added to a namespaceSelector, as a YAML list. AKS then
      owns the field, and server-side apply accepts only the same value.
      Takes (list root kind suffix). */}}

@@ -31,7 +31,9 @@
 {{- if .Values.registration.mutating.enabled }}{{ $names = append $names $name }}{{ end -}}
 {{- if include "usher.registersResponders" . }}{{ $names = append $names (printf "%s-pods" $name) }}{{ end -}}
 {{- if .Values.registration.pods.enabled }}{{ $names = append $names (printf "%s-pod-updates" $name) }}{{ end -}}
-{{- if ne .Values.gate "off" }}{{ $names = append $names (printf "%s-gate" $name) }}{{ end -}}
+{{- range include "usher.gateWebhooks" . | fromYamlArray -}}
+{{- if eq .kind "Mutating" }}{{ $names = append $names (print $name .suffix) }}{{ end -}}
+{{- end -}}
 {{ toYaml $names }}
 {{- end -}}
 

@@ -4,6 +4,7 @@
 {{- include "usher.fillDefaults" . -}}
 {{- include "usher.mapOldValues" . -}}
 {{- $_ := set .Values.registration.gate "secret" (include "usher.gateSecret" .) -}}
+{{- $_ = set .Values "_reroutesOpenGate" (not (empty (include "usher.reroutesOpenGate" .))) -}}
 {{- $_ = set .Values "_resolved" true -}}
 {{- end -}}
 {{- end -}}

@@ -49,20 +49,35 @@ system:serviceaccount:{{ (first .).Release.Namespace }}:{{ last . }}
 {{- end }}
 {{- end -}}
 
-{{/* The user's Deployment strategy, merged with the default. Takes (list strategy hostNetwork).
-     By default a new pod is ready before an old one stops, but host ports leave no room for it. */}}
+{{/* The user's Deployment strategy, merged with the default. Takes (list values isWebhook).
+     By default a new pod is ready before an old one stops. Host ports may leave no room for it, so
+     there an old pod stops first, unless it is the only one. */}}
 {{- define "usher.strategy" -}}
-{{- $given := default dict (first .) -}}
+{{- $v := first . -}}
+{{- $given := default dict $v.strategy -}}
+{{- $stopsFirst := and (last .) (not (empty $v.hostNetwork)) (gt (int $v.replicas) 1) -}}
 {{- if eq (toString $given.type) "Recreate" -}}
 type: Recreate
 {{- else -}}
-{{- $default := ternary (dict "maxUnavailable" 1 "maxSurge" 0) (dict "maxUnavailable" 0 "maxSurge" 1) (last .) -}}
+{{- $default := ternary (dict "maxUnavailable" 1 "maxSurge" 0) (dict "maxUnavailable" 0 "maxSurge" 1) $stopsFirst -}}
 {{- $merged := include "usher.merged" (list $default $given.rollingUpdate) | fromYaml -}}
 {{- /* Kubernetes rejects two zeros. Let it default the field that the user did not set. */ -}}
 {{- $bothZero := empty (without (values $merged | toStrings) "0" "0%") -}}
 type: RollingUpdate
 rollingUpdate: {{ ternary $given.rollingUpdate $merged $bothZero | toJson }}
 {{- end -}}
+{{- end -}}
+
+{{/* Not empty if a rollout may stop every webhook pod before a new one is ready. */}}
+{{- define "usher.rolloutStopsAllPods" -}}
+{{- $strategy := include "usher.strategy" (list .Values true) | fromYaml -}}
+{{- $replicas := int .Values.replicas -}}
+{{- $unavailable := toString (dig "rollingUpdate" "maxUnavailable" "25%" $strategy) -}}
+{{- $count := trimSuffix "%" $unavailable | int -}}
+{{- if hasSuffix "%" $unavailable }}{{ $count = div (mul $count $replicas) 100 }}{{ end -}}
+{{- /* Kubernetes stops one pod if it may not add any. */ -}}
+{{- if has (toString (dig "rollingUpdate" "maxSurge" "25%" $strategy)) (list "0" "0%") }}{{ $count = max $count 1 }}{{ end -}}
+{{- if or (eq $strategy.type "Recreate") (ge (int $count) $replicas) }}true{{ end -}}
 {{- end -}}
 
 {{/* The user's affinity, with a preference for separate nodes. Takes (list values selector).

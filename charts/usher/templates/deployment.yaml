@@ -15,7 +15,7 @@ spec:
   {{- end }}
   revisionHistoryLimit: {{ int $v.revisionHistoryLimit }}
   strategy:
-    {{- include "usher.strategy" (list $v.strategy (and $isWebhook $v.hostNetwork)) | fromYaml | toYaml | nindent 4 }}
+    {{- include "usher.strategy" (list $v $isWebhook) | fromYaml | toYaml | nindent 4 }}
   selector:
     matchLabels:
       {{- $selector | nindent 6 }}

@@ -4,8 +4,7 @@
 {{- $namespaces := include "usher.podNamespaces" (list $ $gate.namespaceSelector .kind .suffix) | fromYaml }}
 {{- $label := dict "matchLabels" (dict "usher.dev/fail-closed" "true") }}
 {{- $objects := dict }}
-{{- /* Clients can set the label themselves, so a webhook that fails closed does not trust it. */}}
-{{- if and (eq .kind "Validating") (eq .failurePolicy "Ignore") }}
+{{- if .skipsAdmitted }}
 {{- $objects = include "usher.notAdmitted" $ | fromYaml }}
 {{- end }}
 {{- with .failClosedBy }}
@@ -13,7 +12,7 @@
 {{- end }}
 {{- /* The controller's evictions pass the gate too, which checks wait again, but never fail closed. */}}
 {{- $exempt := ternary (list "usher.notByController" "usher.notByBreakGlass") list (eq .failurePolicy "Fail") }}
-{{- $at := dict "timeoutSeconds" $gate.timeoutSeconds "objectSelector" $objects }}
+{{- $at := dict "timeoutSeconds" (default $gate.timeoutSeconds .timeoutSeconds) "objectSelector" $objects }}
 {{- /* "false" is spelled out, because an apply does not remove another installer's annotation. */}}
 {{- $injection := dict "usher.dev/inject-gate-secret" (toString (empty .path)) }}
 {{- $annotations := ternary $injection dict (eq .kind "Mutating") }}

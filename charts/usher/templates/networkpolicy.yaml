@@ -13,6 +13,8 @@ spec:
     # API servers. Some network plugins cannot resolve named ports of sidecars, so ports are numbers.
     - ports:
         - {port: {{ int .Values.webhook.port }}, protocol: TCP}
+        # After a change of webhook.port, old pods still serve on the old number.
+        - {port: https, protocol: TCP}
       {{- with $at.webhookFrom }}
       from:
         {{- toYaml . | nindent 8 }}

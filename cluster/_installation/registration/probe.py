@@ -40,7 +40,7 @@ class GateAnswer(NamedTuple):
 
 
 def read_gate_answer(warnings: Iterable[str]) -> GateAnswer:
-    """Read the gate's warnings. Of its two webhooks, only one is called with the secret."""
+    """Read the gate's warnings. Its validating webhooks are called without the secret."""
     found = filter(None, map(_read_gate_warning, warnings))
     answers = [GateAnswer(Probe.ANSWERED, *match.groups()) for match in found]
     return min(

@@ -1,0 +1,55 @@
+"""The gate's tries and its webhooks that fail closed, as the chart renders them."""
+
+import pytest
+
+from tools.generate.rendering import render
+
+pytestmark = pytest.mark.e2e
+
+_REQUEST_SECONDS = 34
+"""An API server ends an eviction after this long."""
+_LABEL = {"usher.dev/fail-closed": "true"}
+
+
+def _gate_webhooks(gate, *flags):
+    """The gate's webhooks by name, in the order in which an API server calls them."""
+    chart = render({"registration": {"gate": gate}}, *flags)
+    return {
+        webhook["name"]: webhook
+        for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
+        for configuration in sorted(chart.all(kind), key=lambda each: each["metadata"]["name"])
+        for webhook in configuration["webhooks"]
+        if webhook["name"].endswith("gate.usher.dev")
+    }
+
+
+def test_second_try_repeats_the_first_for_calls_that_the_gate_has_not_admitted():
+    first, second, last = _gate_webhooks({"secret": "a" * 32}).values()
+    assert [each["timeoutSeconds"] for each in (first, second, last)] == [10, 5, 5]
+    assert second["name"] == "retry.gate.usher.dev"
+    assert second["objectSelector"] == last["objectSelector"]
+    for field in ("clientConfig", "failurePolicy", "namespaceSelector", "rules"):
+        assert second[field] == first[field]
+
+
+@pytest.mark.parametrize(
+    ("policy", "timeout"),
+    [("Ignore", 1), ("Ignore", 15), ("Ignore", 16), ("Fail", 10), ("Fail", 23), ("Fail", 30)],
+)
+def test_tries_that_fail_open_time_out_before_the_eviction_does(policy, timeout):
+    webhooks = _gate_webhooks({"failurePolicy": policy, "timeoutSeconds": timeout}).values()
+    waits = [each["timeoutSeconds"] for each in webhooks if each["failurePolicy"] == "Ignore"]
+    assert min(waits) >= 1
+    assert sum(waits) < _REQUEST_SECONDS
+    assert all(e["timeoutSeconds"] == timeout for e in webhooks if e["failurePolicy"] == "Fail")
+
+
+@pytest.mark.parametrize(("version", "by_pod"), [("1.30.0", 0), ("1.35.0", 0), ("1.36.0", 1)])
+def test_fail_closed_selects_labeled_namespaces_on_every_version(version, by_pod):
+    webhooks = _gate_webhooks({"failClosed": True}, f"--kube-version={version}").values()
+    selectors = [
+        (each["namespaceSelector"].get("matchLabels"), each.get("objectSelector"))
+        for each in webhooks
+        if each["failurePolicy"] == "Fail"
+    ]
+    assert selectors == [(None, {"matchLabels": _LABEL})] * by_pod + [(_LABEL, None)]
