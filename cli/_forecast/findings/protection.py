@@ -8,6 +8,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
 from cli._forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cluster._installation.registration.webhooks import Webhook
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
@@ -19,6 +20,7 @@ _VALUES: Final = {
     SAFE_TO_EVICT: ("true", "'false' or 'on-completion'"),
 }
 """For each annotation, the value that asks for no protection, and those that ask for it."""
+_CLOSED_WEBHOOKS: Final = ("closed.gate.usher.dev", "namespaces.closed.gate.usher.dev")
 FINDINGS: Final = Findings()
 
 
@@ -163,29 +165,31 @@ def _lacks_surge(each: PodForecast, state: ClusterState) -> bool:
 def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
     """A protected pod can be evicted while Usher is down, despite `failClosed`.
 
-    Remedy: Set the chart value `registration.gate.failurePolicy=Fail`. While Usher is down, that
-    blocks every eviction in the namespaces that the gate covers.
+    Remedy: Label its namespace `usher.dev/fail-closed=true`. While Usher is down, that blocks every
+    eviction in the namespace.
     See docs/security.md#fail-closed.
     """
+    hooks = {webhook.name: webhook for webhook in forecast.state.webhooks or ()}
+    closed = [hooks[name] for name in _CLOSED_WEBHOOKS if name in hooks]
+    if not closed or hooks.get(GATE_WEBHOOKS[0], closed[0]).failure_policy == "Fail":
+        return
+    remedy = "label its namespace usher.dev/fail-closed=true"
+    if all(map(_selects_by_responders, closed)):
+        remedy = f"upgrade Usher's chart to 0.11 or newer, and {remedy}"
     for each in forecast.gated:
-        if _escapes_fail_closed(each, forecast.state):
-            yield Occurrence(
-                each.subject,
-                "is not covered by failClosed, so it is evicted while Usher is down",
-                "set the chart value registration.gate.failurePolicy=Fail",
-            )
+        is_protected = each.pod.responders or each.declared.wait.limit
+        if is_protected and not any(_covers(hook, each, forecast.state) for hook in closed):
+            message = "is not covered by failClosed, so it is evicted while Usher is down"
+            yield Occurrence(each.subject, message, remedy)
 
 
-def _escapes_fail_closed(each: PodForecast, state: ClusterState) -> bool:
-    pod = each.pod
-    if not (pod.responders or each.declared.wait.limit):
-        return False
-    hooks = {webhook.name: webhook for webhook in state.webhooks or ()}
-    closed = hooks.get("closed.gate.usher.dev")
-    if not closed or hooks.get(GATE_WEBHOOKS[0], closed).failure_policy == "Fail":
-        return False
-    is_selected = bool(pod.responders) or not closed.object_selector.match_labels
-    return not (is_selected and state.is_called_for((closed.name,), pod.metadata.namespace))
+def _selects_by_responders(closed: Webhook) -> bool:
+    return bool(closed.object_selector.match_labels)
+
+
+def _covers(closed: Webhook, each: PodForecast, state: ClusterState) -> bool:
+    is_selected = bool(each.pod.responders) or not _selects_by_responders(closed)
+    return is_selected and state.is_called_for((closed.name,), each.pod.metadata.namespace)
 
 
 @FINDINGS.problem("hold-not-stored", explains_hang=True)

@@ -274,6 +274,20 @@ def test_check_notes_protected_pods_that_the_fail_closed_webhook_does_not_cover(
     assert (report.problems, [note.subjects for note in report.notes]) == ((), subjects)
 
 
+def test_namespace_label_is_the_remedy_only_if_the_chart_registers_its_webhook():
+    def notes(*by_namespace):
+        by_pod = Webhook("closed.gate.usher.dev", object_selector=FAIL_CLOSED)
+        webhooks = (*WEBHOOKS, by_pod, *by_namespace)
+        return build_report(cluster(*PROTECTED, webhooks=webhooks)).notes
+
+    name = "namespaces.closed.gate.usher.dev"
+    (old_chart,), (unlabeled,) = notes(), notes(Webhook(name, FAIL_CLOSED))
+    assert old_chart.remedy.startswith("upgrade Usher's chart")
+    assert unlabeled.remedy == "label its namespace usher.dev/fail-closed=true"
+    assert unlabeled.subjects == (JOB,)
+    assert notes(Webhook(name)) == ()
+
+
 @pytest.mark.parametrize(
     ("key", "value", "is_invalid"),
     [
