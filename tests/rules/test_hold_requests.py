@@ -5,6 +5,7 @@ import pytest
 from rules._drain.hold.autoscaler import is_scale_down_denied
 from rules._drain.hold.record import Clocks
 from rules._drain.hold.requests import awaits_responders, first_hold
+from rules._drain.hold.workload_answer import record_answer
 from rules._lifecycle.old_hold_format import (
     HELD_LABEL,
     WAIT_REASON_ANNOTATION,
@@ -32,6 +33,7 @@ from rules.api import (
 )
 from rules.decode import decode_model
 from rules.policies import WAIT_RESPONDER
+from tests.builders.availability_holds import SURGED, called, serving
 from tests.builders.holds import NEW, at, call, inputs, limit, review
 from tests.builders.wait_policies import START
 
@@ -146,3 +148,9 @@ def test_request_awaits_responders_until_they_finish_or_fail(open_request, activ
     }
     eviction = active and decode_model(Eviction, {"status": status})
     assert awaits_responders(open_request, eviction) is expected
+
+
+@pytest.mark.parametrize(("is_requested", "wanted"), [(True, at(10)), (False, None)])
+def test_clock_of_a_requested_pod_does_not_wait_for_a_call_to_start_its_surge(is_requested, wanted):
+    hold = called(serving()).with_status(requested=is_requested)
+    assert record_answer(hold, SURGED, serving(), at(1)).status.limit_time == wanted

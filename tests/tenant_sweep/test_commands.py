@@ -55,6 +55,13 @@ def test_drain_fails_for_a_pod_that_cannot_be_decoded():
     assert play([pod], [Command(drain.command, arguments, {1}, "a/pods/odd-0")]).violations == []
 
 
+def test_real_drain_fails_if_it_leaves_only_a_pod_that_cannot_be_decoded():
+    arguments = (NODE, "--pod-selector=app=odd")
+    assert play([], [Command(drain.command, arguments, {0}, "")]).violations == []
+    command = Command(drain.command, arguments, {1}, "Not evicted: a/pods/odd-0")
+    assert play([_unreadable_pod()], [command]).violations == []
+
+
 def test_lease_that_rejects_the_pause_does_not_prevent_it():
     trial = play([largest("lease", "a")], [Command(pause.command, (), {1}, _PAUSED)])
     assert trial.violations == []

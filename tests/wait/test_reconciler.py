@@ -87,6 +87,20 @@ async def test_controller_that_may_not_list_policies_leaves_the_gates_hold(world
         assert world.hold_status(uid) == recorded
 
 
+@pytest.mark.parametrize("is_requested", [True, False])
+@in_virtual_time
+async def test_explicit_request_needs_no_retries_even_beside_that_of_the_gate(world, is_requested):
+    uid = world.add_pod("db", [RUNNER])
+    async with usher(world, LEASE, wait=WaitSettings()):
+        with world.change() as store:
+            store.note_call(store.pods["db"])
+            if is_requested:
+                store.create_request(target_of(store.pods["db"]), "ops.acme.io/drain", "Eviction")
+        for _ in range(30):
+            await asyncio.sleep(10)
+            assert world.hold_status(uid).get("requested", False) is is_requested
+
+
 @in_virtual_time
 async def test_stale_cached_node_from_before_the_cordon_does_not_abandon_the_hold(world):
     """The review of the first pod's record puts the schedulable node into the cache."""
