@@ -8,15 +8,17 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from cli.cases._changes import changing_fields
 from cli.cases._manifests import Sourced
-from cli.cases._untouched import leaves_alone
 from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
+from cli.validation._policies.groups import Group, groups_of
 from cli.validation._repository.boundary import repository_of
 from cli.validation._repository.build import Builder, BuildError, find_written
 from cli.validation._repository.discovery import Discovery
-from cli.validation._repository.files import parsable_manifests, read_text
+from cli.validation._repository.focus import Focus
 from cli.validation._repository.kustomizations import Reader
+from cli.validation._repository.listed import RENAMING_FIELDS, Lister, renamed
 from cli.validation._repository.placement import Placement
 from cli.validation._repository.selection import source_paths
 from cli.validation._repository.targets import Target
@@ -35,6 +37,8 @@ class Deployed(NamedTuple):
     """None if nothing is known to deploy it."""
     failure: str = ""
     """If ``manifest`` is not final because a build failed: why, and what to do."""
+    warning: str = ""
+    """Why a verdict may not hold in a cluster."""
     placement: Placement = Placement()
 
     @property
@@ -51,12 +55,16 @@ class Deployed(NamedTuple):
 
 
 class Deployments:
-    """Searches each repository once, and builds each kustomization once."""
+    """Searches each repository once, and builds only the kustomizations that change an object."""
 
-    def __init__(self) -> None:
+    def __init__(self, sources: Iterable[Source], *, is_namespace_given: bool) -> None:
+        """``sources`` has all files that the cases name."""
+        self._files = set(source_paths(sources))
+        self._is_namespace_given = is_namespace_given
         self._builder = Builder()
+        self._lister = Lister()
         self._targets_below = cache(self._discover)
-        self._manifests_in = cache(_read_manifests)
+        self._groups_of = cache(self._list_groups)
 
     def of(self, objects: Iterable[Sourced]) -> Iterator[Deployed]:
         """Yield each object once for each overlay or application that deploys it."""
@@ -65,6 +73,27 @@ class Deployments:
             by_source[source].append(manifest)
         for source, manifests in by_source.items():
             yield from self._of_file(source, manifests)
+
+    def is_patch(self, source: Source | None) -> bool:
+        paths = source_paths([source] if source else [])
+        return any(
+            path in each.kustomization.patches
+            for path in paths
+            for each in self._targets_with(path)
+        )
+
+    def may_meet(self, one: Deployed, other: Deployed) -> bool:
+        """Whether two objects may reach the same cluster. An inline object is in every cluster."""
+        if one.target is None or other.target is None:
+            return True
+        if one.target == other.target:
+            return one.placement == other.placement
+        group = self._groups_of(one.target)[one.placement]
+        return group.may_share_cluster(self._groups_of(other.target)[other.placement])
+
+    def _list_groups(self, target: Target) -> dict[Placement, Group]:
+        groups = groups_of(target, list(self._lister.objects(target.kustomization)), "")
+        return dict(zip(target.placements, groups, strict=True))
 
     def _of_file(self, source: Source | None, manifests: Sequence[Manifest]) -> Iterator[Deployed]:
         path = next(source_paths([source])) if source else None
@@ -89,48 +118,69 @@ class Deployments:
         return [target for each in certain for target in _or_guessed(each, guessed)] or guessed
 
     def _discover(self, root: Path) -> list[Target]:
-        targets = Discovery(Tree(root), Reader(), {}).targets(self._builder)
-        wanted = (each for each in targets if each.is_certain or _changes_objects(each))
-        return [each for each in wanted if not each.kustomization.is_component]
+        tree = Tree(root)
+        focus = Focus(tree, self._files)
+        tree.pattern_places = focus.places_around(self._files)
+        targets = Discovery(tree, Reader(), {}, focus).targets(self._builder)
+        return [
+            each for each in targets if each.is_effective and not each.kustomization.is_component
+        ]
 
     def _in_target(
         self, target: Target, path: Path, manifests: Sequence[Manifest]
-    ) -> Iterator[Deployed]:
+    ) -> Iterable[Deployed]:
+        found = target.kustomization
         if target.is_as_written:
-            yield from (Deployed(each, each, path) for each in manifests)
-            return
+            return [Deployed(each, each, path) for each in manifests]
+        is_own_patch = path in found.own_files and path not in found.resources
+        if not (is_own_patch or any(changing_fields(found, each) for each in manifests)):
+            return self._before_build(target, path, manifests)
         try:
-            built = self._builder.build(target.kustomization)
+            return list(self._in_build(target, path, manifests))
         except BuildError as error:
-            for each in manifests:
-                yield from self._without_build(target, path, each, error)
-            return
+            if is_own_patch:
+                failure = _explain(target, error)
+                return [Deployed(each, each, path, failure=failure) for each in manifests]
+            objects = self._before_build(target, path, manifests)
+            return [self._without_build(target, each, error) for each in objects]
+
+    def _before_build(
+        self, target: Target, path: Path, manifests: Sequence[Manifest]
+    ) -> Iterator[Deployed]:
+        """Yield the objects as a kustomization gets them from its resources."""
+        if path in target.kustomization.own_files:
+            yield from (Deployed(each, each, path) for each in manifests)
+        for base in target.base_targets():
+            if _uses(base, path):
+                yield from self._in_target(base, path, manifests)
+
+    def _in_build(
+        self, target: Target, path: Path, manifests: Sequence[Manifest]
+    ) -> Iterator[Deployed]:
         kinds = {each.name.kind for each in manifests}
         is_patch = path not in target.kustomization.resources
+        built = self._builder.build(target.kustomization)
         for manifest, origin in built:
             if origin is None or manifest.name.kind not in kinds:
                 continue
-            written = find_written(manifest, self._manifests_in(origin)) or manifest
+            siblings = (each.manifest for each in built if each.origin == origin)
+            written = _as_written(manifest, siblings, self._lister.manifests_in(origin))
             if origin == path or (is_patch and _is_patched(manifest, written, manifests)):
                 yield Deployed(written, manifest, origin)
 
-    def _without_build(
-        self, target: Target, path: Path, manifest: Manifest, error: BuildError
-    ) -> Iterator[Deployed]:
-        """A kustomization that cannot change an object passes on what its bases make of it."""
+    def _without_build(self, target: Target, before: Deployed, error: BuildError) -> Deployed:
+        """The namespace and the name need no build. Only a case can vouch for the rest."""
         found = target.kustomization
-        if path not in found.resources or not leaves_alone(found, manifest):
-            yield Deployed(manifest, manifest, path, failure=_explain(target, error))
-            return
-        if path in found.own_files:
-            yield Deployed(manifest, manifest, path)
-        for base in target.base_targets():
-            if _uses(base, path):
-                yield from self._in_target(base, path, [manifest])
-
-
-def _changes_objects(target: Target) -> bool:
-    return bool(target.kustomization.additions) or any(map(any, target.placements))
+        after = before._replace(manifest=renamed(found, before.manifest))
+        if changing_fields(found, before.manifest) <= RENAMING_FIELDS:
+            file = os.path.relpath(target.file)
+            warning = f"{file} was not built: {error}; applied only its namespace and names"
+            return after._replace(warning=before.warning or warning)
+        if self._is_namespace_given:
+            warning = f"tested as written, and not judged as deployed: {_explain(target, error)}"
+            return after._replace(warning=f"{before.written.name}: {warning}")
+        remedy = "set namespace in the case file to test it with its written labels, or "
+        return after._replace(failure=_explain(target, error, remedy))
 
 
 def _or_guessed(target: Target, guessed: Iterable[Target]) -> list[Target]:
@@ -140,8 +190,13 @@ def _or_guessed(target: Target, guessed: Iterable[Target]) -> list[Target]:
     return same if same and not target.deployers else [target]
 
 
-def _read_manifests(path: Path) -> list[Manifest]:
-    return list(parsable_manifests(path.name, read_text(path) or ""))
+def _as_written(built: Manifest, siblings: Iterable[Manifest], file: list[Manifest]) -> Manifest:
+    """An object that a patch has renamed is the one that its ``siblings`` leave over."""
+    if written := find_written(built, file):
+        return written
+    taken = [find_written(each, file) for each in siblings]
+    left = [each for each in file if each.name.kind == built.name.kind and each not in taken]
+    return left[0] if len(left) == 1 else built
 
 
 def _uses(target: Target, path: Path) -> bool:
@@ -153,7 +208,7 @@ def _is_patched(built: Manifest, written: Manifest, patches: Sequence[Manifest])
     return any(each.name.kind == built.name.kind and each.name.name in names for each in patches)
 
 
-def _explain(target: Target, error: BuildError) -> str:
+def _explain(target: Target, error: BuildError, other_remedy: str = "") -> str:
     if target.kustomization.additions:
         command = "the output of 'flux build kustomization' or 'argocd app manifests'"
     else:
@@ -162,5 +217,5 @@ def _explain(target: Target, error: BuildError) -> str:
         command = f"the output of: kustomize build {flag}{directory}"
     return (
         f"{os.path.relpath(target.file)} can change it, and was not built: {error}; "
-        f"in object and policies, name a file with {command}"
+        f"{other_remedy}in object and policies, name a file with {command}"
     )

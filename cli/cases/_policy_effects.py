@@ -1,16 +1,18 @@
 """Apply a test case's policies to its pods, and compare the result with what the case expects."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import chain
+from typing import NamedTuple
 
-from cli.cases._clusters import beside_inline_object, may_meet, possible_clusters
+from cli.cases._clusters import Cluster, Stated, possible_clusters
 from cli.cases._deployments import Deployed, Deployments
 from cli.cases._manifests import Sourced
 from cli.cases._policy_files import Definition, PolicyFiles
 from cli.cases._responders import ExpectedResponder
 from cli.cases.schema import Case
 from cli.suggestions import did_you_mean
-from cli.validation._policies.labels import Labels, namespace_labels
+from cli.validation._policies.labels import NAMESPACE_NAME, Labels
 from cli.validation._policies.matching import (
     GivenPolicy,
     Match,
@@ -19,8 +21,10 @@ from cli.validation._policies.matching import (
     new_pod,
 )
 from cli.validation._policies.workloads import Workload, find_workloads
+from cli.validation._repository.placement import known_name
 from cli.validation.admission import ValidationSettings, violation_finding
 from cli.validation.findings import Finding
+from cli.validation.responder_declarations import pod_template_paths
 from rules._admission.prediction import with_policy_responders
 from rules._admission.responders import effective_responders_pod, responders_of
 from rules._rule_parts.installation import SYSTEM_NAMESPACES
@@ -35,6 +39,7 @@ class PolicyEffects(NamedTuple):
     findings: Sequence[Finding] = ()
     """What the rules say about the pods that have gained responders."""
     has_workloads: bool = False
+    warnings: Sequence[str] = ()
 
 
 class _Outcome(NamedTuple):
@@ -45,90 +50,77 @@ class _Outcome(NamedTuple):
     findings: Sequence[Finding]
 
 
-class Surroundings(NamedTuple):
-    """What a case says about the cluster."""
-
-    files: PolicyFiles
-    namespace_labels: Mapping[str, str] | None
-    is_namespace_given: bool
-
-
 def apply_policies(
     case: Case,
     objects: Sequence[Sourced],
-    surroundings: Surroundings,
+    files: PolicyFiles,
+    stated: Stated,
     deployments: Deployments,
     settings: ValidationSettings,
 ) -> PolicyEffects:
     """Check each pod and pod template in ``objects``, in each way in which it is deployed."""
-    files = surroundings.files
     has_expectations = case.selected_by is not None or case.responders is not None
     if not (has_expectations or files.definitions or files.unbuilt):
         return PolicyEffects()
-    with_pods = [(source, each) for source, each in objects if any(find_workloads(each, ""))]
-    workloads = [
-        (found, each)
-        for each in deployments.of(with_pods)
-        for found in find_workloads(each.placed, settings.namespace)
-    ]
+    workloads = _deployed_workloads(objects, deployments)
     if not workloads:
         faults = ["selectedBy and responders need a pod or a workload in object"]
         return PolicyEffects(faults if has_expectations else ())
-    namespaces = deployments.of(each for each in objects if find_namespaces([each[1]]))
-    declared = (files.namespaces, list(namespaces))
+    own_namespaces = list(deployments.of(each for each in objects if find_namespaces([each[1]])))
     faults = (
         [] if files.unbuilt else list(_naming_faults(case.selected_by or (), files.definitions))
     )
     findings: list[Finding] = []
-    for workload, deployed in workloads:
-        needed = [deployed, *(each for each in files.unbuilt if may_meet(deployed, each))]
+    warnings: list[str] = []
+    for deployed in workloads:
+        may_meet = partial(deployments.may_meet, deployed)
+        needed = [deployed, *filter(may_meet, files.unbuilt)]
         if unbuilt := [each for each in needed if each.failure]:
-            faults += (f"{each.manifest.name}: {each.failure}" for each in unbuilt)
+            faults += (f"{each.manifest.name}: not judged: {each.failure}" for each in unbuilt)
             continue
-        labels = _labels_of_namespace(workload.namespace, deployed, declared, surroundings)
-        build = f" (in the build of {deployed.build})" if deployed.build else ""
-        for policies in possible_clusters(deployed, files.definitions):
-            placed = policies
-            if not surroundings.is_namespace_given:
-                placed = [beside_inline_object(p, deployed, workload.namespace) for p in policies]
-            effects = _apply_to_workload(case, workload, placed, labels, settings)
-            findings += (each for each in effects.findings if each not in findings)
-            faults += (f"{workload.manifest.name}: {each}{build}" for each in effects.faults)
-    return PolicyEffects(list(map(printable, dict.fromkeys(faults))), findings, has_workloads=True)
+        policies = [each for each in files.definitions if may_meet(each.deployed)]
+        namespaces = [list(filter(may_meet, each)) for each in (files.namespaces, own_namespaces)]
+        warnings += _warnings(deployed, chain((each.deployed for each in policies), *namespaces))
+        for workload in find_workloads(deployed.placed, settings.namespace):
+            for cluster in possible_clusters(workload, deployed, policies, namespaces, stated):
+                effects = _apply_in_cluster(case, cluster, settings)
+                findings += (each for each in effects.findings if each not in findings)
+                faults += (_locate(each, cluster) for each in effects.faults)
+                warnings += cluster.warnings
+    faults = list(map(printable, dict.fromkeys(faults)))
+    return PolicyEffects(faults, findings, has_workloads=True, warnings=warnings)
 
 
-def _labels_of_namespace(
-    name: str,
-    workload: Deployed,
-    declared: Sequence[Sequence[Deployed]],
-    surroundings: Surroundings,
-) -> Labels:
-    """Of the lists of Namespaces in ``declared``, the last that has this one counts."""
-    if surroundings.namespace_labels is not None:
-        return namespace_labels(name, [surroundings.namespace_labels])
-    found: dict[str, list[Any]] = {}
-    for namespaces in declared:
-        met = (each for each in namespaces if may_meet(workload, each) and not each.failure)
-        found |= find_namespaces(each.placed for each in met)
-    return namespace_labels(name, found.get(name, []))
-
-
-def _apply_to_workload(
-    case: Case,
-    workload: Workload,
-    policies: Sequence[Definition],
-    labels: Labels,
-    settings: ValidationSettings,
-) -> PolicyEffects:
-    names = {each.given: _names_of(each) for each in policies}
-    # A namespace has one policy of each name, so the copies in other namespaces do not count.
-    local = {each.name for each in names if each.namespace == workload.namespace}
-    in_reach = (
-        each
-        for each in names
-        if each.namespace in (None, workload.namespace) or each.name not in local
+def _deployed_workloads(objects: Sequence[Sourced], deployments: Deployments) -> list[Deployed]:
+    """A patch needs no pod template to stand for a workload."""
+    candidates = (
+        (source, each)
+        for source, each in objects
+        if pod_template_paths(each) or deployments.is_patch(source)
     )
-    matches = list(PolicySet(in_reach).matches(workload, labels))
+    return [
+        each
+        for each in deployments.of(candidates)
+        if any(find_workloads(each.manifest, ""))
+        or (each.failure and pod_template_paths(each.manifest))
+    ]
+
+
+def _warnings(workload: Deployed, others: Iterable[Deployed]) -> Iterator[str]:
+    """A file with both a policy and its workload, such as a saved build, need not be deployed."""
+    concerned = (each for each in others if each.target or each.path != workload.path)
+    return (each.warning for each in (workload, *concerned) if each.warning)
+
+
+def _locate(fault: str, cluster: Cluster) -> str:
+    builds = f" (in the build of {' and '.join(cluster.builds)})" if cluster.builds else ""
+    return f"{known_name(cluster.workload.manifest.name)}: {fault}{builds}"
+
+
+def _apply_in_cluster(case: Case, cluster: Cluster, settings: ValidationSettings) -> PolicyEffects:
+    workload, labels, policies = cluster.workload, cluster.labels, cluster.policies
+    names = {each.given: _names_of(each) for each in policies}
+    matches = list(PolicySet(names).matches(workload, labels))
     matched = {each.given for each in matches}
     if unrendered := [each for each in policies if each.unknown_fields and each.given in matched]:
         return PolicyEffects([_needs_values(each) for each in unrendered])
@@ -173,14 +165,16 @@ def _is_same_for(case: Case, certain: _Outcome, possible: _Outcome) -> bool:
 def _cannot_tell(found: Match, workload: Workload) -> str:
     needs_pod = found.decided.spec.pod_selector != found.given.policy.spec.pod_selector
     remedy = "test a Pod with its final labels" if needs_pod else "set namespaceLabels"
-    if found.given.namespace not in (None, workload.namespace):
-        remedy = "test rendered files that have their final namespaces"
-    return f"whether {found.given} selects it depends on {' and '.join(found.unknown)}; {remedy}"
+    is_elsewhere = found.given.namespace not in (None, workload.namespace)
+    if is_elsewhere or any(each.endswith(NAMESPACE_NAME) for each in found.unknown):
+        remedy = "set namespace in the case file"
+    unknown = " and ".join(found.unknown)
+    return f"not judged: whether {found.given} selects it depends on {unknown}; {remedy}"
 
 
 def _needs_values(policy: Definition) -> str:
     return (
-        f"{policy.given} may select it, and has a placeholder in "
+        f"not judged: {policy.given} may select it, and has a placeholder in "
         f"{' and '.join(policy.unknown_fields)}; test the rendered policy"
     )
 

@@ -1,7 +1,6 @@
 """Load the ``policies`` of a test case, and reject those that a cluster would not take."""
 
 import os
-from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -16,7 +15,9 @@ from cli.validation._policies.matching import (
     find_policies,
     policy_model,
 )
+from cli.validation._repository.boundary import repository_of
 from cli.validation._repository.documents import validate_as_applied
+from cli.validation._repository.tree import kustomization_file
 from cli.validation.admission import ValidationSettings, report_malformed
 from cli.validation.findings import DocumentReport, Severity
 from rules._text.texts import printable
@@ -29,6 +30,10 @@ class Definition(NamedTuple):
     deployed: Deployed
     unknown_fields: tuple[str, ...]
     """The fields whose values have a placeholder."""
+
+    @property
+    def written_spec(self) -> Any:
+        return nested_value(self.deployed.written.value, "spec")
 
 
 class PolicyFiles(NamedTuple):
@@ -66,13 +71,29 @@ def load_policies(
             elif each.failure:
                 unbuilt.append(each)
             else:
-                definitions += _read_policy(each, place, settings)
+                definitions += _read_policy(_warn_if_omitted(each), place, settings)
     _check_conflicts(definitions, field)
     return PolicyFiles(definitions, unbuilt, namespaces)
 
 
 def _is_policy_or_namespace(manifest: Manifest) -> bool:
     return bool(policy_model(manifest) or find_namespaces([manifest]))
+
+
+def _warn_if_omitted(policy: Deployed) -> Deployed:
+    """Warn if nothing deploys a policy that has a kustomization beside or above it."""
+    if policy.path is None or policy.target is not None:
+        return policy
+    root = repository_of(policy.path.parent) or policy.path.parent
+    folders = (each for each in policy.path.parents if each.is_relative_to(root))
+    nearest = next(filter(None, map(kustomization_file, folders)), None)
+    if nearest is None:
+        return policy
+    warning = (
+        f"{policy.written.name} protects nothing, because no build has "
+        f"{os.path.relpath(policy.path)}; check the resources of {os.path.relpath(nearest)}"
+    )
+    return policy._replace(warning=warning)
 
 
 def _read_policy(policy: Deployed, place: str, settings: ValidationSettings) -> list[Definition]:
@@ -101,21 +122,10 @@ def _raise_for_error(report: DocumentReport, file: str, place: str) -> None:
 
 def _check_conflicts(definitions: Sequence[Definition], field: str) -> None:
     """Only overlays and variables may give a policy several versions."""
-    for first, *others in by_name(definitions):
-        for other in others:
-            is_same = other.given.policy.spec == first.given.policy.spec
-            if not is_same and _written_spec(other) != _written_spec(first):
-                message = f"{other.given} is defined in two ways; give those of one cluster"
-                raise InputError(f"{field}: {message}")
-
-
-def _written_spec(policy: Definition) -> Any:
-    return nested_value(policy.deployed.written.value, "spec")
-
-
-def by_name(definitions: Sequence[Definition]) -> list[list[Definition]]:
-    """Group the definitions that have the same namespace and name."""
-    found: defaultdict[tuple[str | None, str], list[Definition]] = defaultdict(list)
+    seen: dict[tuple[str | None, str], Definition] = {}
     for each in definitions:
-        found[each.given.namespace, each.given.name].append(each)
-    return list(found.values())
+        first = seen.setdefault((each.given.namespace, each.given.name), each)
+        is_same = each.given.policy.spec == first.given.policy.spec
+        if not is_same and each.written_spec != first.written_spec:
+            message = f"{each.given} is defined in two ways; give those of one cluster"
+            raise InputError(f"{field}: {message}")

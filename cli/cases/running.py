@@ -5,13 +5,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
+from cli.cases._clusters import Stated
 from cli.cases._deployments import Deployments
 from cli.cases._manifests import load_manifests, load_with_sources
-from cli.cases._policy_effects import PolicyEffects, Surroundings, apply_policies
+from cli.cases._policy_effects import PolicyEffects, apply_policies
 from cli.cases._policy_files import load_policies
 from cli.cases.schema import Case, CaseTable
 from cli.exits import InputError
-from cli.manifests.sources import find_sources
+from cli.manifests.sources import Source, find_sources
 from cli.manifests.stored import StoredObject, StoredObjects
 from cli.patching import PatchType
 from cli.rbac.authorizer import Authorizer, with_implied_groups
@@ -38,7 +39,8 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
     Raises InputError for an unreadable file or an invalid policy.
     """
     authorizer = _load_authorizer(table, folder)
-    deployments = Deployments()
+    is_namespace_given = isinstance(table, CaseTable) and "namespace" in table.model_fields_set
+    deployments = Deployments(_named_files(table, folder), is_namespace_given=is_namespace_given)
     defaults = ValidationSettings(now=now, namespace=table.namespace)
     shared = load_policies(table.policies or (), "policies", folder, defaults, deployments)
     for index, case in enumerate(table.cases):
@@ -67,10 +69,19 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
                 policies = load_policies(case.policies, field, folder, defaults, deployments)
             if case.namespace_labels is not None:
                 labels = case.namespace_labels
-            surroundings = Surroundings(policies, labels, "namespace" in table.model_fields_set)
-            effects = apply_policies(case, parts, surroundings, deployments, settings)
+            stated = Stated(table.namespace if is_namespace_given else "", labels)
+            effects = apply_policies(case, parts, policies, stated, deployments, settings)
         faults = tuple(_case_failures(case, reports, effects, settings))
-        yield Result(case.name, faults, tuple(_status_warnings(case, reports)))
+        warnings = dict.fromkeys((*_status_warnings(case, reports), *effects.warnings))
+        yield Result(case.name, faults, tuple(warnings))
+
+
+def _named_files(table: CaseTable, folder: Path) -> list[Source]:
+    entries = list(table.policies or ())
+    for case in table.cases:
+        if isinstance(case, Case):
+            entries += [case.object, *(case.policies or ())]
+    return find_sources(str(folder / each) for each in entries if isinstance(each, str))
 
 
 def _load_authorizer(table: CaseTable, folder: Path) -> Authorizer | None:

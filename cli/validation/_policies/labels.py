@@ -8,7 +8,7 @@ from rules._text import formats
 from rules.policies import LabelSelector
 
 ANY_VALUE: Final = ".*"
-_NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
+NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
 _STAND_IN: Final = "<unknown>"
 """No valid selector has this value."""
 
@@ -59,8 +59,8 @@ def namespace_labels(name: str, declared: Sequence[Any]) -> Labels:
     is_known = bool(declared) and all(each == declared[0] for each in declared)
     labels = read_labels(declared[0]) if is_known else Labels({}, is_complete=False)
     if not formats.is_dns_label(name):
-        return labels.with_patterns({_NAMESPACE_NAME: ANY_VALUE})
-    return labels._replace(values={**labels.values, _NAMESPACE_NAME: name})
+        return labels.with_patterns({NAMESPACE_NAME: ANY_VALUE})
+    return labels._replace(values={**labels.values, NAMESPACE_NAME: name})
 
 
 def requirements(selector: LabelSelector | None) -> list[tuple[str, tuple[str, ...]]]:

@@ -9,6 +9,7 @@ from cli.validation._policies.groups import Group
 from cli.validation._policies.labels import Labels
 from cli.validation._policies.matching import GivenPolicy, Match, PolicySet, new_pod
 from cli.validation._policies.workloads import Workload
+from cli.validation._repository.placement import known_name
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice
 from rules._admission.prediction import PodAdmission, PodDenial, predict_denial
@@ -83,4 +84,6 @@ def _undecided_notice(workload: Workload, matches: Sequence[Match]) -> Notice:
     skipped = "; ".join(
         f"{each.given} (missing {' and '.join(each.unknown)})" for each in matches if each.unknown
     )
-    return Notice(printable(f"policies skipped for {workload.manifest.name}: {skipped}"))
+    return Notice(
+        printable(f"policies skipped for {known_name(workload.manifest.name)}: {skipped}")
+    )

@@ -14,6 +14,7 @@ from cli.validation._policies.unbuilt_targets import UnbuiltTargets
 from cli.validation._policies.usage import PolicyUsage
 from cli.validation._repository.build import Builder, Built, find_written
 from cli.validation._repository.documents import File
+from cli.validation._repository.placement import known_name
 from cli.validation._repository.targets import Target
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import DocumentReport, FileReport, Notice, Report, Severity
@@ -37,9 +38,9 @@ def add_policy_notes(
     namespace = settings.namespace if is_chosen else ""
     groups = list(find_groups(manifests, builds, namespace))
     targets = (each for each, built in builds.items() if built is None and not each.is_as_written)
-    unbuilt = UnbuiltTargets(targets, manifests, builder, namespace)
+    unbuilt = UnbuiltTargets(targets, builder, namespace)
     usage = PolicyUsage(groups, unbuilt, settings.namespace)
-    usage.build_until_all_are_used()
+    usage.search_unbuilt_targets()
     review = PolicyReview(groups, settings)
     adds_responders = register_responders.MUTATION.name in mutations
     denials = list(review.denied_workloads()) if adds_responders else []
@@ -75,7 +76,8 @@ def _locate(
     finding = field_finding(manifest, note.rule, message, note.field, severity=Severity.NOTE)
     finding = next(suppress(note.manifest, [finding]))
     if written is None:
-        return build, manifest_report(manifest, [replace(finding, line=1, column=1)])
+        report = manifest_report(manifest, [replace(finding, line=1, column=1)])
+        return build, replace(report, object=known_name(report.object))
     return origin, manifest_report(manifest, [finding])
 
 

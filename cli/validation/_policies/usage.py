@@ -10,6 +10,7 @@ from cli.validation._policies.labels import Labels, decided_part
 from cli.validation._policies.matching import GivenPolicy, PolicySet
 from cli.validation._policies.notes import Note
 from cli.validation._policies.unbuilt_targets import UnbuiltTargets
+from cli.validation._repository.placement import known_name
 from cli.validation.findings import Notice
 from rules._text.texts import printable
 from rules.field import Path
@@ -35,20 +36,17 @@ class PolicyUsage:
         for group in groups:
             self._add(group)
 
-    def build_until_all_are_used(self) -> None:
-        """Look in the kustomizations that do not concern Usher, if a policy needs that."""
-        if unused := self._unused():
-            for group in self._unbuilt.build_for(unused):
-                self._add(group)
-                if not self._unused():
-                    break
+    def search_unbuilt_targets(self) -> None:
+        """Look in the kustomizations that do not concern Usher, while a policy needs that."""
+        for group in self._unbuilt.groups(self._unused):
+            self._add(group)
 
     def results(self, already_named: Container[GivenPolicy]) -> Iterator[Note | Notice]:
         """Yield a note for each policy that selects nothing, and name those without a verdict."""
         not_judged: defaultdict[str, dict[str, None]] = defaultdict(dict)
         for policy, reason in self._doubts.items():
             if policy not in self._used and policy not in already_named:
-                not_judged[reason][str(policy.manifest.name)] = None
+                not_judged[reason][str(known_name(policy.manifest.name))] = None
         # If the input has only policy files, the user expects no verdict on their selectors.
         is_verdict_expected = any(each.workloads or each.is_deployed for each in self._groups)
         for policy in self._unused():
@@ -58,7 +56,7 @@ class PolicyUsage:
             elif is_verdict_expected or self._unbuilt.has_unseen_pods:
                 unseen = self._unbuilt.describe_unseen()
                 reason = f"the input has no workload in the same namespace; {unseen}"
-                not_judged[reason][str(policy.manifest.name)] = None
+                not_judged[reason][str(known_name(policy.manifest.name))] = None
         for reason, names in not_judged.items():
             yield Notice(printable(f"selectors not judged for {', '.join(names)}: {reason}"))
         yield from self._unbuilt.notices()
@@ -72,7 +70,9 @@ class PolicyUsage:
                     continue
                 if found.unknown:
                     unknown = " and ".join(found.unknown)
-                    doubt = f"a match with {workload.manifest.name} depends on {unknown}"
+                    doubt = (
+                        f"a match with {known_name(workload.manifest.name)} depends on {unknown}"
+                    )
                     self._doubts.setdefault(found.given, doubt)
                 else:
                     self._used.add(found.given)

@@ -1,8 +1,8 @@
 """Find all targets of a repository. Overlays can change the objects that deploy other overlays."""
 
 import os
-import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
 from pathlib import Path
 from typing import Final
 
@@ -18,6 +18,7 @@ from cli.validation._repository.applications import (
 from cli.validation._repository.boundary import real_path
 from cli.validation._repository.build import Builder, BuildError
 from cli.validation._repository.files import read_failure, read_text
+from cli.validation._repository.focus import Focus
 from cli.validation._repository.kustomizations import Patch, Reader
 from cli.validation._repository.targets import Target, find_targets
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES, Tree
@@ -25,20 +26,24 @@ from cli.validation._repository.variables import Variables
 
 _MAX_NESTING: Final = 6
 """How many levels of applications that deploy applications are followed."""
-_sets_path = re.compile(r"[/.]path\b|\A(?!.*\bop\"?:).*\bpath\"?:", re.DOTALL).search
-"""Matches a JSON pointer, the field of a replacement, and a key in a merge patch."""
 
 
 class Discovery:
     """The targets below one root."""
 
-    def __init__(self, tree: Tree, reader: Reader, texts: Mapping[str, str]) -> None:
-        """``texts`` has the files that were read before, by their path."""
+    def __init__(
+        self, tree: Tree, reader: Reader, texts: Mapping[str, str], focus: Focus | None = None
+    ) -> None:
+        """``texts`` has the files that were read before, by their path.
+
+        With a ``focus``, only the targets that use its files are sure to be found.
+        """
+        self._focus = focus
         self._tree = tree
         self._reader = reader
-        self._kustomizations = list(tree.kustomization_files())
         self._manifests: dict[Path, list[Manifest]] = {}
         """The files that may have applications."""
+        self._as_written = cache(self._declared_in)
         self._hints: list[Application] = []
         self.unreadable = set(tree.unreadable)
         for folder, name in tree.files():
@@ -49,6 +54,10 @@ class Discovery:
                     self._read(folder, name, text)
                 elif read_failure(folder / name):
                     self.unreadable.add(folder / name)
+        self._places = focus.places_around({*focus.files, *self._manifests}) if focus else None
+        self._kustomizations = [
+            each for each in tree.kustomization_files() if self._is_in_focus(each.parent)
+        ]
 
     def targets(self, builder: Builder | None) -> list[Target]:
         """Without a builder, the applications whose path an overlay may change are left out."""
@@ -76,12 +85,19 @@ class Discovery:
             self._hints += hints.from_path_fields(self._tree, file, text)
 
     def _targets_of(self, found: Iterable[Declaration]) -> list[Target]:
-        resolved = [*resolve(self._tree, found), *self._hints]
+        resolved = [
+            each
+            for each in (*resolve(self._tree, found), *self._hints)
+            if self._is_in_focus(each.place) or "components" in each.additions
+        ]
         return find_targets(self._tree, self._reader, self._kustomizations, resolved)
 
-    def _as_written(self, file: Path, variables: Variables | None = None) -> Iterator[Declaration]:
-        for manifest in self._manifests[file]:
-            yield from self._applications(file, manifest, variables)
+    def _is_in_focus(self, place: Path) -> bool:
+        return self._places is None or place in self._places
+
+    def _declared_in(self, file: Path, variables: Variables | None = None) -> list[Declaration]:
+        manifests = self._manifests[file]
+        return [found for each in manifests for found in self._applications(file, each, variables)]
 
     def _applications(
         self, file: Path, manifest: Manifest, variables: Variables | None
@@ -90,14 +106,16 @@ class Discovery:
             return find_applications(self._tree, file, manifest)
         return find_applications(self._tree, file, variables.substitute(manifest), variables)
 
-    def _as_deployed(self, targets: Iterable[Target], builder: Builder | None) -> list[Declaration]:
+    def _as_deployed(self, targets: Sequence[Target], builder: Builder | None) -> list[Declaration]:
         """Return the applications as the targets deploy them, and the others as written."""
         found: list[Declaration] = []
         unused = set(self._manifests)
+        needed = self._focus.targets_to_build(targets) if self._focus else set(targets)
         for target in targets:
             files = self._manifests.keys() & target.kustomization.resources
             if files and target.is_certain:
-                found += self._deployed_by(target, sorted(files), builder)
+                own_builder = builder if target in needed else None
+                found += self._deployed_by(target, sorted(files), own_builder)
                 unused -= target.kustomization.files - target.kustomization.inputs
         found += (each for file in sorted(unused) for each in self._as_written(file))
         return _distinct(found)
@@ -106,7 +124,7 @@ class Discovery:
         self, target: Target, files: list[Path], builder: Builder | None
     ) -> Iterator[Declaration]:
         patches = list(filter(_changes_applications, target.kustomization.all_patches))
-        is_path_patched = any(_sets_path(patch.text) for patch in patches)
+        is_path_patched = any(patch.sets_path for patch in patches)
         if builder is None and is_path_patched:
             return
         try:

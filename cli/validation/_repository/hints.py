@@ -36,7 +36,11 @@ def may_have_hint(text: str) -> bool:
 def find_hints(tree: Tree, file: Path, text: str) -> Iterator[Application]:
     """Yield what the kubectl commands in a file, or the objects of other tools, may deploy."""
     for line in text.replace("\\\n", " ").splitlines():
-        if _is_command(line) and not line.lstrip().startswith("#"):
+        if (
+            ("apply" in line or "create" in line)
+            and _is_command(line)
+            and not line.lstrip().startswith("#")
+        ):
             yield from _from_command(tree, file, line)
     if any(re.search(f"(?m)^apiVersion: *{re.escape(group)}", text) for group in _OTHER_TOOLS):
         yield from from_path_fields(tree, file, text)

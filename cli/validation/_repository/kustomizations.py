@@ -23,6 +23,8 @@ from cli.validation._repository.tree import KUSTOMIZATION_NAMES, kustomization_f
 _URL: Final = re.compile(r"https?:|[a-z+]+:[:/]", re.IGNORECASE)
 _REPOSITORY: Final = re.compile(r"gh:|[^/@]+@[^:/]*[:/]|github\.com[/:]", re.IGNORECASE)
 """The other addresses that Kustomize clones, in the fields that take a directory."""
+_PATH_FIELD: Final = re.compile(r"[/.]path\b|\A(?!.*\bop\"?:).*\bpath\"?:", re.DOTALL)
+"""Matches a JSON pointer, the field of a replacement, and a key in a merge patch."""
 _PLUGIN_FIELDS: Final = ("generators", "transformers", "validators")
 _DATA_FIELDS: Final = ("envs", "env", "valuesFile", "additionalValuesFiles")
 _LISTING_FIELDS: Final = frozenset({"apiversion", "kind", "metadata", "resources", "bases"})
@@ -59,6 +61,10 @@ class Patch(NamedTuple):
 
     def may_change(self, kind: str) -> bool:
         return matches_name(self.kind, kind)
+
+    @property
+    def sets_path(self) -> bool:
+        return bool(_PATH_FIELD.search(self.text))
 
 
 @dataclass(slots=True, eq=False)
@@ -189,6 +195,15 @@ class Reader:
             # The change could add a remote reference.
             found.block("it changes the configuration of a plugin")
         return collection.resources
+
+
+def listed_paths(file: Path) -> set[str]:
+    """Return the paths of a kustomization's resources, components and patches, quickly."""
+    documents = [each.value for each in parsable_manifests(file.name, read_text(file) or "")]
+    entries = _fields(documents, "resources", "bases", "components", "patchesStrategicMerge")
+    entries += _fields(_fields(documents, "patches", "patchesJson6902"), "path")
+    names = {each for each in entries if isinstance(each, str) and "\0" not in each}
+    return {os.path.normpath(f"{file}/../{each}") for each in names}
 
 
 def _read_plugins(found: Kustomization, text: str | None) -> list[dict[str, Any]]:

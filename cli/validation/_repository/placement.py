@@ -9,6 +9,7 @@ from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from cli.manifests.objects import Manifest, nested_value
+from cli.validation.findings import ObjectName
 from cli.validation.responder_declarations import pod_template_paths
 
 TEMPLATE: Final = re.compile(r"\{\{.*?\}\}|<<.*?>>|\$\{.*?\}|\$\(.*?\)|\$\w+")
@@ -47,6 +48,11 @@ class Placement(NamedTuple):
             for root in filter(None, pod_template_paths(manifest)):
                 value = _with_labels(value, root.split("."), self.template_labels)
         return replace(manifest, value=value)
+
+
+def known_name(name: ObjectName) -> ObjectName:
+    """Return the name for a message. An unknown namespace is only a key for comparisons."""
+    return name._replace(namespace="") if TEMPLATE.search(name.namespace) else name
 
 
 def _with_labels(value: Any, root: list[str], pairs: Pairs) -> Any:

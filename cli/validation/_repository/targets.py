@@ -38,6 +38,12 @@ class Target:
     def is_as_written(self) -> bool:
         return not (self.kustomization.document or self.kustomization.kustomizations)
 
+    @property
+    def is_effective(self) -> bool:
+        """False for a mere guess that changes no object."""
+        is_placed = any(map(any, self.placements))
+        return self.is_certain or is_placed or bool(self.kustomization.additions)
+
     def base_targets(self) -> Iterator["Target"]:
         """Yield what can still be judged if the whole cannot be built."""
         for base in self.kustomization.bases:

@@ -36,6 +36,8 @@ class Tree:
             self._folders[Path(parent)] = folders
         self.unreadable = {Path(each.filename) for each in failures}
         """The directories that cannot be listed. Each stands for the manifests that it may have."""
+        self.pattern_places: set[Path] | None = None
+        """If set, ``places_ending_in`` tries a pattern with wildcards only on these."""
 
     def files(self) -> Iterator[tuple[Path, str]]:
         """Yield the directory and the name of each file."""
@@ -76,10 +78,13 @@ class Tree:
         index = self._files_by_step if end.endswith(MANIFEST_SUFFIXES) else self._folders_by_step
         steps = ["", *filter(_is_literal, end.split("/"))]
         start = len(str(self.root))
+        places = min((index.get(step, []) for step in steps), key=len)
+        if self.pattern_places is not None and not _is_literal(end):
+            places = [each for each in places if each in self.pattern_places]
         # The dot lets a leading variable stand for the root itself.
         return [
             place
-            for place in min((index.get(step, []) for step in steps), key=len)
+            for place in places
             if not end or fnmatchcase(f"/.{place.as_posix()[start:]}", f"*/{end}")
         ]
 

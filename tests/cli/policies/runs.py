@@ -5,17 +5,23 @@ import json
 from tests.builders.policy_manifests import BUDGET, write
 
 
-def run_case(usher, workloads="base/all.yaml", policies="base", **fields):
+def run_case(usher, workloads="base/all.yaml", policies="base", shared=(), **fields):
     case = {"name": "web", "object": workloads, "selectedBy": ["protect"]} | fields
-    write("cases.yaml", {"policies": [policies], "cases": [case]})
+    write("cases.yaml", {"policies": [policies], "cases": [case]} | dict(shared))
     return usher("test", "cases.yaml")
 
 
-def faults(usher, *arguments, **fields):
+def remarks(usher, *arguments, **fields):
+    """Return the faults and the warnings of one case."""
     run = run_case(usher, *arguments, **fields)
     lines = [line.strip() for line in run.stdout.splitlines()[1:-1]]
-    assert run.exit_code == (1 if lines else 0), run.stderr
-    return lines
+    found = [each for each in lines if not each.startswith("warning: ")]
+    assert run.exit_code == (1 if found else 0), run.stderr
+    return found, [each.removeprefix("warning: ") for each in lines if each not in found]
+
+
+def faults(usher, *arguments, **fields):
+    return remarks(usher, *arguments, **fields)[0]
 
 
 def report(usher, *flags, path=".", exit_code=0):

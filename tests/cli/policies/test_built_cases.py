@@ -19,7 +19,7 @@ from tests.builders.policy_manifests import (
     write,
 )
 from tests.cli.gitops.kustomize_app import COMPONENT
-from tests.cli.policies.runs import faults, run_case
+from tests.cli.policies.runs import faults, notes, remarks, run_case
 
 pytestmark = pytest.mark.usefixtures("standalone_kustomize")
 
@@ -124,11 +124,105 @@ def test_patch_stands_for_the_object_that_it_changes(usher):
     assert faults(usher, "prod/web.yaml", "prod", selectedBy=["x-protect"]) == []
 
 
-def test_inline_object_without_a_namespace_is_in_that_of_the_other(usher):
-    kustomization("base", PROTECT, DEPLOYMENT, namespace="shop")
-    assert faults(usher, workloads=DEPLOYMENT) == []
-    assert faults(usher, policies=PROTECT) == []
-    assert len(faults(usher, workloads=workload(namespace="other"))) == 1
+@pytest.mark.parametrize("kind", ["StatefulSet", "Rollout"])
+def test_patch_that_sets_only_replicas_stands_for_its_workload(usher, kind):
+    whole = workload(kind, namespace="")
+    kustomization("base", PROTECT, whole)
+    write("prod/scale.yaml", whole | {"spec": {"replicas": 3}})
+    overlay("prod", patches=[{"path": "scale.yaml"}])
+    assert faults(usher, "prod/scale.yaml") == []
+    assert "is selected by" in faults(usher, "prod/scale.yaml", selectedBy=[])[0]
+
+
+def inline(_path, value):
+    return value
+
+
+def in_file(path, value):
+    write(path, value)
+    return path
+
+
+@pytest.mark.parametrize("sample", [inline, in_file])
+@pytest.mark.parametrize("tool", ["kustomize", "flux"])
+def test_sample_without_a_namespace_is_in_that_of_the_other(usher, sample, tool):
+    kustomization("base", PROTECT, DEPLOYMENT, namespace="shop" * (tool == "kustomize"))
+    if tool == "flux":
+        write("flux.yaml", gitops_objects.flux("apps", "base", targetNamespace="shop"))
+    pod = sample("tests/pod.yaml", workload("Pod", namespace=""))
+    assert remarks(usher, workloads=pod) == ([], [])
+    assert "is selected by" in faults(usher, workloads=pod, selectedBy=[])[0]
+    assert len(faults(usher, workloads=pod, shared={"namespace": "other"})) == 1
+    assert remarks(usher, policies=sample("tests/policy.yaml", PROTECT)) == ([], [])
+    assert len(faults(usher, workloads=sample("tests/pod.yaml", workload(namespace="other")))) == 1
+
+
+@pytest.mark.parametrize("sample", [inline, in_file])
+def test_sample_must_be_selected_in_each_overlay_of_the_policy(usher, sample):
+    kustomization("base", PROTECT)
+    overlay("staging", namespace="staging")
+    narrowed = patch("ResponderPolicy", "/spec/podSelector", labeled(app="db"))
+    overlay("prod", namespace="prod", namePrefix="x-", patches=[narrowed])
+    assert faults(usher, sample("web.yaml", DEPLOYMENT)) == [
+        f"Deployment web: {UNPROTECTED} (in the build of prod/kustomization.yaml)"
+    ]
+
+
+def test_object_that_a_patch_renames_keeps_what_is_written(usher):
+    kustomization("base", PROTECT, policy(labeled(app="db"), name="db", namespace=""))
+    rename = patch("ResponderPolicy", "/metadata/name", "other")
+    rename["target"]["name"] = "protect"
+    overlay("prod", namespace="prod", patches=[rename])
+    assert faults(usher, DEPLOYMENT) == []
+
+
+@pytest.mark.parametrize("file", ["base/policy.yaml", "base/policies/protect.yaml"])
+def test_policy_that_its_kustomization_omits_gets_a_warning(usher, file):
+    write(file, PROTECT)
+    kustomization("base", DEPLOYMENT, namespace="shop")
+    warning = (
+        f"ResponderPolicy protect protects nothing, because no build has {file}; "
+        "check the resources of base/kustomization.yaml"
+    )
+    assert remarks(usher) == ([], [warning])
+    assert remarks(usher, workloads=DEPLOYMENT) == ([], [warning])
+    kustomization("prod", resources=["../base", f"../{file}"], namespace="shop")
+    assert remarks(usher) == ([], [])
+
+
+def test_saved_build_beside_a_kustomization_gets_no_warning(usher):
+    kustomization(".", PROTECT, DEPLOYMENT)
+    write("built.yaml", PROTECT, DEPLOYMENT)
+    assert remarks(usher, "built.yaml", "built.yaml") == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("in_staging", "shared", "is_one_cluster"),
+    [
+        ([], [], True),
+        ([], [namespace()], True),
+        ([], [workload(name="cache")], False),
+        ([workload(labels={})], [], False),
+        ([workload(labels={}, namespace="other")], [], True),
+    ],
+    ids=["nothing", "a Namespace", "a workload's file", "a name", "a name in another namespace"],
+)
+def test_both_commands_tell_clusters_apart_by_what_builds_have_in_common(
+    usher, in_staging, shared, is_one_cluster
+):
+    kustomization("common", namespace("common"), *shared)
+    resources = ["all.yaml", "../common"]
+    kustomization("prod", workload(), resources=resources)
+    kustomization("staging", policy(WEB), workload(name="db"), *in_staging, resources=resources)
+    assert (faults(usher, "prod/all.yaml", "staging") == []) == is_one_cluster
+    assert (notes(usher) == []) == is_one_cluster
+
+
+def test_policy_for_kustomize_itself_is_not_deployed(usher):
+    local = policy(WEB)
+    local["metadata"]["annotations"] = {"config.kubernetes.io/local-config": "true"}
+    kustomization("base", local, workload())
+    assert UNPROTECTED in faults(usher)[-1]
 
 
 def test_labels_of_a_namespace_come_from_its_build(usher):
@@ -143,7 +237,7 @@ def test_labels_of_a_namespace_come_from_its_build(usher):
         ({"images": [{"name": "c", "newTag": "2"}], "namePrefix": "x-"}, True),
         ({"namespace": "shop"}, True),
         ({"patches": [patch("Service", "/metadata/labels", {})]}, True),
-        ({"namespace": "prod"}, False),
+        ({"namespace": "prod"}, True),
         ({"labels": relabeled("shop")}, False),
         ({"patches": [RELABEL]}, False),
         ({"patches": [{"path": gitops_objects.URL}]}, False),
@@ -161,6 +255,65 @@ def test_without_kustomize_only_unchanged_objects_count(usher, monkeypatch, fiel
     assert all(each.endswith("kustomize build prod") for each in found)
 
 
+IMPOSSIBLE = [
+    {"helmCharts": [{"name": "db"}]},
+    {"secretGenerator": [{"name": "db", "envs": [".env"]}]},
+    {"resources": ["all.yaml", gitops_objects.URL]},
+]
+
+
+@pytest.mark.parametrize("obstacle", IMPOSSIBLE)
+@pytest.mark.parametrize("shared", [{}, {"namespace": "other"}])
+def test_namespace_of_an_impossible_build_still_counts(usher, obstacle, shared):
+    kustomization("base", PROTECT, DEPLOYMENT, namespace="shop", namePrefix="x-", **obstacle)
+    found, (warning,) = remarks(usher, selectedBy=["x-protect"], shared=shared)
+    assert (found, warning.startswith("base/kustomization.yaml was not built: ")) == ([], True)
+    assert faults(usher, policies=policy(WEB), shared=shared) == []
+    assert UNPROTECTED in faults(usher, policies=policy(WEB, namespace="other"), shared=shared)[0]
+
+
+@pytest.mark.parametrize("obstacle", IMPOSSIBLE)
+def test_case_with_a_namespace_is_tested_as_written_if_labels_cannot_be_built(usher, obstacle):
+    kustomization("base", PROTECT, DEPLOYMENT, commonLabels={"team": "a"}, **obstacle)
+    fault, *_ = faults(usher)
+    assert fault.startswith("Deployment web: not judged: base/kustomization.yaml can change it")
+    assert "set namespace in the case file" in fault
+    found, (warning, _) = remarks(usher, shared={"namespace": "shop"})
+    assert found == []
+    assert warning.startswith("Deployment web: tested as written, and not judged as deployed: ")
+    assert len(faults(usher, shared={"namespace": "shop"}, selectedBy=[])) == 1
+
+
+def test_only_what_can_change_the_verdict_is_built(usher, builds):
+    for name in ("base", "other"):
+        kustomization(name, PROTECT, DEPLOYMENT, namespace=name)
+        kustomization(f"{name}-app", gitops_objects.flux(name, "placeholder"))
+        to_path = patch("Kustomization", "/spec/path", f"./{name}-list")
+        kustomization(f"{name}-cluster", resources=[f"../{name}-app"], patches=[to_path])
+        kustomization(
+            f"{name}-list", resources=[f"../{name}"], images=[{"name": "c", "newTag": "2"}]
+        )
+    assert faults(usher) == []
+    assert builds == ["base-cluster", "base"]
+
+
+def test_application_that_an_overlay_deletes_deploys_nothing(usher):
+    write("base/all.yaml", DEPLOYMENT)
+    deleted = gitops_objects.flux("old", "base", targetNamespace="other")
+    kustomization("apps", deleted, gitops_objects.flux("db", "db"))
+    removal = {"patch": json.dumps(deleted | {"spec": {}, "$patch": "delete"})}
+    kustomization("cluster", resources=["../apps"], patches=[removal])
+    assert faults(usher, policies=policy(WEB), shared={"namespace": "shop"}) == []
+
+
+def test_overlay_that_uses_a_file_through_a_link_counts(usher):
+    kustomization("base", PROTECT, DEPLOYMENT)
+    Path("current").symlink_to("base")
+    kustomization("prod", resources=["../current"], labels=relabeled("shop"))
+    (fault,) = faults(usher)
+    assert fault.endswith("(in the build of prod/kustomization.yaml)")
+
+
 def test_base_is_built_alone_below_a_list_with_a_remote_resource(usher):
     kustomization("base", PROTECT, DEPLOYMENT, labels=relabeled("shop"))
     kustomization("cluster", resources=["../base", gitops_objects.URL])
@@ -169,7 +322,7 @@ def test_base_is_built_alone_below_a_list_with_a_remote_resource(usher):
 
 
 def test_printed_remedy_works(usher, monkeypatch):
-    kustomization("my base", PROTECT, DEPLOYMENT, namespace="shop")
+    kustomization("my base", PROTECT, DEPLOYMENT, labels=relabeled("web"))
     with monkeypatch.context() as changed:
         changed.setenv("PATH", str(Path.cwd()))
         fault, *_ = faults(usher, "my base/all.yaml", "my base")
@@ -180,7 +333,9 @@ def test_printed_remedy_works(usher, monkeypatch):
 
 
 def test_failed_build_fails_only_the_cases_about_policies(usher):
-    kustomization("base", PROTECT, workload("Pod"), namespace="shop", patches=[{"path": "missing"}])
+    kustomization(
+        "base", PROTECT, workload("Pod"), labels=relabeled("db"), patches=[{"path": "missing"}]
+    )
     assert "was not built: missing is not a readable file" in faults(usher)[0]
     write("cases.yaml", {"cases": [{"name": "allowed", "object": "base/all.yaml"}]})
     assert usher("test", "cases.yaml").exit_code == 0

@@ -112,8 +112,8 @@ def test_labels_of_the_namespace_come_from_the_case_or_the_file_or_its_manifest(
 
 def test_unknown_label_fails_only_a_case_that_depends_on_it(usher):
     fault = (
-        "whether ClusterResponderPolicy/everywhere selects it depends on the namespace's label "
-        "team; set namespaceLabels"
+        "not judged: whether ClusterResponderPolicy/everywhere selects it depends on the "
+        "namespace's label team; set namespaceLabels"
     )
     assert faults(usher, policies=[OF_TEAM], selectedBy=[]) == [fault]
     assert faults(usher, policies=[OF_TEAM], responders=[]) == [fault]

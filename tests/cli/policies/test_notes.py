@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from cli.validation._policies import unbuilt_targets
 from tests.builders import gitops_objects
 from tests.builders.policy_manifests import (
     API_VERSIONS,
@@ -198,6 +197,12 @@ def test_notes_can_be_suppressed(usher):
     assert found == [(0, "for an operator"), (2, "quick")]
 
 
+def test_typo_in_a_cluster_policy_is_noted_beside_a_workload_of_any_file_and_namespace(usher):
+    write("policy.yaml", cluster_policy(TYPO))
+    write("web.yaml", workload(namespace="shop"))
+    assert places(usher) == [("policy.yaml", 6, UNUSED)]
+
+
 def test_plain_directories_are_one_cluster(usher):
     write("policies/a.yaml", TOO_MANY)
     write("apps/web.yaml", workload())
@@ -282,14 +287,36 @@ def test_note_names_the_kustomizations_that_could_not_be_built(usher):
 
 
 @pytest.mark.usefixtures("standalone_kustomize")
-def test_further_builds_are_limited_and_start_with_the_likely_one(usher, monkeypatch):
-    monkeypatch.setattr(unbuilt_targets, "_MAX_BUILDS", 1)
-    for name in ("a", "b", "c", "d", "web"):
-        kustomization(name, workload(name=name))
-    write("policy.yaml", policy(WEB))
+@pytest.mark.parametrize(
+    ("selector", "built", "is_unused"),
+    [
+        (WEB, ["web"], False),
+        (labeled(app="relabeled"), ["b"], False),
+        (requires("team", "Exists"), ["c"], False),
+        (TYPO, [], True),
+        (labeled(**{"cnpg.io/podRole": "instance"}), [], True),
+    ],
+)
+def test_only_a_kustomization_that_may_match_is_built(usher, builds, selector, built, is_unused):
+    kustomization("a", workload(), namespace="other")
+    kustomization("b", workload(name="b"), labels=relabeled("relabeled"))
+    kustomization("c", workload(name="c"), commonLabels={"team": "a"})
+    for name in ("d", "web", "web-too"):
+        kustomization(name, workload(name=name, labels={"app": name[:3]}))
+    write("policy.yaml", policy(selector))
+    messages = [each["message"] for each in notes(usher)]
+    assert builds == built
+    assert [each.endswith("c/kustomization.yaml, and 3 more") for each in messages] == [
+        True
+    ] * is_unused
+    assert not_judged(usher) == []
+
+
+@pytest.mark.usefixtures("standalone_kustomize")
+def test_kustomization_that_may_label_a_namespace_is_built(usher):
+    write("policy.yaml", cluster_policy(WEB, namespaces=labeled(team="sales")))
+    kustomization("web", namespace(), workload(), commonLabels={"team": "sales"})
     assert (places(usher), not_judged(usher)) == ([], [])
-    write("policy.yaml", policy(TYPO))
-    assert notes(usher)[0]["message"].endswith("d/kustomization.yaml, and 1 more")
 
 
 @pytest.mark.parametrize(

@@ -1,28 +1,36 @@
 """Flux and Argo CD choose namespaces and add labels that no build shows."""
 
+from functools import partial
+
 import pytest
 
 from tests.builders.gitops_objects import application, application_set, flux
 from tests.builders.policy_manifests import (
+    BACKUP,
     FAILOVER,
     cluster_policy,
     kustomization,
     labeled,
     namespace,
     policy,
+    requires,
     workload,
     write,
 )
-from tests.cli.policies.runs import faults, not_judged, notes
+from tests.cli.policies.runs import faults, not_judged, notes, remarks, report
 
 pytestmark = pytest.mark.usefixtures("standalone_kustomize")
 
 WEB = labeled(app="web")
 PROTECT, DEPLOYMENT = policy(WEB, namespace=""), workload(namespace="")
 FROM_CLUSTER = {"postBuild": {"substituteFrom": [{"kind": "ConfigMap", "name": "values"}]}}
+NAME = "kubernetes.io/metadata.name"
+OUTSIDE_SYSTEM = cluster_policy(
+    WEB, name="protect", namespaces=requires(NAME, "NotIn", "kube-system")
+)
 UNUSED = "selected-workloads"
 UNPROTECTED = "should be selected by protect, and is not"
-NEEDS_NAMESPACE = "depends on the namespace; test rendered files that have their final namespaces"
+NEEDS_NAMESPACE = "depends on the namespace; set namespace in the case file"
 NEEDS_LABEL = "depends on the pod's label app; test a Pod with its final labels"
 
 
@@ -166,6 +174,77 @@ def test_parameter_has_the_same_value_only_for_the_same_generators(usher, of_pol
     ]
     write("sets.yaml", *sets)
     assert_fault(faults(usher, policies="rules"), expected)
+
+
+def generate_namespaces(name):
+    directories = {"git": {"directories": [{"path": "apps/*"}]}}
+    write("set.yaml", generated(directories, "{{ .path.path }}", name))
+
+
+@pytest.mark.parametrize(
+    "deploy",
+    [
+        lambda: generate_namespaces("{{.path.basenameNormalized}}"),
+        lambda: generate_namespaces("{{index .path.segments 1}}"),
+        lambda: write("flux.yaml", to_target_namespace("apps/web", "${NS}")),
+        lambda: kustomization("apps/web", namespace="${NS}"),
+        lambda: write("apps/web/all.yaml", workload(namespace="${NS}")),
+    ],
+    ids=["normalized", "segment", "targetNamespace", "kustomization", "written"],
+)
+@pytest.mark.parametrize("protect", [policy(WEB), OUTSIDE_SYSTEM], ids=["namespaced", "cluster"])
+def test_case_replaces_an_unknown_namespace_and_the_output_says_so(usher, deploy, protect):
+    write("apps/web/all.yaml", DEPLOYMENT)
+    deploy()
+    run = partial(remarks, usher, "apps/web/all.yaml", protect)
+    ([fault], _) = run()
+    assert fault.startswith("Deployment web: not judged: ")
+    assert "; set namespace in the case file" in fault
+    assumed = ([], ["the namespace of Deployment web is unknown; assumed shop"])
+    assert run(shared={"namespace": "shop"}) == assumed
+    assert run(namespaceLabels={NAME: "shop"}) == assumed
+    assert_fault(run(shared={"namespace": "kube-system"})[0], UNPROTECTED)
+
+
+def test_case_does_not_replace_a_known_namespace(usher):
+    write("base/all.yaml", DEPLOYMENT)
+    write("apps.yaml", to_destination("base", "kube-system"))
+    found, warnings = remarks(usher, policies=OUTSIDE_SYSTEM, shared={"namespace": "shop"})
+    assert (found, warnings) == ([f"Deployment kube-system/web: {UNPROTECTED}"], [])
+
+
+def test_case_replaces_the_namespace_of_a_policy_but_not_of_its_namesake_in_another_app(usher):
+    write("apps/web/all.yaml", DEPLOYMENT, PROTECT)
+    write("apps/db/all.yaml", policy(labeled(app="db"), namespace=""))
+    generate_namespaces("{{.path.basenameNormalized}}")
+    assert remarks(usher, "apps/web/all.yaml", "apps", shared={"namespace": "web"}) == (
+        [],
+        [
+            "the namespace of Deployment web is unknown; assumed web",
+            "the namespace of ResponderPolicy protect is unknown; assumed web",
+        ],
+    )
+
+
+@pytest.mark.parametrize("is_together", [True, False])
+def test_replaced_namespace_has_the_labels_of_its_manifest(usher, is_together):
+    of_team = cluster_policy(WEB, name="protect", namespaces=labeled(team="a"))
+    write("base/all.yaml", DEPLOYMENT, *[namespace(team="a")] * is_together)
+    write("rules.yaml", of_team, *[namespace(team="a")] * (not is_together))
+    write("apps.yaml", to_target_namespace("base", "${NS}"))
+    assert faults(usher, policies="rules.yaml", shared={"namespace": "shop"}) == []
+
+
+def test_no_message_of_validate_shows_an_unknown_namespace(usher):
+    of_team = cluster_policy(WEB, FAILOVER, BACKUP, namespaces=labeled(team="a"))
+    unused = policy(labeled(app="wbe"), name="typo", namespace="")
+    kustomization("base", DEPLOYMENT, of_team, unused)
+    kustomization("apps/web", resources=["../../base"])
+    write("apps/rules/all.yaml", PROTECT)
+    generate_namespaces("{{.path.basenameNormalized}}")
+    found = report(usher, path="apps")
+    assert (len(found["findings"]), len(found["notices"])) == (1, 2)
+    assert "basenameNormalized" not in str(found)
 
 
 @pytest.mark.parametrize(

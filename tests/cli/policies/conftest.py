@@ -1,0 +1,19 @@
+"""Fixtures for the tests of policies in ``usher test`` and ``usher validate``."""
+
+import pytest
+
+from cli.validation._repository import build
+
+
+@pytest.fixture
+def builds(monkeypatch):
+    """The names of the directories that the real Kustomize has built."""
+    names, run = [], build.Builder.build
+
+    def record(builder, kustomization):
+        if kustomization.directory.name not in names:
+            names.append(kustomization.directory.name)
+        return run(builder, kustomization)
+
+    monkeypatch.setattr(build.Builder, "build", record)
+    return names
