@@ -47,6 +47,10 @@ def appears(value):
     return becomes(value, before=None)
 
 
+def alternates(value):
+    return lambda now: value if now >= FAULT_MINUTE and now % 2 else 0
+
+
 def stopped_zone(metrics):
     metrics.set("usher_controller_node_health_zone_queue_length", LEADER, appears(3), **ZONE)
     metrics.set("usher_controller_node_health_zone_eviction_rate", LEADER, appears(0), **ZONE)
@@ -152,6 +156,7 @@ FAULTS = [
     ("UsherNodesWait", stopped_zone),
     ("UsherNodePodsStay", series(OLDEST_REQUEST, LEADER, appears(1900))),
     ("UsherClockWrong", series("usher_controller_clock_ahead_seconds", STANDBY, appears(-45))),
+    ("UsherClockWrong", series("usher_controller_clock_ahead_seconds", STANDBY, alternates(-45))),
 ]
 SINGLE_EVENTS = {
     "UsherWebhookFailsOpen": (FAILED_OPEN, API_SERVER, {"name": "gate.usher.dev"}),

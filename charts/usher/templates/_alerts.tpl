@@ -363,7 +363,8 @@ or increase({{ $counter }}[{{ $range }}])
   description: It is blocked by a PDB or by a responder that failed with the node. Run usher nodes.
 {{- end }}
 - alert: UsherClockWrong
-  expr: max by (pod) (abs(usher_controller_clock_ahead_seconds{ {{- $own }}}))
+  # While API servers disagree, the value alternates between right and wrong.
+  expr: max by (pod) (max_over_time(abs(usher_controller_clock_ahead_seconds{ {{- $own }}})[3m:1m]))
   above: 30
   for: 5m
   severity: warning
