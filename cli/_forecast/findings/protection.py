@@ -74,9 +74,9 @@ def _unapplied_policies(
 def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
     """Running pods lack their policy's responders, which Usher adds only to new pods.
 
-    Remedy: Fix any `replacement-denied` first. Then recreate the pods, for example with
-    `kubectl rollout restart`. If they are in a PodGroup or have too many responders, leave them out
-    of the policy instead.
+    Remedy: Fix any `replacement-denied` first. Once the pods can stop without their policies and
+    responders, recreate them, for example with `kubectl rollout restart`. If they are in a PodGroup
+    or have too many responders, leave them out of the policy's responders instead.
     See docs/policies.md#register-your-own-responders.
     """
     for each in (each for each in forecast.evictions if _gets_responders(each, forecast.state)):
@@ -88,7 +88,10 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
                 remedy = "leave these pods out of the policy's podSelector"
             else:
                 message += ", which it adds only when a pod is created"
-                remedy = "recreate the pods, for example with 'kubectl rollout restart'"
+                remedy = (
+                    "wait until they can stop without their policies and responders, and "
+                    "recreate the pods, for example with 'kubectl rollout restart'"
+                )
             if pod.key in forecast.state.context.denied_replacements:
                 remedy = f"fix replacement-denied first, and only then {remedy}"
             yield Occurrence(each.subject, message, remedy)
@@ -100,7 +103,8 @@ def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
 
     Drains and node upgrades therefore evict the pod despite the annotation.
 
-    Remedy: Select the pod with a policy that sets `whileAnnotated`, or remove the annotation.
+    Remedy: Select the pod with a policy that sets `whileAnnotated`. If an autoscaler may evict the
+    pod too, you can remove the annotation instead.
     See docs/policies.md#annotated-pods.
     """
     context = forecast.state.context
@@ -115,7 +119,8 @@ def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 f"is annotated {' and '.join(names)}, which drains and node upgrades ignore",
-                "select it with a policy that sets wait.whileAnnotated, or remove the annotation",
+                "select it with a policy that sets wait.whileAnnotated. If an autoscaler may evict "
+                "it too, you can remove the annotation instead",
             )
 
 
