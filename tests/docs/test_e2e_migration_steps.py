@@ -79,18 +79,16 @@ class Migration:
 
 @pytest.fixture
 def migration(tmp_path_factory, tmp_path):
-    with (
-        running_cluster(Mode.CRD, tmp_path_factory.mktemp("migration")) as cluster,
-        two_api_servers(cluster.plane) as servers,
-    ):
+    with running_cluster(Mode.CRD, tmp_path_factory.mktemp("migration")) as cluster:
         release = Release(cluster)
         release.install(SMALL, "--wait")
-        release.await_verdicts()
-        migration = Migration(cluster, servers, tmp_path)
-        migration.request("open")
-        migration.request("withdrawn")
-        migration.await_turns("open", "withdrawn")
-        yield migration
+        with two_api_servers(cluster.plane) as servers:
+            release.await_verdicts()
+            migration = Migration(cluster, servers, tmp_path)
+            migration.request("open")
+            migration.request("withdrawn")
+            migration.await_turns("open", "withdrawn")
+            yield migration
 
 
 def test_open_requests_survive_both_directions_and_a_withdrawal_stays(migration):
