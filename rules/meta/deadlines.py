@@ -1,6 +1,6 @@
 """The annotation usher.dev/deadline of an EvictionRequest must be an RFC 3339 timestamp.
 
-Why: the eviction fails with ``DeadlineExceeded`` at that time. An invalid value would be ignored.
+Why: the request fails with ``DeadlineExceeded`` at that time. An invalid value would be ignored.
 Source: Usher's own annotation.
 Admitted: usher.dev/deadline: "2026-07-01T12:30:00Z"
 Refused: usher.dev/deadline: 30m
