@@ -25,6 +25,7 @@ _SECTION = (
 )
 TO_NATIVE, _, TO_CRDS = _SECTION.partition("### Go back to CRDs")
 _API = f"/apis/{API_VERSION}/namespaces/default"
+_NODE = "without-kubelet"
 _PODS = "/api/v1/namespaces/default/pods"
 
 
@@ -52,7 +53,7 @@ class Migration:
         """Create a pod with a responder, and request its eviction."""
         responders = f'[{{"name": "{FAILOVER}", "priority": 10000}}]'
         metadata = {"name": name, "annotations": {RESPONDERS_ANNOTATION: responders}}
-        spec = {"containers": [{"name": "c", "image": "c"}], "nodeName": "elsewhere"}
+        spec = {"containers": [{"name": "c", "image": "c"}], "nodeName": _NODE}
         pod = self._cluster.call("POST", _PODS, {"metadata": metadata, "spec": spec})
         target = {"pod": {"name": name, "uid": pod["metadata"]["uid"]}}
         spec = {"requester": "nodes.acme.io/drain", "intent": "Eviction", "target": target}
@@ -70,16 +71,24 @@ class Migration:
 
     def await_turns(self, *pods):
         def have_turns():
-            evictions = self._cluster.call("GET", f"{_API}/evictions")["items"]
-            active = [each for each in evictions if states(each).get(FAILOVER) == "Active"]
+            status, listed = self._cluster.plane.request("GET", f"{_API}/evictions")
+            if status != 200:  # a server that has just started answers 429
+                return False
+            active = [each for each in listed["items"] if states(each).get(FAILOVER) == "Active"]
             return {each["spec"]["target"]["pod"]["name"] for each in active} == set(pods)
 
-        eventually(have_turns, f"the responder works on exactly {pods}")
+        try:
+            eventually(have_turns, f"the responder works on exactly {pods}")
+        except AssertionError as error:
+            error.add_note(self._terminal.run("kubectl get pods,evictionrequests,evictions"))
+            error.add_note(self._cluster.why())
+            raise
 
 
 @pytest.fixture
 def migration(tmp_path_factory, tmp_path):
     with running_cluster(Mode.CRD, tmp_path_factory.mktemp("migration")) as cluster:
+        cluster.call("POST", "/api/v1/nodes", {"metadata": {"name": _NODE}})
         release = Release(cluster)
         release.install(SMALL, "--wait")
         with two_api_servers(cluster.plane) as servers:

@@ -33,6 +33,8 @@ def running_service(port: int = 0) -> Iterator[Service]:
 
     class Forward(socketserver.BaseRequestHandler):
         def handle(self) -> None:
+            if not service.backends:
+                return
             address = (_HOST, service.next_backend())
             with suppress(OSError), socket.create_connection(address) as backend:
                 _pump(self.request, backend)
