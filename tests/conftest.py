@@ -33,6 +33,7 @@ settings.load_profile("patient")
 _SEED = "USHER_TEST_SEED"
 
 _LONGEST_FIRST = (
+    "chart/test_e2e_value_changes.py",
     "chart/test_e2e_held_pods.py",
     "compat/test_e2e_exit_codes.py",
     "chart/test_e2e_installers.py",
@@ -68,6 +69,7 @@ _LONGEST_FIRST = (
     "upstream/test_e2e_switches.py",
     "chart/test_e2e_gate_secret.py",
     "chart/test_e2e_backstop.py",
+    "chart/test_e2e_gate_retry.py",
     "cli/check/test_e2e_check.py",
     "cli/check/test_e2e_random.py",
     "cli/check/test_e2e_single_replicas.py",

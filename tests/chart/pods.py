@@ -357,8 +357,10 @@ class Pod:
 
 
 def _bytes(limit: str | None) -> str:
-    """Convert a memory limit in mebibytes to the cgroup format."""
-    return "max" if limit is None else str(int(limit.removesuffix("Mi")) * 2**20)
+    """Convert a memory limit in Mi or Gi to the cgroup format."""
+    if limit is None:
+        return "max"
+    return str(int(limit[:-2]) * {"Mi": 2**20, "Gi": 2**30}[limit[-2:]])
 
 
 def _shown(container: Running) -> dict[str, Any]:
