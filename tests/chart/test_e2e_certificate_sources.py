@@ -3,14 +3,17 @@
 import base64
 import json
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from certs.issue import Authority, issue_authority, issue_serving
 from tests.chart.cluster import NAMESPACE, RELEASE
+from tests.chart.drain import Drain
 from tests.chart.release import MERGE_PATCH, SECRET, Release
 from tests.chart.shared_release import SMALL, WEBHOOK_DOWN, cluster, release
+from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually, repeatedly
 
 __all__ = ["cluster", "release"]
@@ -81,28 +84,50 @@ def test_chart_works_with_cert_manager_certificates(release: Release) -> None:
 
 
 @pytest.mark.exhaustive
-def test_switching_the_certificate_source_fails_no_write(release: Release) -> None:
-    """Follows the steps of docs/migration-and-backup.md while a client writes."""
+def test_manual_changes_the_certificate_source_without_losing_a_pod(
+    release: Release, tmp_path: Path
+) -> None:
+    """Go to a Secret and back, while clients write, and try to evict a pod that is not held."""
     release.install(SMALL, "--wait")
     release.await_verdicts()
+    pods = Drain(release.cluster).pods
+    pods.create("db", responder=True)
+    pods.wait_for("db", 429)
     authority = _authority()
     body = {
-        "metadata": {"name": "switched-tls"},
+        "metadata": {"name": "my-tls"},
         "type": "kubernetes.io/tls",
         "data": _pair(authority, f"{RELEASE}.{NAMESPACE}.svc"),
     }
     release.cluster.call("POST", SECRET.rpartition("/")[0], body)
-    existing = {"name": "switched-tls", "caBundle": authority.pem_key_pair.certificate.decode()}
-    source = {"certificates.source": "secret", "certificates.existingSecret": existing}
-    with repeatedly(release.write, 0.2) as answers:
-        release.upgrade({"audit": True}, "--wait")
-        release.upgrade(source, "--wait", "--force-conflicts")
-        release.upgrade({"audit": False}, "--wait")
+    terminal = Terminal(release.cluster, tmp_path)
+    terminal.files["my-ca.crt"] = authority.pem_key_pair.certificate.decode()
+    (command,) = Answer("migration-and-backup.md", "Change the certificate source").blocks("sh")
+
+    def settle() -> None:
+        release.cluster.await_rollout()
+        eventually(lambda: len(release.cluster.pods()) == 1, "the old pod is gone")
         release.await_verdicts()
-        seen = len(answers)
-        eventually(lambda: len(answers) > seen + 5, "writes go on")
-    assert set(answers) == {""}
-    assert release.bundles()[0] == {authority.certificate}
+        pods.wait_for("db", 429)
+
+    with repeatedly(lambda: pods.try_evict("db"), 0.2) as evictions:
+        with repeatedly(release.write, 0.2) as writes:
+            terminal.run(command)
+            settle()
+            release.upgrade({"certificates.existingSecret.caBundle": terminal.files["my-ca.crt"]})
+            release.cluster.call("DELETE", SECRET)
+            settle()
+        assert (set(writes), set(evictions)) == ({""}, {429})
+        assert release.bundles()[0] == {authority.certificate}
+
+        release.upgrade({"registration.gate.failurePolicy": "Fail"}, "--wait")
+        no_secret = {"name": "", "caBundle": ""}
+        release.upgrade({"certificates": {"source": "own", "existingSecret": no_secret}}, "--wait")
+        settle()
+        release.upgrade({"registration.gate.failurePolicy": "Ignore"}, "--wait")
+        settle()
+    assert set(evictions) <= {429, 500}
+    assert authority.certificate not in release.bundles()[0]
 
 
 def _authority() -> Authority:
