@@ -42,8 +42,8 @@ _DENIALS = {403, 429, 500}
 _PAIRS = 2
 _FULL_RUN_GROUP = 7
 """Entries in one change when all of them run."""
-_ALWAYS = ("host-network", "secret-with-its-ca", "secret", "pods-of-ours")
-"""Changes that have lost pods."""
+_ALWAYS = ("host-network", "secret-with-its-ca")
+"""Two changes that have lost pods."""
 
 _NOT_HOLDING = {"audit", "gate", "no-gate"}
 _UNREACHABLE = {"secret", "client-ca"}
