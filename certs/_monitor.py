@@ -62,6 +62,8 @@ class RegistrationMonitor:
         self._metrics = metrics
         self._sightings: Counter[Fault] = Counter()
         self._reported: dict[Fault, list[str]] = {}
+        self._awaits_repair = False
+        """Whether a fault was logged. Its repair can pass through faults too short to log."""
         self._logged_denials: set[str] = set()
         self._gated_namespace = ""
 
@@ -146,8 +148,9 @@ class RegistrationMonitor:
                     configurations=configurations,
                     remedy=fault.remedy,
                 )
-        if self._reported and not faults:
+        if self._awaits_repair and not faults:
             _log.info("the webhook configurations work again")
+        self._awaits_repair = bool(lasting or (self._awaits_repair and faults))
         self._reported = dict(lasting)
         self._metrics.record_faults({each.cause for each in lasting})
 

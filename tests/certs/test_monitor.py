@@ -2,8 +2,10 @@
 
 from contextlib import suppress
 from types import SimpleNamespace
+from unittest.mock import Mock, patch
 
 import pytest
+from structlog.testing import capture_logs
 
 from certs._monitor import RegistrationMonitor
 from certs.injection import ConfigurationRef
@@ -11,7 +13,7 @@ from cluster._installation.registration.faults import NO_ANSWER
 from cluster._installation.registration.probe import GateAnswer, Probe
 from cluster._installation.registration.webhooks import KINDS, START_WEBHOOK
 from cluster.client import Page
-from cluster.failures import ClusterFailure, Forbidden, Unauthenticated
+from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
 
 
 class UnreachableGate:
@@ -51,3 +53,18 @@ async def test_only_an_answer_of_the_gate_ends_its_fault(result, causes):
     with suppress(ClusterFailure):
         await monitor.check()
     assert reports[-1] == causes
+
+
+async def test_repair_is_logged_although_it_passes_through_another_fault():
+    client = UnreachableGate()
+    target = ConfigurationRef(next(iter(KINDS)), "usher-gate")
+    monitor = RegistrationMonitor(client, [target], (), Mock())
+    with capture_logs() as logs:
+        with patch.object(client, "get", side_effect=NotFound("no")):
+            for _ in range(4):
+                await monitor.check()
+        await monitor.check()
+        client.result = Probe.ANSWERED
+        await monitor.check()
+        await monitor.check()
+    assert [each["log_level"] for each in logs] == ["error", "info"]
