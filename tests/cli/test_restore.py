@@ -219,7 +219,8 @@ def test_every_flag_that_the_page_names_exists() -> None:
     )
     context = click.Context(group)
     known = {"--raw", "--feature-gates", "--runtime-config", "--force-conflicts"}  # of others
-    known |= {"--all", "--all-namespaces", "--reuse-values", "--set"}  # of kubectl and Helm
+    known |= {"--all", "--all-namespaces"}  # of kubectl
+    known |= {"--reuse-values", "--set", "--set-file"}  # of Helm
     known |= {  # of Velero
         "--from-backup",
         "--include-namespaces",

@@ -52,7 +52,7 @@ class RecordingLink:
             verb = "list" if name.endswith("pages") else name
             target = "/".join(filter(None, (resource.name, options.get("subresource"))))
             seconds = self._link._world.seconds - BEGIN
-            event = arguments[-1] if target == "events" else None
+            event = arguments[-1] if target == "events" and verb != "list" else None
             self._requests.append(Request(seconds, f"{self._who} {verb} {target}", event))
             return member(resource, *arguments, **options)
 
