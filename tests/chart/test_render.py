@@ -861,7 +861,7 @@ def test_roles_for_users_are_neither_bound_nor_aggregated() -> None:
     roles = [each for each in found.all("ClusterRole") if each["metadata"]["name"] in offered]
     assert len(roles) == len(offered)
     bound = {each["roleRef"]["name"] for each in (*found.all("ClusterRoleBinding"),)}
-    assert bound == {RELEASE, f"{RELEASE}-only-bundles"}
+    assert bound == {RELEASE, f"{RELEASE}-only-bundles", f"{RELEASE}-test"}
     for each in roles:
         assert not [label for label in each["metadata"]["labels"] if "aggregate" in label]
         assert "aggregationRule" not in each
