@@ -170,4 +170,5 @@ def test_every_kind_that_usher_may_create_gets_the_common_labels():
     unlabeled = {
         call.name for call in calls if not writes_own_object(HttpRequest("POST", call, ""))
     }
-    assert unlabeled == {"pods/eviction", "subjectaccessreviews"}  # neither is stored
+    # None is stored. The policy is the dry run of `helm test`, which sets the labels itself.
+    assert unlabeled == {"pods/eviction", "subjectaccessreviews", "responderpolicies"}
