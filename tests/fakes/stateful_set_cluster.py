@@ -202,6 +202,9 @@ class GateLink(Link):
         return wrong.error(self._world.seconds, self._responses) if wrong else 0
 
     async def encoded_pages(self, resource, _namespace="", selector="", *, fields="", **_):
+        if resource == EVENTS:  # no kubelet or controller here reports a warning
+            yield await self._call(lambda: Page([], str(self._world.version)))
+            return
         node = fields.partition("spec.nodeName=")[2]
         wanted = f'"nodeName":"{node}"'.encode() if node else b""
         async for page in super().encoded_pages(resource):

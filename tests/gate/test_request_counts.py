@@ -120,9 +120,9 @@ def test_each_process_has_one_reader_of_nodes(monkeypatch):
 @pytest.mark.slow
 def test_api_requests_per_pod_do_not_grow_with_the_number_of_pods_on_the_node():
     few, many = requests_per_pod(10), requests_per_pod(30)
-    assert sum(few.values()) <= 42, few
+    assert sum(few.values()) <= 38, few
     assert controller_requests(many) <= 1.1 * controller_requests(few), (few, many)
-    assert many["controller replace evictionholds"] <= 4.2
+    assert many["controller replace evictionholds"] <= 2.5
     assert many["controller get pods"] + many["controller list pods"] <= 4
 
 

@@ -153,6 +153,9 @@ class States:
     async def find_doubtful(self, _pods):
         return frozenset()
 
+    def note_creation_error(self, *_):
+        pass
+
     def cached_owner(self, _uid):
         return None
 

@@ -76,11 +76,20 @@ class _Known:
 
 
 class ReplacementCauses:
-    """Its methods return "" until they have been asked about the same object for a few seconds."""
+    """Reads an object only once it has been asked about it for a few seconds."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._known: TTLCache[str, _Known] = TTLCache(_MAX_SUBJECTS, _FORGET_SECONDS, monotonic)
+        self._surge_errors: TTLCache[Key, str] = TTLCache(_MAX_SUBJECTS, _FORGET_SECONDS, monotonic)
+
+    def note_surge_error(self, workload: Key, error: str) -> None:
+        """Record why the extra pod of a surge cannot be created, or "" if nothing prevents it."""
+        self._surge_errors[workload] = truncate(printable(error), _MAX_LENGTH)
+
+    def of_surge(self, workload: Key) -> str:
+        """Only surge knows whether it has asked for its extra pod yet, so this reads nothing."""
+        return self._surge_errors.get(workload, "")
 
     async def of_unready_pod(self, key: Key, uid: str) -> str:
         return await self._recall(uid, key.name, partial(self._read_pod, key, uid))

@@ -12,7 +12,6 @@ from rules._drain.hold.record import EvictionHold
 _MANY_WAITING_PODS: Final = 10
 """Each new cause costs a write per waiting pod, so more pods get one only if the drain stalls."""
 _MAX_CAUSES: Final = 2
-_SIZE_DURING_SURGE: Final = 2
 
 
 async def find_causes(
@@ -24,8 +23,10 @@ async def find_causes(
     if not waiting or (len(waiting) > _MANY_WAITING_PODS and index.has_newly_ready_pod(workload)):
         return []
     pods, causes = index.replicas(workload), []
-    size = max(_SIZE_DURING_SURGE, *(hold.status.workload.size for hold in holds))
-    if len(pods) < size and (owner := waits.pods.owner(waiting[0])):
+    size = max(hold.status.workload.size for hold in holds)
+    if error := waits.causes.of_surge(workload):
+        causes.append(error)
+    elif len(pods) < size and (owner := waits.pods.owner(waiting[0])):
         causes.append(await waits.causes.of_missing_pod(workload.namespace, owner))
     unready = sorted((pod.key, pod.uid) for pod in pods if is_unready(pod))
     for key, uid in unready[: _MAX_CAUSES - len(causes)]:

@@ -76,6 +76,10 @@ class PodStates:
     async def find_unready_cause(self, pod: Key, uid: str) -> str:
         return await self._core.waits.causes.of_unready_pod(pod, uid)
 
+    def note_creation_error(self, deployment: Key, error: str) -> None:
+        workload = Key(deployment.namespace, f"Deployment/{deployment.name}")
+        self._core.waits.causes.note_surge_error(workload, error)
+
     async def is_unneeded(self, pod: Key, uid: str) -> bool:
         """Whether ``keepAvailable`` has added surge to a pod that needs no replacement.
 

@@ -430,6 +430,9 @@ class SurgeReconciler:
         needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
         if seen.basis is Basis.NEW_READ and not needs_own_reads:
             self._observer.allow_reuse(item)
+        if self._states:
+            trouble = observed.deployment.trouble
+            self._states.note_creation_error(item.key, trouble.message if trouble else "")
         cause = await self._find_unready_cause(item, surge, observed.deployment)
         for waiter in waiters:
             waiter.cause = cause
