@@ -3,11 +3,11 @@
 from dataclasses import replace
 from typing import Any, Final
 
+from cli._compat.options import options_from_flags
 from cli.drain.options import DrainSettings, SharedDrainOptions
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
-from cli.settings._legacy import options_from_flags
 from cluster.client import Cluster
 
 drain_options: Final = SharedDrainOptions.click_options()
