@@ -80,17 +80,17 @@ def resume() -> int:
     with _without_system_cas():
         server, explain = pickle.loads(state)  # noqa: S301 - written by this process
     if server.logs:
-        from cli import logs  # noqa: PLC0415
+        from cli._terminal import logs  # noqa: PLC0415
 
         logs.configure(*server.logs)
     try:
         return server.run() or 0
     except KeyboardInterrupt:
-        from cli.exits import INTERRUPTED  # noqa: PLC0415
+        from cli._terminal.exits import INTERRUPTED  # noqa: PLC0415
 
         return INTERRUPTED
     except Exception as error:  # noqa: BLE001 - reported as by any command
-        from cli._error_report import report_error  # noqa: PLC0415
+        from cli._terminal.error_report import report_error  # noqa: PLC0415
 
         return report_error(pickle.loads(explain)(error))  # noqa: S301
 

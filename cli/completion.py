@@ -10,7 +10,7 @@ from typing import Final
 import click
 from click.shell_completion import ShellComplete, get_completion_class
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.main import COMPLETION_VARIABLE, usher
 
 SHELLS: Final = ("bash", "zsh", "fish")

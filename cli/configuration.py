@@ -12,9 +12,9 @@ import click
 from click.core import ParameterSource
 
 from cli._map_options import takes_nested_map
-from cli.exits import InputError
+from cli._terminal.exits import InputError
+from cli._terminal.suggestions import did_you_mean
 from cli.main import usher
-from cli.suggestions import did_you_mean
 
 if TYPE_CHECKING:
     from cluster.files.documents import Document

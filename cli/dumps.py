@@ -3,7 +3,7 @@
 import re
 from typing import Any, Final, NamedTuple
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.manifests.objects import valid_manifests
 from cluster.files.content import BOM, encoding_of
 from controller.eviction.plan import EVICTOR, ReconcileKind

@@ -16,9 +16,9 @@ from typing import Any, Final, NoReturn
 import click
 from click.shell_completion import CompletionItem
 
-from cli._error_report import report_error
-from cli.exits import CLEAN, INTERRUPTED, OUTPUT_CLOSED, OutputClosed
-from cli.suggestions import did_you_mean
+from cli._terminal.error_report import report_error
+from cli._terminal.exits import CLEAN, INTERRUPTED, OUTPUT_CLOSED, OutputClosed
+from cli._terminal.suggestions import did_you_mean
 from cluster.release import VERSION
 
 _COMMANDS_BY_TASK: Final = {

@@ -9,10 +9,10 @@ from typing import Annotated, Any, NamedTuple
 import click
 import msgspec
 
-from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
+from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
+from cli._terminal.progress import progress_bar_if_piped
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
 from cli.options import PATH
-from cli.progress import progress_bar_if_piped
 from cli.rbac.authorizer import Authorizer
 from cli.rbac.options import RbacOptions
 from cli.rbac.reading import RbacManifests

@@ -12,7 +12,7 @@ import click
 import structlog
 
 from cli._server import Server, run_server
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.settings.serve import ServeOptions
 from cli.validation.skipped_guards import NEEDS, USER
 from cluster._admission.facts import Connect

@@ -261,7 +261,7 @@ ALIASES |= {
     "cli.patching.manifest:patched": "cli.patching.manifest:apply_patch",
     "cli.preflight.results:NamedRemark": "cli.preflight.results:PreflightFinding",
     "cli.preflight.check:Remark": "cli.preflight.check:CheckFinding",
-    "cli.progress:counting": "cli.progress:progress_counter",
+    "cli.progress:counting": "cli._terminal.progress:progress_counter",
     "cli.recordings:Recorded": "cli.recordings:RecordedReview",
     "cli.recordings:read_answer": "cli.recordings:summarize_response",
     "cli.status.formatting:total": "cli.status.formatting:summary_line",
@@ -269,7 +269,7 @@ ALIASES |= {
     "cli.status.formatting:leader": "cli.status.formatting:describe_leader",
     "cli.status.formatting:pause": "cli.status.formatting:describe_pause",
     "cli.status.formatting:state": "cli.status.formatting:describe_state",
-    "cli.suggestions:nearest": "cli.suggestions:did_you_mean",
+    "cli.suggestions:nearest": "cli._terminal.suggestions:did_you_mean",
     "cli.supervision.restarts:crashes_after": "cli.supervision.restarts:consecutive_crashes",
     "cli.conformance.simulated_controller:SimulatedController.hand_over": "start_next_turn",
     "cli.conformance.scenario_run:ScenarioRun.restart": "restart_responder",
@@ -304,7 +304,7 @@ ALIASES |= {
     "cli.nodes.pdbs:LabelledMeta": "cli.nodes.pdbs:PodMetaWithLabels",
     "cli.preflight.check:Effect": "cli.preflight.check:DrainEffect",
     "cli.preflight.pods:DrainedSpec": "cli.preflight.pods:DrainedPodSpec",
-    "cli.progress:track": "cli.progress:with_progress_bar",
+    "cli.progress:track": "cli._terminal.progress:with_progress_bar",
     "cli.recordings:differences": "cli.recordings:response_differences",
     "cli.status.formatting:message": "cli.status.formatting:status_message",
     "cli.status.leadership:leadership_of": "cli.status.leadership:read_leader_status",
@@ -317,6 +317,10 @@ ALIASES |= {
 # The modules of 0.9 and 0.10 that have moved.
 ALIASES |= {
     "cli._finding_docs": "cli._forecast.finding_docs",
+    "cli.exits": "cli._terminal.exits",
+    "cli.logs": "cli._terminal.logs",
+    "cli.progress": "cli._terminal.progress",
+    "cli.suggestions": "cli._terminal.suggestions",
 }
 
 install(ALIASES)

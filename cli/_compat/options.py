@@ -12,12 +12,12 @@ import structlog
 from pydantic import ValidationError
 
 from certs.renewal import Lifetimes
+from cli._terminal.exits import InputError
+from cli._terminal.logs import configure
 from cli.certs.options import LifetimeOptions, SubjectNameOptions
 from cli.certs.storage import StorageOptions, StoreLocation
 from cli.clients import AllNamespacesOptions, ClusterOptions
-from cli.exits import InputError
 from cli.leases import LeaseHolderOptions, LeaseOptions
-from cli.logs import configure
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.options import PORT, CommandT, combine_options
 from cli.output.destinations import ReportOptions

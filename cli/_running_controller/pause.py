@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from cli._running_controller.choice import FoundLeases, lease_name
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.status.leadership import Leadership, read_leader_status
 from cluster._leases.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster._own_objects import RUNBOOK

@@ -3,8 +3,8 @@
 from contextlib import suppress
 from typing import Any, Final
 
+from cli._terminal.exits import ClusterError
 from cli.audit.policy_reports import APIS, LABELS, NAME, ReportApi, policy_reports
-from cli.exits import ClusterError
 from cli.validation.findings import Report
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Forbidden, NotFound

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 
 from msgspec import Raw
 
+from cli._terminal.progress import Count
 from cli.audit.target_evicted import check_target_evicted, reported_evicted_uid
 from cli.manifests.objects import Manifest
-from cli.progress import Count
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport
 from cli.validation.responder_declarations import declared_responders

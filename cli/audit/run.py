@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from typing import Annotated
 
+from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
+from cli._terminal.progress import progress_counter, with_progress_bar
 from cli.clients import ClusterOptions, run
-from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli.manifests.sources import find_sources
 from cli.output.destinations import ReportOptions, write_report
-from cli.progress import progress_counter, with_progress_bar
 from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings.model import Option
 from cli.settings.values import Now

@@ -10,11 +10,11 @@ from typing import Any, Final, NamedTuple
 
 import click
 
+from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli._terminal.progress import progress_bar_if_piped
 from cli.backup.export import ROLE_PAGE
 from cli.clients import ClusterOptions, connect, explain_failure, run
-from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.manifests.sources import Source
-from cli.progress import progress_bar_if_piped
 from cli.recordings import read_lines, warn_empty_file
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import Source, find_sources
 from cli.validation.reporting import report_unreadable

@@ -5,13 +5,13 @@ from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
+from cli._terminal.suggestions import did_you_mean
 from cli.cases._clusters import Cluster, Stated, possible_clusters
 from cli.cases._deployments import Deployed, Deployments
 from cli.cases._manifests import Sourced
 from cli.cases._policy_files import Definition, PolicyFiles
 from cli.cases._responders import ExpectedResponder
 from cli.cases.schema import Case
-from cli.suggestions import did_you_mean
 from cli.validation._policies.labels import NAMESPACE_NAME, Labels
 from cli.validation._policies.matching import (
     GivenPolicy,

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from cli._terminal.exits import InputError
 from cli.cases._deployments import Deployed, Deployments
 from cli.cases._manifests import load_with_sources
-from cli.exits import InputError
 from cli.manifests.objects import Manifest, nested_value
 from cli.validation._policies.matching import (
     GivenPolicy,

@@ -5,13 +5,13 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
+from cli._terminal.exits import InputError
 from cli.cases._clusters import Stated
 from cli.cases._deployments import Deployments
 from cli.cases._manifests import load_manifests, load_with_sources
 from cli.cases._policy_effects import PolicyEffects, apply_policies
 from cli.cases._policy_files import load_policies
 from cli.cases.schema import Case, CaseTable
-from cli.exits import InputError
 from cli.manifests.sources import Source, find_sources
 from cli.manifests.stored import StoredObject, StoredObjects
 from cli.patching import PatchType

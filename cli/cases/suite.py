@@ -5,9 +5,9 @@ from pathlib import Path
 
 import click
 
+from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli.cases.reading import read_cases
 from cli.cases.running import Result, run_cases
-from cli.exits import CLEAN, VIOLATIONS
 from cli.manifests.sources import find_sources
 from cli.output.junit import xml_attr, xml_text
 from cluster import clock

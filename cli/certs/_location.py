@@ -51,7 +51,7 @@ class OpenCertificateStore:
 
 def _directory_store(path: Path | None) -> DirectoryStore:
     if path is None:
-        from cli.exits import InputError  # noqa: PLC0415 - the agent runs without click
+        from cli._terminal.exits import InputError  # noqa: PLC0415 - the agent runs without click
 
         raise InputError("--secret NAMESPACE/NAME or --dir DIR is needed")
     return DirectoryStore(path)

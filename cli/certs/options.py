@@ -7,8 +7,8 @@ from typing import Annotated, Final
 from certs.handshake import Address
 from certs.issue import check_name
 from certs.renewal import DEFAULT_LIVES, Lifetimes
+from cli._terminal.exits import InputError
 from cli.durations import Duration
-from cli.exits import InputError
 from cli.settings.model import Option, Options
 from cli.settings.values import KEY, ParserParamType
 from cluster.key import Key

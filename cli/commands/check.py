@@ -14,10 +14,10 @@ from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore, ignore_error
 from cli._forecast.report.model import Report
 from cli._forecast.report.text import render
+from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli.clients import ClusterOptions, run
 from cli.drain.targets import find_nodes
 from cli.durations import Duration
-from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseOptions
 from cli.settings.model import Option, typed_command
 

@@ -4,7 +4,7 @@ from functools import partial
 from typing import Final
 
 from cli._server import Server, run_server
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.settings.controller import ControllerOptions
 from cli.settings.model import typed_command
 from cluster._connection.kubeconfig import ConfigurationError

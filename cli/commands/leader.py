@@ -6,8 +6,8 @@ import click
 
 from cli._running_controller.choice import lease_name
 from cli._running_controller.leader import PATIENCE_SECONDS, wait_for_leader
+from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli.clients import ClusterOptions, connect, run
-from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseHolderOptions
 from cli.settings.model import typed_command
 from rules._text.texts import printable

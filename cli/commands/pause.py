@@ -7,9 +7,9 @@ import click
 from cli._running_controller.choice import FoundLeases, lease_name
 from cli._running_controller.pause import LeaseChange, pause_controllers, wait_for_renewals
 from cli._running_controller.search import search_leases
+from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.clients import ClusterOptions, connect, run
-from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseOptions
 from cli.settings.model import Option, typed_command
 from cli.status.leadership import Leadership

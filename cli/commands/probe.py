@@ -4,9 +4,9 @@ from typing import Annotated, Final
 
 import click
 
+from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError
 from cli._webhook_probe import ProbeReport, WebhookProbe
 from cli.clients import NamespaceOptions, run
-from cli.exits import CLEAN, VIOLATIONS, ClusterError
 from cli.settings._common_labels import CommonLabelsOptions
 from cli.settings.model import Option, typed_command
 from cluster._installation.registration.client import RegistrationClient

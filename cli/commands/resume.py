@@ -7,8 +7,8 @@ import click
 from cli._running_controller.choice import FoundLeases, lease_name
 from cli._running_controller.pause import LeaseChange, resume_controllers
 from cli._running_controller.search import search_leases
+from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli.clients import ClusterOptions, connect, run
-from cli.exits import CLEAN, VIOLATIONS
 from cli.leases import LeaseOptions
 from cli.settings.model import typed_command
 

@@ -7,9 +7,9 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._terminal.exits import CLEAN, INTERNAL, InputError
 from cli.clients import AllNamespacesOptions, connect, run
 from cli.dumps import COMMAND
-from cli.exits import CLEAN, INTERNAL, InputError
 from cli.leases import LeaseOptions
 from cli.manifests.sources import Source
 from cli.options import PATH

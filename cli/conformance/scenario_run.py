@@ -7,10 +7,10 @@ from datetime import timedelta
 from typing import Final
 
 from cli._forecast.objects.pods import DrainedPod
+from cli._terminal.exits import InputError
 from cli.conformance.history import EvictionHistory
 from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from cli.conformance.simulated_controller import SimulatedController
-from cli.exits import InputError
 from cluster._reads import get_or_none, list_decoded
 from cluster.client import Cluster
 from cluster.key import Key

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.pausing import find_lease
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster._connection.transport import HttpRequest

@@ -16,6 +16,7 @@ from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli._forecast.reading.preflight import Attempt, complete_context, explain_denials, once
 from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.state import ClusterState
+from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli._upstream import find_ungated_namespaces
 from cli.drain._retries import retry_during_startup
 from cli.drain._volumes import DetachWait
@@ -27,7 +28,6 @@ from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec
 from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
-from cli.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
 from cluster._own_objects import RUNBOOK

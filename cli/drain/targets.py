@@ -6,8 +6,8 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
+from cli._terminal.exits import InputError
 from cli._unreadable import list_readable
-from cli.exits import InputError
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
 from cluster.failures import Rejected

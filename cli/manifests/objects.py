@@ -9,7 +9,7 @@ from unicodedata import normalize
 
 import click
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cli.validation.findings import ObjectName
 from cluster.files.documents import Document, UnreadableDocument, read_documents

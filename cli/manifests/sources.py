@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.manifests._globs import is_covered_by_glob, matches_any_glob
 from cli.manifests._searched import MANIFEST_SUFFIXES, is_skipped_folder
 from cluster.files.content import MAX_BYTES, FileError, read_stream, size_limit_message

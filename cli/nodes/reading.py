@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
+from cli._terminal.progress import with_progress_bar
 from cli.manifests.objects import nested_value, valid_manifests
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.pdbs import PdbBlockedPod, PodWithReadiness, find_blocked_pods
-from cli.progress import with_progress_bar
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key

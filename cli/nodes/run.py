@@ -7,8 +7,9 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._terminal.exits import InputError
+from cli._terminal.progress import progress_counter
 from cli.clients import ClusterOptions
-from cli.exits import InputError
 from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes import as_json, svg, text
 from cli.nodes.forecast import NodeForecast
@@ -16,7 +17,6 @@ from cli.nodes.rates import NodeEvictionRateOptions
 from cli.nodes.reading import ClusterState, read_dump
 from cli.nodes.timeline import read_timeline
 from cli.options import PATH, deprecation_notice, is_on_command_line
-from cli.progress import progress_counter
 from cli.settings.model import Option
 from cli.settings.values import Now
 from cluster import clock

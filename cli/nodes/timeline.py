@@ -2,7 +2,7 @@
 
 from pydantic import Field, StrictFloat
 
-from cli.exits import InputError
+from cli._terminal.exits import InputError
 from cli.manifests.sources import Source
 from cluster.files.models import FileModel, Timestamp, load_model
 from controller._add_ons.node_health.planning.simulation import HORIZON, Timeline, TimelineEvent

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 import jsonpatch
 
+from cli._terminal.suggestions import did_you_mean
 from cli.patching import PatchError
-from cli.suggestions import did_you_mean
 from rules._text.texts import truncate
 
 _OPERATIONS: Final = ("add", "remove", "replace", "move", "copy", "test")

@@ -6,12 +6,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from cli._terminal.suggestions import did_you_mean
 from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import Source
 from cli.rbac.authorizer import Authorizer
 from cli.rbac.models import GROUP, KINDS, NAMESPACED, VERSION, Binding, RbacObject
 from cli.rbac.validation import validation_errors
-from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import DocumentReport, FileReport, Finding
 from cli.validation.reporting import (

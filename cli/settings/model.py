@@ -26,8 +26,8 @@ import click
 from pydantic import BaseModel, ConfigDict, TypeAdapter, ValidationError, model_validator
 from pydantic.fields import FieldInfo
 
+from cli._terminal.exits import InputError
 from cli.configuration import config_key_location
-from cli.exits import InputError
 from cli.options import CONTEXT_SETTINGS, ENVIRONMENT_PREFIX, combine_options, common_options
 from rules._text.texts import printable
 
@@ -70,7 +70,7 @@ class Options(BaseModel):
 
     def configure_logs(self, *, quiet: bool = False) -> None:
         """Set up logging. With ``quiet``, log only errors unless the level is debug."""
-        from cli import logs  # noqa: PLC0415 - structlog is slow to import
+        from cli._terminal import logs  # noqa: PLC0415 - structlog is slow to import
 
         level = "error" if quiet and self.log_level != "debug" else self.log_level
         logs.configure(self.log_format, level)

@@ -4,8 +4,8 @@ from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import Final
 
+from cli._terminal.exits import InputError
 from cli.dumps import read_dump
-from cli.exits import InputError
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
 from cli.status._summary import HELD_PODS, with_unlisted

@@ -10,9 +10,9 @@ from prometheus_client import Counter
 
 from cli._missing_api import MISSING_API
 from cli._running_controller.search import refresh_leases, search_leases
+from cli._terminal.exits import InputError
 from cli._unreadable import UnreadableObject, try_read
 from cli._upstream import QUESTION, why_upstream_is_unknown
-from cli.exits import InputError
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._caches.informer import Informer

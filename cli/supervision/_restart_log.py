@@ -8,7 +8,7 @@ def log_restart(
     # Imported only after a crash, to keep the supervisor's memory small.
     import structlog  # noqa: PLC0415
 
-    from cli import logs  # noqa: PLC0415
+    from cli._terminal import logs  # noqa: PLC0415
 
     logs.configure(log_format, log_level)
     structlog.get_logger().error(

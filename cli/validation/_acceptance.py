@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from cli.exits import CLEAN
+from cli._terminal.exits import CLEAN
 from cli.manifests._globs import is_covered_by_glob
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cli.validation.findings import DocumentReport, Notice, Report

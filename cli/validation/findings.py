@@ -6,7 +6,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from cli.exits import BAD_INPUT, CLEAN, VIOLATIONS
+from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from rules._text.texts import pluralize
 
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any, Final
 
+from cli._terminal.suggestions import did_you_mean
 from cli.manifests.objects import Manifest
-from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation.findings import Finding
 from cli.validation.reporting import field_input_error

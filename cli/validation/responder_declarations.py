@@ -8,8 +8,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from cli._terminal.suggestions import did_you_mean
 from cli.manifests.objects import Manifest, nested_value
-from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation._misspellings import has_misspelling, has_similar_spelling, typo_message
 from cli.validation._placeholders import ANY_PLACEHOLDER

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from cli._terminal.suggestions import did_you_mean
 from cli.manifests.objects import Manifest
-from cli.suggestions import did_you_mean
 from cli.validation import checks
 from cli.validation._policies.check import SELECTED_WORKLOADS
 from cli.validation.findings import Finding

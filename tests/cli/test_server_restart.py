@@ -81,7 +81,7 @@ def test_servers_import_no_command_line_library(monkeypatch, tmp_path, arguments
         raise SystemExit(pickle.dumps(server))
 
     monkeypatch.setattr(_server, "_replace_process", capture)
-    monkeypatch.setattr("cli.logs.configure", lambda *_: None)
+    monkeypatch.setattr("cli._terminal.logs.configure", lambda *_: None)
     monkeypatch.setattr(sys, "argv", [USHER])
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     monkeypatch.setenv("HOME", str(tmp_path))

@@ -13,8 +13,8 @@ from string import Template
 import pytest
 import yaml
 
+from cli._terminal.exits import InputError
 from cli.clients import ClusterOptions, connect
-from cli.exits import InputError
 from cli.settings.model import typed_command
 from cluster._caches.store import decode_metadata
 from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
-from cli import logs
+from cli._terminal import logs
 from tests.builders.reviews import creation, encoded
 from tests.webhook.running import (
     HOST,

@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 from rich.console import Console
 from rich.table import Table
 
-from cli.progress import with_progress_bar
+from cli._terminal.progress import with_progress_bar
 from controller._add_ons.node_health.planning.plan import (
     NodeHealthSnapshot,
     plan_node_health,

@@ -25,9 +25,9 @@ from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
 from cli._running_controller.search import search_leases
+from cli._terminal.exits import InputError
 from cli._unreadable import collect_unreadable, list_readable
 from cli._upstream import why_upstream_is_unknown
-from cli.exits import InputError
 from cli.status.leadership import Leadership
 from cluster._connection.transport import HttpRequest
 from cluster._drain.hold.store import HOLDS

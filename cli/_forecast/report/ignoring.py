@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable
 
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.report.model import Problem, Report
-from cli.suggestions import did_you_mean
+from cli._terminal.suggestions import did_you_mean
 
 
 def ignore_error(pattern: str) -> str:

@@ -9,8 +9,8 @@ from itertools import chain
 from pathlib import Path
 from typing import Final
 
+from cli._terminal.progress import with_progress_bar
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
-from cli.progress import with_progress_bar
 from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked

@@ -5,8 +5,8 @@ from math import inf
 
 import pytest
 
+from cli._terminal.exits import ClusterError
 from cli.drain.options import DryRun
-from cli.exits import ClusterError
 from cluster._connection.credential_failure import CredentialsUnavailable
 from cluster.failures import ClusterFailure, Forbidden, Unauthenticated, Unreachable
 from tests.fakes.drain_api_server import (

@@ -5,7 +5,7 @@ from typing import Final
 
 import click
 
-from cli.exits import BAD_INPUT, INTERNAL
+from cli._terminal.exits import BAD_INPUT, INTERNAL
 
 _NOT_ON_WINDOWS: Final = ("fcntl", "resource", "uvloop")
 """Modules that only the servers and the certificate commands need."""

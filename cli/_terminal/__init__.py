@@ -1,0 +1,1 @@
+"""What a command tells its user: exit codes, errors, logs and progress."""
