@@ -18,7 +18,7 @@ _INTERNAL_ERROR = 3
 def main() -> None:
     """Run ``usher`` or ``kubectl-usher``."""
     if "_USHER_SERVER" in os.environ:
-        sys.exit(_load("cli._server").resume())
+        sys.exit(_load("cli._servers.process").resume())
     program = _load("cli.main")
     gc.freeze()  # Modules live until exit. Not scanning them makes short commands faster.
     program.main()

@@ -321,6 +321,10 @@ ALIASES |= {
     "cli.logs": "cli._terminal.logs",
     "cli.progress": "cli._terminal.progress",
     "cli.suggestions": "cli._terminal.suggestions",
+    "cli.serving": "cli._servers.webhook",
+    "cli.settings.serve": "cli._servers.webhook_settings",
+    "cli.settings.controller": "cli._servers.controller_settings",
+    "cli.settings.validate": "cli.validation._settings",
 }
 
 install(ALIASES)

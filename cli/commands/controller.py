@@ -3,9 +3,9 @@
 from functools import partial
 from typing import Final
 
-from cli._server import Server, run_server
+from cli._servers.controller_settings import ControllerOptions
+from cli._servers.process import Server, run_server
 from cli._terminal.exits import InputError
-from cli.settings.controller import ControllerOptions
 from cli.settings.model import typed_command
 from cluster._connection.kubeconfig import ConfigurationError
 from cluster._process.listening import AddressError

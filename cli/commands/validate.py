@@ -6,7 +6,7 @@ import click
 
 from cli.options import PATH
 from cli.settings.model import typed_command
-from cli.settings.validate import ValidateOptions
+from cli.validation._settings import ValidateOptions
 from cli.validation.validate import validate
 
 _EPILOG: Final = """\b

@@ -14,12 +14,12 @@ from cli.output._log_lines import inert_with_position
 from cli.output.destinations import write_report
 from cli.rbac.authorizer import Authorizer, with_implied_groups
 from cli.rbac.reading import RbacManifests
-from cli.settings.validate import ValidateOptions
 from cli.validation._acceptance import accept_unchecked
 from cli.validation._repository.boundary import confined
 from cli.validation._repository.inputs import find_inputs
 from cli.validation._repository.old import without_fragments
 from cli.validation._repository.run import RepositoryRun
+from cli.validation._settings import ValidateOptions
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice, Report
 from cli.validation.notices import notices

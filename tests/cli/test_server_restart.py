@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cli import _server
+from cli._servers import process as _server
 from cli.main import usher
 from tests.needs import needs_linux
 

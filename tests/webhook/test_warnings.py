@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cli.settings.serve import ServeOptions
+from cli._servers.webhook_settings import ServeOptions
 from rules.facts import NO_FACTS
 from tests.builders.reviews import NOW, encoded, metadata, review
 from webhook.endpoints import ValidatingEndpoint

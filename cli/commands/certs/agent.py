@@ -8,7 +8,7 @@ from pydantic import Field
 
 from certs.agent import AgentSettings
 from certs.handshake import Address
-from cli._server import Server, run_server
+from cli._servers.process import Server, run_server
 from cli.certs._agent import AgentProcess
 from cli.certs._errors import explain_error
 from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions

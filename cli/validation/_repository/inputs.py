@@ -7,10 +7,10 @@ from pathlib import PurePath
 
 from cli.manifests._searched import is_found_by_search
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, is_directory, search
-from cli.settings.validate import ValidateOptions
 from cli.validation._repository.boundary import confined
 from cli.validation._repository.scan import is_scanned, other_files, scan
 from cli.validation._repository.selection import Selection, source_paths
+from cli.validation._settings import ValidateOptions
 
 
 @dataclass(frozen=True)

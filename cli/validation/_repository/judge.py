@@ -12,7 +12,6 @@ from cli.manifests._globs import is_covered_by_glob
 from cli.manifests._searched import MANIFEST_SUFFIXES, is_found_by_search
 from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
-from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import CHECKED_MENTIONS, concerns_usher, unchecked
 from cli.validation._patch_targets import OWN_KINDS, inline_patches
@@ -32,6 +31,7 @@ from cli.validation._repository.verdicts import (
     is_unapplied_patch,
     most_severe,
 )
+from cli.validation._settings import ValidateOptions
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cluster.files.positions import format_field_path

@@ -11,7 +11,6 @@ from typing import Final
 
 from cli._terminal.progress import with_progress_bar
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
-from cli.settings.validate import ValidateOptions
 from cli.validation import checks
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
 from cli.validation._placeholders import has_directives
@@ -32,6 +31,7 @@ from cli.validation._repository.templates import (
     is_flawed_by_placeholders,
     is_unparsable_and_unused,
 )
+from cli.validation._settings import ValidateOptions
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import DocumentReport, FileReport, Finding, Report, Severity
 from rules.request import Operation

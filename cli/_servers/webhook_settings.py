@@ -9,11 +9,11 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
+from cli._servers.policy_settings import ResponderPolicyOptions
 from cli.clients import ClusterOptions
 from cli.durations import Duration
 from cli.leases import LeaseOptions
 from cli.settings._common_labels import CommonLabelsOptions
-from cli.settings._policies import ResponderPolicyOptions
 from cli.settings.model import Option
 from cli.settings.values import HealthBind, HealthPort, Port, Size
 from cli.validation.options import Mutations, PolicyOptions

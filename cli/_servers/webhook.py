@@ -11,9 +11,9 @@ from typing import Final
 import click
 import structlog
 
-from cli._server import Server, run_server
+from cli._servers.process import Server, run_server
+from cli._servers.webhook_settings import ServeOptions
 from cli._terminal.exits import InputError
-from cli.settings.serve import ServeOptions
 from cli.validation.skipped_guards import NEEDS, USER
 from cluster._admission.facts import Connect
 from cluster._connection.kubeconfig import ConfigurationError, Kubeconfig
