@@ -26,7 +26,7 @@ def main() -> None:
 
 def complete_for_kubectl() -> None:
     """Run ``kubectl_complete-usher``."""
-    _load("cli.completion").complete_for_kubectl()
+    _load("cli._command_line.completion").complete_for_kubectl()
 
 
 def _load(module: str) -> ModuleType:

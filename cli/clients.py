@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 import click
 
+from cli._command_line.model import Option, Options
 from cli._terminal.exits import ClusterError, InputError
-from cli.settings.model import Option, Options
 from cluster._connection.credential_failure import CredentialsUnavailable
 from cluster._connection.kubeconfig import (
     DEFAULT_NAMESPACE,

@@ -2,8 +2,8 @@
 
 from typing import Annotated, Final
 
-from cli.settings.model import Option, Options
-from cli.settings.values import KEY
+from cli._command_line.model import Option, Options
+from cli._command_line.values import KEY
 from cluster._connection.kubeconfig import own_namespace
 from cluster.key import Key
 

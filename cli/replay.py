@@ -9,10 +9,12 @@ from typing import Annotated, Any, NamedTuple
 import click
 import msgspec
 
+from cli._command_line.model import Option
+from cli._command_line.options import PATH
+from cli._command_line.values import Now
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
 from cli._terminal.progress import progress_bar_if_piped
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
-from cli.options import PATH
 from cli.rbac.authorizer import Authorizer
 from cli.rbac.options import RbacOptions
 from cli.rbac.reading import RbacManifests
@@ -23,8 +25,6 @@ from cli.recordings import (
     response_differences,
     summarize_response,
 )
-from cli.settings.model import Option
-from cli.settings.values import Now
 from cli.validation.options import GuardOptions
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock

@@ -65,7 +65,7 @@ ALIASES: dict[str, str] = {
     "cli.nodes.rates:lead_option": "cli._compat.options:lead_option",
     "cli.nodes.rates:limits_from": "cli._compat.options:rate_limits_from_flags",
     "cli.nodes.rates:lead_from": "cli._compat.options:lead_time_from_flags",
-    "cli.commands.controller:Labels": "cli.settings.values:Labels",
+    "cli.commands.controller:Labels": "cli._command_line.values:Labels",
     "cli.certs.options:name_options": "cli._compat.options:name_options",
     "cli.certs.options:life_options": "cli._compat.options:lifetime_options",
     "cli.certs.options:names_of": "cli._compat.options:subject_names_from_flags",
@@ -252,7 +252,7 @@ ALIASES |= {
     "cli.validation.run:judge_file": "cli.validation.run:validate_file",
     "cli.nodes.pdbs:refusals": "cli.nodes.pdbs:find_blocked_pods",
     "cli.nodes.pdbs:Refusal": "cli.nodes.pdbs:PdbBlockedPod",
-    "cli.options:combined": "cli.options:combine_options",
+    "cli.options:combined": "cli._command_line.options:combine_options",
     "cli.output.junit:attribute": "cli.output.junit:xml_attr",
     "cli.output.junit:text": "cli.output.junit:xml_text",
     "cli.output.positions:FilePlace": "cli.output.positions:FilePosition",
@@ -325,6 +325,12 @@ ALIASES |= {
     "cli.settings.serve": "cli._servers.webhook_settings",
     "cli.settings.controller": "cli._servers.controller_settings",
     "cli.settings.validate": "cli.validation._settings",
+    "cli.settings": "cli._command_line",
+    "cli.options": "cli._command_line.options",
+    "cli.configuration": "cli._command_line.configuration",
+    "cli.durations": "cli._command_line.durations",
+    "cli.completion": "cli._command_line.completion",
+    "cli.main:Commands": "cli._command_line.group:Commands",
 }
 
 install(ALIASES)

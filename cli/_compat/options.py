@@ -12,6 +12,9 @@ import structlog
 from pydantic import ValidationError
 
 from certs.renewal import Lifetimes
+from cli._command_line.model import Options, OptionsT
+from cli._command_line.options import PORT, CommandT, combine_options
+from cli._command_line.values import Now
 from cli._terminal.exits import InputError
 from cli._terminal.logs import configure
 from cli.certs.options import LifetimeOptions, SubjectNameOptions
@@ -19,11 +22,8 @@ from cli.certs.storage import StorageOptions, StoreLocation
 from cli.clients import AllNamespacesOptions, ClusterOptions
 from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes.rates import NodeEvictionRateOptions
-from cli.options import PORT, CommandT, combine_options
 from cli.output.destinations import ReportOptions
 from cli.rbac.options import RbacOptions
-from cli.settings.model import Options, OptionsT
-from cli.settings.values import Now
 from cli.validation.options import GuardOptions, Mutations, PolicyOptions
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.key import Key

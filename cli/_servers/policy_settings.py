@@ -3,8 +3,8 @@
 from datetime import timedelta
 from typing import Annotated
 
-from cli.durations import Duration
-from cli.settings.model import Option, Options
+from cli._command_line.durations import Duration
+from cli._command_line.model import Option, Options
 from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT
 from rules._drain.hold.node import RECLAIM_TAINTS
 from rules._rule_parts.installation import Installation

@@ -8,6 +8,8 @@ from typing import Annotated, Final, Literal
 import click
 from rich.console import Console
 
+from cli._command_line.durations import Duration
+from cli._command_line.model import Option, typed_command
 from cli._forecast.reading.client import CheckClient
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
@@ -17,9 +19,7 @@ from cli._forecast.report.text import render
 from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli.clients import ClusterOptions, run
 from cli.drain.targets import find_nodes
-from cli.durations import Duration
 from cli.leases import LeaseOptions
-from cli.settings.model import Option, typed_command
 
 _EPILOG: Final = """\b
 Examples:

@@ -3,10 +3,10 @@
 from functools import partial
 from typing import Final
 
+from cli._command_line.model import typed_command
 from cli._servers.controller_settings import ControllerOptions
 from cli._servers.process import Server, run_server
 from cli._terminal.exits import InputError
-from cli.settings.model import typed_command
 from cluster._connection.kubeconfig import ConfigurationError
 from cluster._process.listening import AddressError
 from controller._launch import launch

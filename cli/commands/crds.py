@@ -6,7 +6,7 @@ from typing import Any
 import click
 import yaml
 
-from cli.options import CONTEXT_SETTINGS, common_options, output_option
+from cli._command_line.options import CONTEXT_SETTINGS, common_options, output_option
 from rules._rule_parts.mutation import ApiMode
 from rules.crd import definitions, policy_definitions
 

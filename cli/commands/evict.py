@@ -5,11 +5,11 @@ from typing import Final
 
 import click
 
+from cli._command_line.model import typed_command
 from cli.drain.command import run_drain
 from cli.drain.options import EvictOptions
 from cli.drain.running import DrainRun
 from cli.drain.targets import find_pods
-from cli.settings.model import typed_command
 
 _EPILOG: Final = """\b
 Examples:

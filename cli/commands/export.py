@@ -4,10 +4,10 @@ from typing import Annotated, Final
 
 import click
 
+from cli._command_line.model import Option, typed_command
+from cli._command_line.options import PATH
 from cli.backup.export import export
 from cli.clients import ClusterOptions
-from cli.options import PATH
-from cli.settings.model import Option, typed_command
 
 _EPILOG: Final = """\b
 Examples:

@@ -4,11 +4,11 @@ from typing import Final
 
 import click
 
+from cli._command_line.model import Options, typed_command
+from cli._command_line.options import PATH
+from cli._command_line.values import Now
 from cli.manifests.sources import Source
-from cli.options import PATH
 from cli.plan.run import print_plans
-from cli.settings.model import Options, typed_command
-from cli.settings.values import Now
 from cluster import clock
 
 _EPILOG: Final = """\b

@@ -4,9 +4,9 @@ from typing import Final
 
 import click
 
-from cli.options import PATH
+from cli._command_line.model import typed_command
+from cli._command_line.options import PATH
 from cli.replay import ReplayOptions, replay
-from cli.settings.model import typed_command
 
 _EPILOG: Final = """\b
 Examples:

@@ -4,10 +4,10 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._command_line.model import Option, typed_command
+from cli._command_line.options import PATH
 from cli.backup.restore import restore
 from cli.clients import ClusterOptions
-from cli.options import PATH
-from cli.settings.model import Option, typed_command
 
 _EPILOG: Final = """\b
 Examples:

@@ -6,8 +6,8 @@ from typing import Final
 
 import click
 
+from cli._command_line.options import CONTEXT_SETTINGS, PORT, common_options
 from cli._servers.process import Server, run_server
-from cli.options import CONTEXT_SETTINGS, PORT, common_options
 from cli.supervision._restart_log import log_restart
 from cli.supervision.running import supervise
 

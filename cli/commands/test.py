@@ -4,9 +4,9 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._command_line.model import Option, typed_command
+from cli._command_line.options import PATH
 from cli.cases.suite import run_suite
-from cli.options import PATH
-from cli.settings.model import Option, typed_command
 from cli.validation.options import PolicyOptions
 
 _EPILOG: Final = """\b

@@ -4,8 +4,8 @@ from typing import Final
 
 import click
 
-from cli.options import PATH
-from cli.settings.model import typed_command
+from cli._command_line.model import typed_command
+from cli._command_line.options import PATH
 from cli.validation._settings import ValidateOptions
 from cli.validation.validate import validate
 

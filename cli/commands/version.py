@@ -4,7 +4,7 @@ import json
 
 import click
 
-from cli.options import CONTEXT_SETTINGS, common_options, output_option
+from cli._command_line.options import CONTEXT_SETTINGS, common_options, output_option
 from cluster.release import VERSION
 from rules.api import API_VERSION, UPSTREAM_VERSION
 

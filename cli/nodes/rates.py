@@ -5,8 +5,8 @@ from typing import Annotated, TypeAlias
 
 from pydantic import Field
 
-from cli.durations import Duration
-from cli.settings.model import Option, Options
+from cli._command_line.durations import Duration
+from cli._command_line.model import Option, Options
 from controller._add_ons.node_health.planning.zones import DEFAULTS, ZoneRateLimits
 
 _NodesPerSecond: TypeAlias = Annotated[float, Field(ge=0, le=1000)]

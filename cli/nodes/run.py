@@ -7,6 +7,9 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._command_line.model import Option
+from cli._command_line.options import PATH, deprecation_notice, is_on_command_line
+from cli._command_line.values import Now
 from cli._terminal.exits import InputError
 from cli._terminal.progress import progress_counter
 from cli.clients import ClusterOptions
@@ -16,9 +19,6 @@ from cli.nodes.forecast import NodeForecast
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.nodes.reading import ClusterState, read_dump
 from cli.nodes.timeline import read_timeline
-from cli.options import PATH, deprecation_notice, is_on_command_line
-from cli.settings.model import Option
-from cli.settings.values import Now
 from cluster import clock
 from cluster.key import Key
 from controller._add_ons.node_health.planning import simulation

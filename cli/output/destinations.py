@@ -7,10 +7,10 @@ from typing import Annotated, Any, NamedTuple
 import click
 from click.shell_completion import CompletionItem
 
+from cli._command_line.model import Option, Options
 from cli._terminal.exits import InputError
 from cli.output import FOR_PEOPLE, FORMATS, render
 from cli.output._log_lines import inert
-from cli.settings.model import Option, Options
 from cli.validation.findings import Report
 
 

@@ -2,8 +2,8 @@
 
 from typing import Annotated, Final
 
-from cli.options import PATH
-from cli.settings.model import Option, Options
+from cli._command_line.model import Option, Options
+from cli._command_line.options import PATH
 
 DEFAULT_NAMESPACE: Final = "default"
 

@@ -5,13 +5,13 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._command_line.model import Option
+from cli._command_line.options import PATH
+from cli._command_line.values import Now
 from cli.manifests.sources import STANDARD_INPUT
-from cli.options import PATH
 from cli.output.destinations import ReportOptions
 from cli.patching import PatchType
 from cli.rbac.options import RbacOptions
-from cli.settings.model import Option
-from cli.settings.values import Now
 from cli.validation.options import GuardOptions, Mutations
 from rules.mutate import MUTATIONS
 from rules.request import Operation

@@ -6,8 +6,8 @@ from typing import Annotated, Final, Literal, TypeAlias
 import click
 from pydantic import AfterValidator, Field
 
+from cli._command_line.model import Option, Options
 from cli._terminal.suggestions import did_you_mean
-from cli.settings.model import Option, Options
 from rules._text.formats import SHORT_NAME_HELP, is_dns_label
 from rules.catalog import GUARDS, RULES
 from rules.evaluate import Policy

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 
 import click
 
+from cli._command_line.options import is_on_command_line
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
 from cli.manifests.stored import StoredObjects
-from cli.options import is_on_command_line
 from cli.output._log_lines import inert_with_position
 from cli.output.destinations import write_report
 from cli.rbac.authorizer import Authorizer, with_implied_groups

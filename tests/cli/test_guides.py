@@ -10,7 +10,7 @@ import click
 import pytest
 import yaml
 
-from cli.main import usher as group
+from cli._command_line.group import usher as group
 from cli.reference import rule_docs
 from rules.catalog import GUARDS, RULES
 from tests.examples.shell import ROOT, blocks, page, run_shell

@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 import pytest
 
-from cli.main import usher as group
+from cli._command_line.group import usher as group
 from cli.validation import validate
 from rules.api import API_VERSION, UPSTREAM_VERSION
 from tests.cli.conftest import Usher

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from cli.configuration import configurable_options
-from cli.main import usher as program
+from cli._command_line.configuration import configurable_options
+from cli._command_line.group import usher as program
 from tests.builders.reviews import review
 
 STRICTER = ("--response-budget=0", "--enforce-in=team-a/response-budget=deny")

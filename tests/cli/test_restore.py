@@ -11,7 +11,7 @@ from typing import Any, Final
 import click
 import pytest
 
-from cli.main import usher as group
+from cli._command_line.group import usher as group
 from controller.eviction.planning.restoration import decode_backup_object, plan_restoration
 from rules.decode import DecodeError
 from tests.builders.exported_objects import API_VERSION, TIMESTAMP, eviction, request

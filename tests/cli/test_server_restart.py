@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from cli._command_line.group import usher
 from cli._servers import process as _server
-from cli.main import usher
 from tests.needs import needs_linux
 
 pytestmark = needs_linux("/proc")

@@ -5,7 +5,7 @@ import re
 import pytest
 from click.testing import CliRunner
 
-from cli.main import usher
+from cli._command_line.group import usher
 from tests.docs.webhook_guide import transcript
 
 

@@ -9,7 +9,7 @@ import click
 import pytest
 import yaml
 
-from cli.main import usher
+from cli._command_line.group import usher
 from cli.reference import rule_docs
 from rules._drain.hold.record import Phase
 from rules.catalog import GUARDS, RULES

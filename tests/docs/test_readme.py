@@ -9,7 +9,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from cli.main import usher
+from cli._command_line.group import usher
 from rules import FAMILIES
 from rules._lifecycle.reports import pair_responder_reports, responder_lists_match
 from rules._lifecycle.states import allowed_responder_states

@@ -22,8 +22,8 @@ from structlog.testing import capture_logs
 from usher_responder import connection
 
 from cli import clients
+from cli._command_line.model import Options
 from cli.commands import audit, check, pause, status
-from cli.settings.model import Options
 from cluster.client import Cluster
 from controller._add_ons.node_health.planning.plan import EvictionTiming
 from controller._add_ons.node_health.reconciler import NodeHealthSettings

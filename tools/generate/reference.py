@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import click
 
-from cli.main import usher
+from cli._command_line.group import usher
 from rules.crd import definitions
 
 _COMMANDS: Final = """# Commands

@@ -2,8 +2,8 @@
 
 import click
 
+from cli._command_line.options import CONTEXT_SETTINGS
 from cli.commands.certs import agent, inspect, issue, rotate
-from cli.options import CONTEXT_SETTINGS
 
 
 @click.group(

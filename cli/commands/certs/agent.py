@@ -8,14 +8,14 @@ from pydantic import Field
 
 from certs.agent import AgentSettings
 from certs.handshake import Address
+from cli._command_line.common_labels import CommonLabelsOptions
+from cli._command_line.model import Option, typed_command
+from cli._command_line.values import HealthBind
 from cli._servers.process import Server, run_server
 from cli.certs._agent import AgentProcess
 from cli.certs._errors import explain_error
 from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions
 from cli.certs.storage import StorageOptions
-from cli.settings._common_labels import CommonLabelsOptions
-from cli.settings.model import Option, typed_command
-from cli.settings.values import HealthBind
 from cluster._installation.registration.client import RegistrationClient
 from cluster._own_objects import OwnObjectsClient
 

@@ -4,8 +4,8 @@ from typing import Annotated
 
 from pydantic import AfterValidator
 
-from cli.settings.model import Option, Options
-from cli.settings.values import Labels
+from cli._command_line.model import Option, Options
+from cli._command_line.values import Labels
 from rules._text import formats
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 import click
 from click.core import ParameterSource
 
-from cli.configuration import read_configuration
+from cli._command_line.configuration import read_configuration
 
 ENVIRONMENT_PREFIX: Final = "USHER"
 

@@ -10,8 +10,8 @@ from typing import Final
 import click
 from click.shell_completion import ShellComplete, get_completion_class
 
+from cli._command_line.group import COMPLETION_VARIABLE, usher
 from cli._terminal.exits import InputError
-from cli.main import COMPLETION_VARIABLE, usher
 
 SHELLS: Final = ("bash", "zsh", "fish")
 _PROGRAM: Final = "usher"

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 from click.core import ParameterSource
 
-from cli._map_options import takes_nested_map
+from cli._command_line.group import usher
+from cli._command_line.map_options import takes_nested_map
 from cli._terminal.exits import InputError
 from cli._terminal.suggestions import did_you_mean
-from cli.main import usher
 
 if TYPE_CHECKING:
     from cluster.files.documents import Document

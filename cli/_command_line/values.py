@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, TypeAlias
 import click
 from pydantic import Field
 
-from cli.settings.model import Option
+from cli._command_line.model import Option
 from cluster.key import Key
 from rules._text.times import parse_time
 

@@ -26,9 +26,14 @@ import click
 from pydantic import BaseModel, ConfigDict, TypeAdapter, ValidationError, model_validator
 from pydantic.fields import FieldInfo
 
+from cli._command_line.configuration import config_key_location
+from cli._command_line.options import (
+    CONTEXT_SETTINGS,
+    ENVIRONMENT_PREFIX,
+    combine_options,
+    common_options,
+)
 from cli._terminal.exits import InputError
-from cli.configuration import config_key_location
-from cli.options import CONTEXT_SETTINGS, ENVIRONMENT_PREFIX, combine_options, common_options
 from rules._text.texts import printable
 
 _ERRORS: Final = "usher.errors"

@@ -1,1 +1,0 @@
-"""Typed command settings: pydantic models from which flags and configuration keys are derived."""
