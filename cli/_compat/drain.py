@@ -4,9 +4,9 @@ from dataclasses import replace
 from typing import Any, Final
 
 from cli._compat.options import options_from_flags
+from cli._forecast.reading.targets import Targets
 from cli.drain.options import DrainSettings, SharedDrainOptions
 from cli.drain.spec import DrainSpec
-from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cluster.client import Cluster
 

@@ -12,6 +12,8 @@ import structlog
 from pydantic import ValidationError
 
 from certs.renewal import Lifetimes
+from cli._cluster.clients import AllNamespacesOptions, ClusterOptions
+from cli._cluster.leases import LeaseHolderOptions, LeaseOptions
 from cli._command_line.model import Options, OptionsT
 from cli._command_line.options import PORT, CommandT, combine_options
 from cli._command_line.values import Now
@@ -19,8 +21,6 @@ from cli._terminal.exits import InputError
 from cli._terminal.logs import configure
 from cli.certs.options import LifetimeOptions, SubjectNameOptions
 from cli.certs.storage import StorageOptions, StoreLocation
-from cli.clients import AllNamespacesOptions, ClusterOptions
-from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.output.destinations import ReportOptions
 from cli.rbac.options import RbacOptions

@@ -4,6 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from cli._cluster.leadership import Leadership
+from cli._cluster.unreadable import UnreadableObject
 from cli._forecast.objects.autoscalers import NodeAutoscalers
 from cli._forecast.objects.hold_storage import HoldStorage
 from cli._forecast.objects.pods import DrainedPod
@@ -13,8 +15,6 @@ from cli._forecast.objects.storage import PersistentVolume, Storage
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.templates import Templates
 from cli._forecast.preflight.workloads import WorkloadObjects
-from cli._unreadable import UnreadableObject
-from cli.status.leadership import Leadership
 from cluster._installation.patch_limits import MissingPolicy
 from cluster._installation.registration.faults import Fault
 from cluster._installation.registration.probe import GateAnswer

@@ -9,13 +9,13 @@ from typing import Annotated, Final, Literal
 
 from pydantic import AfterValidator, Field
 
+from cli._cluster.clients import ClusterOptions
+from cli._cluster.leases import LeaseHolderOptions
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option, Options
 from cli._command_line.values import HealthBind, HealthPort, Labels
 from cli._servers.policy_settings import ResponderPolicyOptions
-from cli.clients import ClusterOptions
-from cli.leases import LeaseHolderOptions
 from cli.nodes.rates import NodeEvictionRateOptions
 from cluster._leases.leader_election import ElectionTimings
 from cluster.event import EventLevel

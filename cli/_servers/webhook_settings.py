@@ -9,13 +9,13 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
+from cli._cluster.clients import ClusterOptions
+from cli._cluster.leases import LeaseOptions
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option
 from cli._command_line.values import HealthBind, HealthPort, Port, Size
 from cli._servers.policy_settings import ResponderPolicyOptions
-from cli.clients import ClusterOptions
-from cli.leases import LeaseOptions
 from cli.validation.options import Mutations, PolicyOptions
 from rules._rule_parts.mutation import ApiMode
 from rules.evaluate import Policy

@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from typing import Annotated
 
+from cli._cluster.clients import ClusterOptions, run
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.model import Option
 from cli._command_line.values import Now
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli._terminal.progress import progress_counter, with_progress_bar
-from cli.clients import ClusterOptions, run
 from cli.manifests.sources import find_sources
 from cli.output.destinations import ReportOptions, write_report
 from cli.validation.admission import ValidationSettings

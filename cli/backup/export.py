@@ -11,9 +11,9 @@ from typing import IO, Any, Final
 import click
 import msgspec
 
+from cli._cluster.clients import ClusterOptions, connect, run
 from cli._terminal.exits import InputError
 from cli._terminal.progress import Count, progress_counter
-from cli.clients import ClusterOptions, connect, run
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster._installation.upstream import PROBE_REQUESTER
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS

@@ -10,10 +10,10 @@ from typing import Any, Final, NamedTuple
 
 import click
 
+from cli._cluster.clients import ClusterOptions, connect, explain_failure, run
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli._terminal.progress import progress_bar_if_piped
 from cli.backup.export import ROLE_PAGE
-from cli.clients import ClusterOptions, connect, explain_failure, run
 from cli.manifests.sources import Source
 from cli.recordings import read_lines, warn_empty_file
 from cluster._connection.kubeconfig import Kubeconfig

@@ -3,8 +3,8 @@
 import errno
 from typing import Final
 
+from cli._cluster.clients import explain_failure
 from cli._terminal.exits import ClusterError, InputError
-from cli.clients import explain_failure
 from cluster._connection.kubeconfig import ConfigurationError
 from cluster.failures import ClusterFailure, Conflict, NotFound
 

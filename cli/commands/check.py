@@ -8,18 +8,18 @@ from typing import Annotated, Final, Literal
 import click
 from rich.console import Console
 
+from cli._cluster.clients import ClusterOptions, run
+from cli._cluster.leases import LeaseOptions
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option, typed_command
 from cli._forecast.reading.client import CheckClient
+from cli._forecast.reading.targets import find_nodes
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore, ignore_error
 from cli._forecast.report.model import Report
 from cli._forecast.report.text import render
 from cli._terminal.exits import CLEAN, VIOLATIONS
-from cli.clients import ClusterOptions, run
-from cli.drain.targets import find_nodes
-from cli.leases import LeaseOptions
 
 _EPILOG: Final = """\b
 Examples:

@@ -5,16 +5,16 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._cluster.clients import NamespaceOptions, connect, run
+from cli._cluster.leases import LeaseOptions
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option, typed_command
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
-from cli.clients import NamespaceOptions, connect, run
 from cli.conformance.output import as_json, as_junit, result_lines, summary
 from cli.conformance.requirements import PAGE
 from cli.conformance.running import ScenarioResult, run_scenarios
 from cli.conformance.scenario_run import ResponderUnderTest
 from cli.conformance.simulated_controller import responder_list
-from cli.leases import LeaseOptions
 from cluster import clock
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.failures import Rejected

@@ -6,10 +6,10 @@ from typing import Final
 import click
 
 from cli._command_line.model import typed_command
+from cli._forecast.reading.targets import find_pods
 from cli.drain.command import run_drain
 from cli.drain.options import EvictOptions
 from cli.drain.running import DrainRun
-from cli.drain.targets import find_pods
 
 _EPILOG: Final = """\b
 Examples:

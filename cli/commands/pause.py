@@ -4,15 +4,15 @@ from typing import Annotated, Final
 
 import click
 
+from cli._cluster.clients import ClusterOptions, connect, run
+from cli._cluster.leadership import Leadership
+from cli._cluster.leases import LeaseOptions
+from cli._cluster.running_controller.choice import FoundLeases, lease_name
+from cli._cluster.running_controller.pause import LeaseChange, pause_controllers, wait_for_renewals
+from cli._cluster.running_controller.search import search_leases
+from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
 from cli._command_line.model import Option, typed_command
-from cli._running_controller.choice import FoundLeases, lease_name
-from cli._running_controller.pause import LeaseChange, pause_controllers, wait_for_renewals
-from cli._running_controller.search import search_leases
 from cli._terminal.exits import CLEAN, VIOLATIONS
-from cli._upstream import QUESTION, why_upstream_is_unknown
-from cli.clients import ClusterOptions, connect, run
-from cli.leases import LeaseOptions
-from cli.status.leadership import Leadership
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 

@@ -4,11 +4,11 @@ from typing import Annotated, Final
 
 import click
 
+from cli._cluster.clients import NamespaceOptions, run
+from cli._cluster.webhook_probe import ProbeReport, WebhookProbe
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.model import Option, typed_command
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError
-from cli._webhook_probe import ProbeReport, WebhookProbe
-from cli.clients import NamespaceOptions, run
 from cluster._installation.registration.client import RegistrationClient
 from cluster._installation.registration.webhooks import ConfigurationKey
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS

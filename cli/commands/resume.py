@@ -4,13 +4,13 @@ from typing import Final
 
 import click
 
+from cli._cluster.clients import ClusterOptions, connect, run
+from cli._cluster.leases import LeaseOptions
+from cli._cluster.running_controller.choice import FoundLeases, lease_name
+from cli._cluster.running_controller.pause import LeaseChange, resume_controllers
+from cli._cluster.running_controller.search import search_leases
 from cli._command_line.model import typed_command
-from cli._running_controller.choice import FoundLeases, lease_name
-from cli._running_controller.pause import LeaseChange, resume_controllers
-from cli._running_controller.search import search_leases
 from cli._terminal.exits import CLEAN, VIOLATIONS
-from cli.clients import ClusterOptions, connect, run
-from cli.leases import LeaseOptions
 
 _EPILOG: Final = """\b
 Examples:

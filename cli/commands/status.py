@@ -7,13 +7,13 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._cluster.clients import AllNamespacesOptions, connect, run
+from cli._cluster.leases import LeaseOptions
 from cli._command_line.model import Option, typed_command
 from cli._command_line.options import PATH
 from cli._command_line.values import Now
 from cli._terminal.exits import CLEAN, INTERNAL, InputError
-from cli.clients import AllNamespacesOptions, connect, run
 from cli.dumps import COMMAND
-from cli.leases import LeaseOptions
 from cli.manifests.sources import Source
 from cli.status._nodes import NodeStatusCache
 from cli.status.from_dump import overview_of_dump

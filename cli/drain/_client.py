@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
+from cli._cluster.pausing import find_lease
 from cli._terminal.exits import InputError
-from cli.pausing import find_lease
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster._connection.transport import HttpRequest
 from cluster._leases.controller_lease import annotation

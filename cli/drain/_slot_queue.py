@@ -10,10 +10,10 @@ from typing import Any, Final
 
 import click
 
+from cli._cluster.leadership import Leadership
 from cli._forecast.objects.pods import DrainedPod
 from cli.drain.pdb_limits import PdbLimiter, list_pdbs
 from cli.drain.spec import DrainSpec
-from cli.status.leadership import Leadership
 from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.resources import EVICTION_REQUESTS

@@ -8,10 +8,10 @@ from typing import Final
 import click
 from click.core import ParameterSource
 
-from cli.clients import ClusterOptions, run
+from cli._cluster.clients import ClusterOptions, run
+from cli._forecast.reading.targets import Targets
 from cli.drain._client import DrainClient
 from cli.drain.running import DrainRun
-from cli.drain.targets import Targets
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
 

@@ -12,6 +12,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.order import with_last_places
 from cli._forecast.preflight.results import PreflightResult, check_pod
+from cli._forecast.reading.targets import list_pods
 from cli.drain import _out_of_order
 from cli.drain._authorization import authorize_eviction
 from cli.drain._retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
@@ -20,7 +21,6 @@ from cli.drain._volumes import DetachWait
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainHistory, DrainProgress, drain_progress, plan_drain
 from cli.drain.spec import DrainSpec
-from cli.drain.targets import list_pods
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._drain.hold.store import HoldStore

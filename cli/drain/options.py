@@ -8,11 +8,11 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
+from cli._cluster.clients import ClusterOptions, NamespaceOptions
+from cli._cluster.leases import LeaseOptions
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option
 from cli._forecast.preflight.check import AcceptedRisks
-from cli.clients import ClusterOptions, NamespaceOptions
-from cli.leases import LeaseOptions
 from cluster.key import Key
 from rules._lifecycle.request_metadata import DRAIN_REQUESTER
 

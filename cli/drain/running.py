@@ -7,17 +7,18 @@ from typing import Final
 
 import click
 
+from cli._cluster.controller_settings import ControllerSettings
+from cli._cluster.upstream import find_ungated_namespaces
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.objects.settings import ControllerSettings
 from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.denials import with_denied_surges
 from cli._forecast.preflight.results import PreflightResult, responders_that_reported
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli._forecast.reading.preflight import Attempt, complete_context, explain_denials, once
 from cli._forecast.reading.replacements import with_denied_replacements
+from cli._forecast.reading.targets import Targets
 from cli._forecast.state import ClusterState
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
-from cli._upstream import find_ungated_namespaces
 from cli.drain._retries import retry_during_startup
 from cli.drain._volumes import DetachWait
 from cli.drain.drain import Drain
@@ -26,7 +27,6 @@ from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainProgress, remaining_pods
 from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec
-from cli.drain.targets import Targets
 from cli.drain.withdrawal import withdraw_requests
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary

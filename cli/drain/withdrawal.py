@@ -9,11 +9,11 @@ import click
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.reading.preflight import Attempt, list_holds, once
+from cli._forecast.reading.targets import list_pods
 from cli.drain._retries import ignoring_missing_object, retry_during_startup
 from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
 from cli.drain.spec import DrainSpec
-from cli.drain.targets import list_pods
 from cluster._drain.hold.store import HoldStore
 from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster, Document

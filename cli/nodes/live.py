@@ -7,10 +7,10 @@ from typing import Any, Final
 
 import click
 
-from cli._running_controller.search import search_leases
+from cli._cluster.clients import connect, explain_failure, run
+from cli._cluster.running_controller.search import search_leases
 from cli._terminal.exits import ClusterError, InputError
 from cli._terminal.progress import progress_counter
-from cli.clients import connect, explain_failure, run
 from cli.nodes.reading import ClusterState, ClusterStateBuilder
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION

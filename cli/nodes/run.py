@@ -7,13 +7,13 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli._cluster.clients import ClusterOptions
+from cli._cluster.leases import LeaseHolderOptions, LeaseOptions
 from cli._command_line.model import Option
 from cli._command_line.options import PATH, deprecation_notice, is_on_command_line
 from cli._command_line.values import Now
 from cli._terminal.exits import InputError
 from cli._terminal.progress import progress_counter
-from cli.clients import ClusterOptions
-from cli.leases import LeaseHolderOptions, LeaseOptions
 from cli.nodes import as_json, svg, text
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.rates import NodeEvictionRateOptions

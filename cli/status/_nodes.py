@@ -4,13 +4,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
+from cli._cluster.controller_settings import ControllerSettings
+from cli._cluster.unreadable import collect_unreadable, list_readable
 from cli._forecast.objects.hold_storage import QUOTAS, REQUEST_COUNT, find_full_quotas
 from cli._forecast.objects.quotas import ResourceQuota
-from cli._forecast.objects.settings import ControllerSettings
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.reading.preflight import complete_context, explain_denials
-from cli._unreadable import collect_unreadable, list_readable
-from cli.drain.targets import list_pods
+from cli._forecast.reading.targets import list_pods
 from cli.status._rejections import GateError, describe_rejections, list_rejections
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
 from cli.status._summary import HELD_PODS, with_unlisted

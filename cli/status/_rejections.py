@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 from typing import Final
 
-from cli._unreadable import list_readable
+from cli._cluster.unreadable import list_readable
 from cli.status._summary import HELD_PODS
 from cluster._responses.denials import is_from_other_rule
 from cluster.client import Cluster

@@ -3,9 +3,9 @@
 from datetime import datetime
 from typing import Any
 
+from cli._cluster.leadership import Leadership
 from cli.status._remaining import PodOnCordonedNode
 from cli.status.changes import StatusChange
-from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 from controller.evictor.planning import blocking_pdb_name
 from rules._drain.disruption.pdb_counts import clarify_counts

@@ -4,8 +4,8 @@ from collections.abc import Hashable, Iterator
 from datetime import datetime
 from typing import NamedTuple
 
+from cli._cluster.leadership import Leadership
 from cli.status._remaining import PodOnCordonedNode
-from cli.status.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
 
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
+from cli._terminal.times import format_ago, format_due_time
 from cli.status._upstream_evictor import AWAITING_EVICTOR
-from cli.status.leadership import Leadership
 from cli.status.overview import Phase, PodEviction
 from cluster._responses.denials import is_from_gate
 from cluster.failures import ClusterFailure
@@ -17,7 +17,6 @@ from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_
 from rules._lifecycle.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
 from rules._lifecycle.turns import ActiveResponder
 from rules._text.texts import pluralize, printable, truncate
-from rules._text.times import format_duration
 from rules.api import EVICTOR, EvictionRequest
 from rules.policies import WAIT_RESPONDER
 
@@ -141,39 +140,3 @@ def summary_line(evictions: Sequence[PodEviction], namespace: str = "", remainin
     phases = ", ".join(f"{count[phase]} {phase}" for phase in Phase if count[phase])
     others = f"; {pluralize(remaining, 'other pod')} left to drain" if remaining else ""
     return f"{pluralize(len(evictions), 'eviction')}: {phases}{others}"
-
-
-def format_ago(instant: datetime, now: datetime) -> str:
-    """Format a past time, as in "5m ago"."""
-    return f"{format_duration(now - instant)} ago"
-
-
-def format_due_time(instant: datetime, now: datetime) -> str:
-    """Format a due time, as in "in 5m", or "5m ago" once it has passed."""
-    return f"in {format_duration(instant - now)}" if instant > now else format_ago(instant, now)
-
-
-def describe_leader(leadership: Leadership, now: datetime) -> str:
-    """Describe which controller replica is the leader, or say that there is none."""
-    if leadership.leader:
-        host = printable(leadership.leader.partition("_")[0])  # the identity is <host>_<UUID>
-        elected = f", elected {format_ago(leadership.since, now)}" if leadership.since else ""
-        text = f"leader is {host}{elected}"
-    else:
-        renewed = (
-            f" (Lease renewed {format_ago(leadership.heard, now)})" if leadership.heard else ""
-        )
-        text = f"no leader{renewed}; check that the controller is running, and read its log"
-    return f"{text}; {leadership.stood_down}" if leadership.stood_down else text
-
-
-def describe_pause(leadership: Leadership, now: datetime) -> str:
-    """Say when and why the controller was paused, or return "" if it is not paused."""
-    if leadership.pause is None:
-        return ""
-    since = f" {format_ago(leadership.pause.since, now)}" if leadership.pause.since else ""
-    reason = f": {printable(leadership.pause.reason)}" if leadership.pause.reason else ""
-    text = f"paused{since}{reason}. Evictions wait until 'usher resume'."
-    if leadership.stood_down:
-        text += " Kubernetes' own controller still starts responders."
-    return text

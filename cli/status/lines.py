@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from datetime import datetime
 
+from cli._cluster.leadership import Leadership
 from cli.status import formatting
 from cli.status._remaining import PodOnCordonedNode
 from cli.status._summary import summarize
 from cli.status.changes import GONE, STAYING, StatusChange
-from cli.status.leadership import Leadership
 from cli.status.overview import Overview, Phase, PodEviction
 from rules._text.texts import printable
 from rules._text.times import format_duration, format_time

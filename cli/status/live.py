@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from prometheus_client import Counter
 
-from cli._missing_api import MISSING_API
-from cli._running_controller.search import refresh_leases, search_leases
+from cli._cluster.missing_api import MISSING_API
+from cli._cluster.running_controller.search import refresh_leases, search_leases
+from cli._cluster.unreadable import UnreadableObject, try_read
+from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
 from cli._terminal.exits import InputError
-from cli._unreadable import UnreadableObject, try_read
-from cli._upstream import QUESTION, why_upstream_is_unknown
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._caches.informer import Informer
@@ -30,8 +30,8 @@ from rules.api import Eviction, EvictionRequest
 from rules.decode import Encoded, decode
 
 if TYPE_CHECKING:
-    from cli._running_controller.choice import FoundLeases
-    from cli.status.leadership import Leadership
+    from cli._cluster.leadership import Leadership
+    from cli._cluster.running_controller.choice import FoundLeases
 
 ValueT = TypeVar("ValueT")
 PodT = TypeVar("PodT")

@@ -8,10 +8,10 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from cli._cluster.leadership import Leadership
 from cli.status._remaining import PodOnCordonedNode
 from cli.status._upstream_evictor import cause_after_denial
 from cli.status._waits import PolicyHold, find_hold, waiting_holds
-from cli.status.leadership import Leadership
 from cluster.key import Key
 from controller.evictor.planning import AttemptResult, EvictionAttempts
 from rules._drain.hold.record import EvictionHold

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli.clients import explain_failure
+from cli._cluster.clients import explain_failure
 from cluster._responses.decoding import RequestAttributes, failure_from_status
 from cluster.failures import Unreachable
 from cluster.resources import EVICTIONS

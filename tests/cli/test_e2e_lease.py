@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cli._running_controller import pause
+from cli._cluster.running_controller import pause
 from cluster._leases.controller_lease import PAUSED
 from cluster._leases.leader_election import format_micro_time
 from cluster.key import Key

@@ -6,8 +6,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._running_controller.choice import FoundLeases, is_controller_lease, registered_lease
-from cli._running_controller.search import refresh_leases, search_leases
+from cli._cluster.running_controller.choice import (
+    FoundLeases,
+    is_controller_lease,
+    registered_lease,
+)
+from cli._cluster.running_controller.search import refresh_leases, search_leases
 from cluster._leases.controller_lease import PAUSED
 from cluster.client import Page
 from cluster.failures import NotFound, ServerFailure

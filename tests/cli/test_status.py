@@ -9,9 +9,9 @@ import pytest
 from msgspec import structs
 from rich.console import Console
 
+from cli._cluster.leadership import read_leader_status
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
-from cli.status.leadership import read_leader_status
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import Overview, Phase, PodFilter, pod_evictions
 from cli.status.table import render

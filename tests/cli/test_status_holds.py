@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from msgspec import structs, to_builtins
 
-from cli._forecast.objects.settings import ControllerSettings
+from cli._cluster.controller_settings import ControllerSettings
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli.status._remaining import remaining_pods

@@ -13,7 +13,7 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from cli.clients import connect
+from cli._cluster.clients import connect
 from cluster import clock
 from cluster._caches.store import decode_metadata
 from cluster._connection import transport

@@ -13,9 +13,9 @@ from string import Template
 import pytest
 import yaml
 
+from cli._cluster.clients import ClusterOptions, connect
 from cli._command_line.model import typed_command
 from cli._terminal.exits import InputError
-from cli.clients import ClusterOptions, connect
 from cluster._caches.store import decode_metadata
 from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.failures import ClusterFailure

@@ -11,9 +11,9 @@ from math import inf
 from types import SimpleNamespace
 from typing import NamedTuple
 
+from cli._forecast.reading.targets import Targets
 from cli.drain.options import DrainOptions
 from cli.drain.running import DrainRun
-from cli.drain.targets import Targets
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from rules._text.times import format_time

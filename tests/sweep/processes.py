@@ -14,10 +14,10 @@ from kubernetes_asyncio import client
 from usher_responder import respond, responder
 from usher_responder._client import ClusterEvictions
 
-from cli.clients import connect
+from cli._cluster.clients import connect
+from cli._forecast.reading.targets import find_nodes
 from cli.drain.options import DrainOptions
 from cli.drain.running import DrainRun
-from cli.drain.targets import find_nodes
 from cluster import clock
 from cluster._admission.lookups import open_lookup_client
 from cluster._connection import transport

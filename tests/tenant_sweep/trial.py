@@ -21,7 +21,7 @@ from kubernetes_asyncio import client
 from structlog.testing import capture_logs
 from usher_responder import connection
 
-from cli import clients
+from cli._cluster import clients
 from cli._command_line.model import Options
 from cli.commands import audit, check, pause, status
 from cluster.client import Cluster

@@ -5,14 +5,14 @@ from datetime import timedelta
 
 import pytest
 
+from cli._cluster.leadership import describe_leader, read_leader_status
+from cli._cluster.upstream import find_ungated_namespaces, why_upstream_is_unknown
 from cli._forecast.preflight.check import DrainEffect
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
-from cli._upstream import find_ungated_namespaces, why_upstream_is_unknown
 from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec
-from cli.status.formatting import describe_leader, describe_state, status_message
-from cli.status.leadership import read_leader_status
+from cli.status.formatting import describe_state, status_message
 from cli.status.overview import pod_evictions
 from cluster._installation.upstream import LEASE_KEY
 from cluster._leases.controller_lease import PAUSED

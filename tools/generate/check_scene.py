@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from cli._cluster.leadership import read_leader_status
 from cli._forecast.objects.pod_fields import decode_pod
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.services import Service
@@ -13,7 +14,6 @@ from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.report.building import build_report
 from cli._forecast.report.model import Report
 from cli._forecast.state import ClusterState
-from cli.status.leadership import read_leader_status
 from cluster._installation.registration.probe import GateAnswer, Probe
 from cluster._installation.registration.webhooks import Webhook
 from rules._drain.disruption.pdbs import DisruptionBudget

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from cli.status.leadership import read_leader_status
+from cli._cluster.leadership import read_leader_status
 from cli.status.overview import Overview, PartialPod, PodSummary, pod_evictions, summarize_pod
 from cluster.key import Key
 from rules._lifecycle.request_metadata import (

@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from cli._cluster.unreadable import UnreadableObject
 from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cli._forecast.scheduling.replacements import Shortage
-from cli._unreadable import UnreadableObject
 from cluster._installation.registration.probe import Probe
 
 _REPORT: Final = "This report"

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 from typing import Final
 
+from cli._cluster.leadership import describe_leader
+from cli._cluster.missing_api import MISSING_API
 from cli._forecast.finding import Findings, Occurrence, finding_of
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.preflight.reasons import paused
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli._forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
-from cli._missing_api import MISSING_API
-from cli.status.formatting import describe_leader
 from cluster._installation.patch_limits import REMEDY
 from cluster._installation.registration.faults import NO_ANSWER, WRONG_SECRET
 from cluster._installation.registration.probe import Probe

@@ -6,8 +6,8 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
+from cli._cluster.controller_settings import ControllerSettings
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.objects.settings import ControllerSettings
 from cluster.key import Key
 from rules._compat.extended_tuple import ExtendedTuple
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod

@@ -6,13 +6,13 @@ from typing import Final
 import yaml
 from msgspec.structs import replace
 
+from cli._cluster.unreadable import list_readable
 from cli._forecast.objects.autoscalers import (
     NodeAutoscalers,
     NodeGroup,
     NodePool,
     parse_node_groups,
 )
-from cli._unreadable import list_readable
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden, NotFound

@@ -7,8 +7,12 @@ from typing import TypeVar
 
 import click
 
+from cli._cluster.controller_settings import ControllerSettings
+from cli._cluster.leadership import Leadership
+from cli._cluster.running_controller.search import search_leases
+from cli._cluster.unreadable import collect_unreadable, list_readable
+from cli._cluster.upstream import why_upstream_is_unknown
 from cli._forecast.objects.hold_storage import SCHEMA_PATH, is_schema_outdated
-from cli._forecast.objects.settings import ControllerSettings
 from cli._forecast.prediction.replicas import (
     ROLLOUTS,
     Rollout,
@@ -24,11 +28,7 @@ from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
-from cli._running_controller.search import search_leases
 from cli._terminal.exits import InputError
-from cli._unreadable import collect_unreadable, list_readable
-from cli._upstream import why_upstream_is_unknown
-from cli.status.leadership import Leadership
 from cluster._connection.transport import HttpRequest
 from cluster._drain.hold.store import HOLDS
 from cluster._installation.registration.client import RegistrationClient

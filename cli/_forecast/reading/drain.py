@@ -8,13 +8,13 @@ from dataclasses import replace
 from itertools import chain
 from typing import Final, NamedTuple
 
+from cli._cluster.unreadable import list_readable
 from cli._forecast.objects.pdb_index import pdb_index, selecting_pdbs
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks
 from cli._forecast.reading.scheduling import list_pods_with_gaps
 from cli._forecast.reading.surroundings import with_quotas, with_surroundings
 from cli._forecast.state import GATE_WEBHOOKS, ClusterState
-from cli._unreadable import list_readable
 from cluster._installation.registration.client import probe_gate
 from cluster._installation.registration.probe import Probe
 from cluster._installation.registration.webhooks import KINDS, WebhookConfiguration

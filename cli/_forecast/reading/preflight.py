@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple, Protocol, TypeVar
 
+from cli._cluster.unreadable import list_readable, read_each
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
@@ -14,8 +15,7 @@ from cli._forecast.preflight.closed_pdbs import with_all_pods
 from cli._forecast.preflight.predicted_protection import is_serving, keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from cli._forecast.preflight.workloads import WorkloadObjects, volumes_by_claim
-from cli._unreadable import list_readable, read_each
-from cli.drain.targets import list_pods
+from cli._forecast.reading.targets import list_pods
 from cluster._drain.hold.store import HOLDS
 from cluster._reads import if_permitted
 from cluster.client import Cluster

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, Final
 
-from cli._unreadable import list_readable
+from cli._cluster.unreadable import list_readable
 from cluster._installation.patch_limits import MissingPolicy, find_missing_policies
 from cluster._installation.registration.client import RegistrationClient
 from cluster._installation.registration.faults import Registration

@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from cli._cluster.unreadable import list_readable, read_each
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.denials import (
@@ -22,7 +23,6 @@ from cli._forecast.preflight.denials import (
 )
 from cli._forecast.preflight.templates import PodOwner, Templates, owner_resource
 from cli._forecast.state import GATE_WEBHOOKS
-from cli._unreadable import list_readable, read_each
 from cluster._installation.registration.webhooks import Webhook, WebhookConfiguration
 from cluster._reads import if_permitted
 from cluster.client import Cluster

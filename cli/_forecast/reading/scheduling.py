@@ -3,13 +3,13 @@
 from dataclasses import replace
 from typing import Final
 
+from cli._cluster.unreadable import list_readable, read_each
 from cli._forecast.objects.pod_fields import decode_pod
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.storage import CsiNode, Storage
 from cli._forecast.reading.replacements import read_templates
 from cli._forecast.scheduling.volumes import needed_drivers
 from cli._forecast.state import ClusterState
-from cli._unreadable import list_readable, read_each
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden

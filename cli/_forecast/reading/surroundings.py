@@ -6,6 +6,7 @@ Each function adds the permissions that it lacks to ``denials``.
 from dataclasses import replace
 from typing import Final
 
+from cli._cluster.unreadable import list_readable
 from cli._forecast.objects.hold_storage import QUOTAS, HoldStorage, find_full_quotas
 from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.objects.services import Service
@@ -15,7 +16,6 @@ from cli._forecast.reading.autoscalers import read_node_autoscalers
 from cli._forecast.reading.preflight import list_volumes, list_workloads
 from cli._forecast.reading.scheduling import with_templates_and_storage
 from cli._forecast.state import ClusterState
-from cli._unreadable import list_readable
 from cluster._drain.hold.store import HOLDS
 from cluster._installation.registration.client import SERVICES
 from cluster._reads import if_permitted

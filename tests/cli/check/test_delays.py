@@ -2,8 +2,8 @@
 
 import pytest
 
+from cli._cluster.leadership import Leadership
 from cli._forecast.report.building import build_report
-from cli.status.leadership import Leadership
 from tests.builders.forecast_objects import deployment
 from tests.cli.check.scenes.outages import unready
 from tools.generate.check_scene import cluster, node, pdb, pod, policy

@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.objects.settings import ControllerSettings
+from cli._cluster.controller_settings import ControllerSettings
+from cli._cluster.leadership import Leadership, read_leader_status
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
-from cli.status.leadership import Leadership, read_leader_status
 from cluster._installation.registration.probe import GateAnswer, Probe, read_gate_answer
 from cluster._installation.registration.webhooks import Webhook
 from cluster._leases.controller_lease import PAUSED

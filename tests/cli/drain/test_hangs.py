@@ -9,6 +9,7 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
+from cli._cluster.leadership import read_leader_status
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.drain_remarks import DrainRemarks
 from cli._forecast.objects.autoscalers import NodeAutoscalers
@@ -19,7 +20,6 @@ from cli._forecast.prediction.forecast import forecast_drain
 from cli._forecast.preflight.check import DeniedReplacement, DrainEffect
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
-from cli.status.leadership import read_leader_status
 from cluster._installation.registration.probe import GateAnswer, Probe
 from rules.api import Condition
 from rules.decode import decode_model

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from cli._cluster.leadership import Leadership
 from cli.drain._slot_queue import ANSWER_TIME, SlotQueue
 from cli.drain.spec import DrainSpec
-from cli.status.leadership import Leadership
 from cluster._leases.controller_lease import Pause
 from cluster.key import Key
 from rules._lifecycle.request_metadata import (

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from msgspec import structs
 
-from cli._forecast.objects.settings import ControllerSettings, read_controller_settings
+from cli._cluster.controller_settings import ControllerSettings, read_controller_settings
 from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.preflight.results import check_pod
 from cli.drain.as_json import preflight_json

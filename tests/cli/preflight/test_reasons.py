@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from cli._cluster.controller_settings import read_controller_settings
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.objects.settings import read_controller_settings
 from cli._forecast.preflight import reasons
 from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext

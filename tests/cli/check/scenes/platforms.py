@@ -2,8 +2,8 @@
 
 from datetime import timedelta
 
+from cli._cluster.leadership import read_leader_status
 from cli._forecast.report.building import build_report
-from cli.status.leadership import read_leader_status
 from rules._drain.node import Node
 from rules.decode import decode_model
 from tools.generate.check_scene import cluster

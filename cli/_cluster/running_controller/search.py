@@ -4,7 +4,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from cli._running_controller.choice import FoundLeases, is_controller_lease, registered_lease
+from cli._cluster.running_controller.choice import (
+    FoundLeases,
+    is_controller_lease,
+    registered_lease,
+)
 from cluster._reads import get_or_none, if_permitted
 from cluster._responses.decoding import decode
 from cluster.client import Cluster, Document

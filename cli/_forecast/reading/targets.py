@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from cli._cluster.unreadable import list_readable
 from cli._forecast.objects.pods import DrainedPod
 from cli._terminal.exits import InputError
-from cli._unreadable import list_readable
 from cluster._reads import get_or_none
 from cluster.client import Cluster, Document
 from cluster.failures import Rejected

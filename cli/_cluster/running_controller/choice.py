@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from cli._cluster.leadership import Leadership, read_leader_status
 from cli._terminal.exits import InputError
-from cli.status.leadership import Leadership, read_leader_status
 from cluster._leases.controller_lease import PAUSED, PAUSED_TIME
 from cluster.client import Document
 from cluster.failures import ClusterFailure

@@ -5,9 +5,9 @@ One key in ``keys`` names the controller's Lease. Several keys are only places t
 
 from collections.abc import Sequence
 
-from cli._running_controller.pause import pause_controllers, resume_controllers
-from cli._running_controller.search import search_leases
-from cli.status.leadership import Leadership
+from cli._cluster.leadership import Leadership
+from cli._cluster.running_controller.pause import pause_controllers, resume_controllers
+from cli._cluster.running_controller.search import search_leases
 from cluster.client import Cluster, Document
 from cluster.key import Key
 

@@ -1,14 +1,16 @@
-"""Read the controller's leader and pause state from its Lease."""
+"""Read the controller's leader and pause state from its Lease, and describe them."""
 
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from cli._forecast.objects.settings import ControllerSettings, read_controller_settings
+from cli._cluster.controller_settings import ControllerSettings, read_controller_settings
+from cli._terminal.times import format_ago
 from cluster._connection.server_time import SETTLING
 from cluster._leases.controller_lease import STEADY_SINCE, Pause, read_pause_state
 from cluster._leases.times import parse_lease_time
 from cluster.client import Document
 from cluster.key import Key
+from rules._text.texts import printable
 from rules._text.times import add_duration
 
 _STOOD_DOWN: Final = "standing down: Kubernetes' own controller handles Evictions"
@@ -46,3 +48,29 @@ def read_leader_status(key: Key, lease: Document, now: datetime) -> Leadership:
         stood_down=_STOOD_DOWN if settings.is_standing_down else "",
         settings=settings,
     )
+
+
+def describe_leader(leadership: Leadership, now: datetime) -> str:
+    """Describe which controller replica is the leader, or say that there is none."""
+    if leadership.leader:
+        host = printable(leadership.leader.partition("_")[0])  # the identity is <host>_<UUID>
+        elected = f", elected {format_ago(leadership.since, now)}" if leadership.since else ""
+        text = f"leader is {host}{elected}"
+    else:
+        renewed = (
+            f" (Lease renewed {format_ago(leadership.heard, now)})" if leadership.heard else ""
+        )
+        text = f"no leader{renewed}; check that the controller is running, and read its log"
+    return f"{text}; {leadership.stood_down}" if leadership.stood_down else text
+
+
+def describe_pause(leadership: Leadership, now: datetime) -> str:
+    """Say when and why the controller was paused, or return "" if it is not paused."""
+    if leadership.pause is None:
+        return ""
+    since = f" {format_ago(leadership.pause.since, now)}" if leadership.pause.since else ""
+    reason = f": {printable(leadership.pause.reason)}" if leadership.pause.reason else ""
+    text = f"paused{since}{reason}. Evictions wait until 'usher resume'."
+    if leadership.stood_down:
+        text += " Kubernetes' own controller still starts responders."
+    return text

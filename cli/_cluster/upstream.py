@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from cli.status.leadership import Leadership
+from cli._cluster.leadership import Leadership
 from cluster._installation.registration.probe import Probe, read_gate_answer
 from cluster._installation.upstream import UpstreamState
 from cluster.client import Cluster

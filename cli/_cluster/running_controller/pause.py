@@ -6,9 +6,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple
 
-from cli._running_controller.choice import FoundLeases, lease_name
+from cli._cluster.leadership import Leadership, read_leader_status
+from cli._cluster.running_controller.choice import FoundLeases, lease_name
 from cli._terminal.exits import InputError
-from cli.status.leadership import Leadership, read_leader_status
 from cluster._leases.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster._own_objects import RUNBOOK
 from cluster._responses.denials import is_from_other_rule

@@ -13,7 +13,7 @@ from typing import Final
 from cryptography import x509
 
 from certs.contents import decode_bundle
-from cli._unreadable import list_readable
+from cli._cluster.unreadable import list_readable
 from cluster._installation.registration.client import RegistrationClient, find_namespace
 from cluster._installation.registration.faults import (
     WRONG_SECRET,
