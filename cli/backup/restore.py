@@ -14,8 +14,8 @@ from cli._cluster.clients import ClusterOptions, connect, explain_failure, run
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli._terminal.progress import progress_bar_if_piped
 from cli.backup.export import ROLE_PAGE
+from cli.manifests._json_lines import read_lines, warn_empty_file
 from cli.manifests.sources import Source
-from cli.recordings import read_lines, warn_empty_file
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected

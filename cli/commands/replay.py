@@ -6,7 +6,7 @@ import click
 
 from cli._command_line.model import typed_command
 from cli._command_line.options import PATH
-from cli.replay import ReplayOptions, replay
+from cli._replay.run import ReplayOptions, replay
 
 _EPILOG: Final = """\b
 Examples:

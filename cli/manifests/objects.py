@@ -10,8 +10,8 @@ from unicodedata import normalize
 import click
 
 from cli._terminal.exits import InputError
+from cli.manifests._object_name import ObjectName
 from cli.manifests.sources import STANDARD_INPUT, Source
-from cli.validation.findings import ObjectName
 from cluster.files.documents import Document, UnreadableDocument, read_documents
 from cluster.files.positions import SourcePosition, locate_field_path
 from cluster.files.yaml_values import DocumentError

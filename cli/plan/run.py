@@ -11,11 +11,11 @@ import msgspec
 from cli._terminal.exits import BAD_INPUT, CLEAN, InputError
 from cli._terminal.progress import progress_bar_if_piped
 from cli._terminal.suggestions import did_you_mean
-from cli.dumps import COMMAND, is_dump, read_dump
+from cli.manifests._dumps import COMMAND, is_dump, read_dump
+from cli.manifests._json_lines import JsonLine, read_lines, warn_empty_file
 from cli.manifests.sources import Source
 from cli.plan.as_json import PlanInput, PodsAndPdbs, plan_as_json
 from cli.plan.index import DumpIndex
-from cli.recordings import JsonLine, read_lines, warn_empty_file
 from cluster.files.content import read_stream
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind

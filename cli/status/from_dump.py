@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import Final
 
 from cli._terminal.exits import InputError
-from cli.dumps import read_dump
+from cli.manifests._dumps import read_dump
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
 from cli.status._summary import HELD_PODS, with_unlisted

@@ -6,12 +6,12 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
+from cli.manifests._object_name import ObjectName
 from cli.manifests.objects import Manifest, nested_value, read_manifests
 from cli.validation._mentions import SCHEMA_FIELD, concerns_usher, has_mention, is_fully_parsed
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import UNAPPLIED_PATCH, TargetLines, own_patch_key
 from cli.validation._placeholders import has_commented_statements, has_directives
-from cli.validation.findings import ObjectName
 from cli.validation.responder_declarations import FIELD, find_responder_like_keys
 from cluster.files.documents import Document
 from cluster.files.positions import Step, format_field_path

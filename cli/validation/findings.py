@@ -4,9 +4,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import Final, NamedTuple
+from typing import Final
 
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
+from cli.manifests._object_name import ObjectName
 from rules._text.texts import pluralize
 
 
@@ -47,19 +48,6 @@ class Finding:
     @property
     def text(self) -> str:
         return f"{self.field}: {self.message}" if self.field else self.message
-
-
-class ObjectName(NamedTuple):
-    """An object's apiVersion, kind, namespace and name. Missing parts are empty."""
-
-    api_version: str = ""
-    kind: str = ""
-    namespace: str = ""
-    name: str = ""
-
-    def __str__(self) -> str:
-        path = "/".join(part for part in (self.namespace, self.name) if part)
-        return f"{self.kind} {path}".strip()
 
 
 NAMELESS: Final = ObjectName()

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator, Sequence
 
+from cli.manifests._object_name import ObjectName
 from cli.manifests.objects import Manifest
 from cli.validation import checks
-from cli.validation.findings import DocumentReport, Finding, ObjectName, Severity
+from cli.validation.findings import DocumentReport, Finding, Severity
 from cluster.files.documents import UnreadableDocument
 from rules._text.texts import printable
 from rules.field import Path

@@ -9,7 +9,7 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from cli.recordings import MAX_LINE
+from cli.manifests._json_lines import MAX_LINE
 from rules.api import EVICTOR
 from tests.builders import served_objects
 from tests.cli.conftest import NOW, Run, Usher

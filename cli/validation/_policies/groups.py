@@ -11,13 +11,13 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from cli.manifests._object_name import ObjectName
 from cli.manifests.objects import Manifest
 from cli.validation._policies.labels import Labels, namespace_labels
 from cli.validation._policies.matching import find_namespaces, find_policies
 from cli.validation._policies.workloads import find_workloads
 from cli.validation._repository.build import Built
 from cli.validation._repository.targets import Target
-from cli.validation.findings import ObjectName
 
 
 class Group:

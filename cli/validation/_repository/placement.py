@@ -8,8 +8,8 @@ from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple, TypeAlias
 
+from cli.manifests._object_name import ObjectName
 from cli.manifests.objects import Manifest, nested_value
-from cli.validation.findings import ObjectName
 from cli.validation.responder_declarations import pod_template_paths
 
 TEMPLATE: Final = re.compile(r"\{\{.*?\}\}|<<.*?>>|\$\{.*?\}|\$\(.*?\)|\$\w+")

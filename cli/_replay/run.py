@@ -12,19 +12,19 @@ import msgspec
 from cli._command_line.model import Option
 from cli._command_line.options import PATH
 from cli._command_line.values import Now
-from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
-from cli._terminal.progress import progress_bar_if_piped
-from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
-from cli.rbac.authorizer import Authorizer
-from cli.rbac.options import RbacOptions
-from cli.rbac.reading import RbacManifests
-from cli.recordings import (
-    JsonLine,
+from cli._replay.recordings import (
     read_recorded_review,
     read_recording,
     response_differences,
     summarize_response,
 )
+from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
+from cli._terminal.progress import progress_bar_if_piped
+from cli.manifests._json_lines import JsonLine
+from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
+from cli.rbac.authorizer import Authorizer
+from cli.rbac.options import RbacOptions
+from cli.rbac.reading import RbacManifests
 from cli.validation.options import GuardOptions
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock

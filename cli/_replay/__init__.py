@@ -1,0 +1,1 @@
+"""Evaluate recorded admission requests, for ``usher replay``."""
