@@ -22,8 +22,8 @@ from cli._terminal.logs import configure
 from cli.certs.options import LifetimeOptions, SubjectNameOptions
 from cli.certs.storage import StorageOptions, StoreLocation
 from cli.nodes.rates import NodeEvictionRateOptions
-from cli.output.destinations import ReportOptions
-from cli.rbac.options import RbacOptions
+from cli.validation._output.destinations import ReportOptions
+from cli.validation._rbac.options import RbacOptions
 from cli.validation.options import GuardOptions, Mutations, PolicyOptions
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.key import Key

@@ -22,9 +22,9 @@ from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
 from cli._terminal.progress import progress_bar_if_piped
 from cli.manifests._json_lines import JsonLine
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
-from cli.rbac.authorizer import Authorizer
-from cli.rbac.options import RbacOptions
-from cli.rbac.reading import RbacManifests
+from cli.validation._rbac.authorizer import Authorizer
+from cli.validation._rbac.options import RbacOptions
+from cli.validation._rbac.reading import RbacManifests
 from cli.validation.options import GuardOptions
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock

@@ -10,7 +10,7 @@ from cli._command_line.values import Now
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli._terminal.progress import progress_counter, with_progress_bar
 from cli.manifests.sources import find_sources
-from cli.output.destinations import ReportOptions, write_report
+from cli.validation._output.destinations import ReportOptions, write_report
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import FileReport, Report
 from cli.validation.notices import notices

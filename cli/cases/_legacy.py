@@ -2,7 +2,7 @@
 
 from typing import Any, ClassVar
 
-from cli.patching import PatchType
+from cli.validation._patching import PatchType
 from rules.api import ApiType, Time
 from rules.request import Operation
 

@@ -14,9 +14,9 @@ from cli.cases._policy_files import load_policies
 from cli.cases.schema import Case, CaseTable
 from cli.manifests.sources import Source, find_sources
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.patching import PatchType
-from cli.rbac.authorizer import Authorizer, with_implied_groups
-from cli.rbac.reading import RbacManifests
+from cli.validation._patching import PatchType
+from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
+from cli.validation._rbac.reading import RbacManifests
 from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.skipped_guards import explain_skipped_guards

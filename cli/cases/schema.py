@@ -6,7 +6,7 @@ from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
 from cli._terminal.suggestions import did_you_mean
 from cli.cases._responders import NameOrResponder
-from cli.patching import PatchType
+from cli.validation._patching import PatchType
 from cluster.files.models import FileModel, Timestamp
 from rules._text import formats
 from rules.catalog import RULES

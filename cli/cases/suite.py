@@ -9,7 +9,7 @@ from cli._terminal.exits import CLEAN, VIOLATIONS
 from cli.cases.reading import read_cases
 from cli.cases.running import Result, run_cases
 from cli.manifests.sources import find_sources
-from cli.output.junit import xml_attr, xml_text
+from cli.validation._output.junit import xml_attr, xml_text
 from cluster import clock
 from rules._text.texts import pluralize, printable
 from rules.evaluate import Policy

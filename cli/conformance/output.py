@@ -7,7 +7,7 @@ import click
 
 from cli.conformance.requirements import PAGE
 from cli.conformance.running import ScenarioResult
-from cli.output.junit import xml_attr, xml_text
+from cli.validation._output.junit import xml_attr, xml_text
 
 
 def result_lines(result: ScenarioResult) -> Iterator[str]:

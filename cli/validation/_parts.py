@@ -2,7 +2,7 @@
 
 from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import Source
-from cli.patching import PatchType
+from cli.validation._patching import PatchType
 from cli.validation.admission import ValidationSettings
 from cluster.files.documents import UnreadableDocument
 

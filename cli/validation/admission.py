@@ -11,8 +11,6 @@ from msgspec.structs import replace
 
 from cli.manifests.objects import Manifest, nested_value
 from cli.manifests.stored import NoSingleMatch, StoredObjects
-from cli.patching import PatchError, PatchType
-from cli.rbac.authorizer import Authorizer
 from cli.validation import checks
 from cli.validation._carried import LIST_ROOT, carried_placeholder, carried_reports
 from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
@@ -20,7 +18,9 @@ from cli.validation._embedded import Steps, is_pattern
 from cli.validation._mentions import CHECKED_MENTIONS, count_mentions, unchecked
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import may_name_own_kind
+from cli.validation._patching import PatchError, PatchType
 from cli.validation._placeholders import validate_around
+from cli.validation._rbac.authorizer import Authorizer
 from cli.validation._status import status_findings
 from cli.validation._template_paths import steps_of
 from cli.validation._yaml_flaws import yaml_flaw_findings
@@ -124,7 +124,7 @@ def validate_manifest(
     try:
         if terms.patch is not None and not manifest.problems:
             # Schemas take longer to load than a manifest takes to validate.
-            from cli.patching.manifest import apply_patch  # noqa: PLC0415
+            from cli.validation._patching.manifest import apply_patch  # noqa: PLC0415
 
             manifest = apply_patch(
                 manifest, terms.stored, terms.patch, terms.field_manager, terms.subresource

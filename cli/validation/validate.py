@@ -10,11 +10,11 @@ import click
 from cli._command_line.options import is_on_command_line
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
 from cli.manifests.stored import StoredObjects
-from cli.output._log_lines import inert_with_position
-from cli.output.destinations import write_report
-from cli.rbac.authorizer import Authorizer, with_implied_groups
-from cli.rbac.reading import RbacManifests
 from cli.validation._acceptance import accept_unchecked
+from cli.validation._output._log_lines import inert_with_position
+from cli.validation._output.destinations import write_report
+from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
+from cli.validation._rbac.reading import RbacManifests
 from cli.validation._repository.boundary import confined
 from cli.validation._repository.inputs import find_inputs
 from cli.validation._repository.old import without_fragments

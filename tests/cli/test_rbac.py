@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from cli.rbac.authorizer import Authorizer, with_implied_groups
-from cli.rbac.models import (
+from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
+from cli.validation._rbac.models import (
     KINDS,
     ClusterRole,
     ClusterRoleBinding,
@@ -18,7 +18,7 @@ from cli.rbac.models import (
     Role,
     RoleBinding,
 )
-from cli.rbac.validation import validation_errors
+from cli.validation._rbac.validation import validation_errors
 from rules.decode import decode_model
 from rules.facts import PodLookup, evict_permission, requester_permission, responder_permission
 from rules.request import User

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from cli.patching import server_side_apply
-from cli.patching.manifest import schema_of
+from cli.validation._patching import server_side_apply
+from cli.validation._patching.manifest import schema_of
 from rules.api import API_VERSION
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster

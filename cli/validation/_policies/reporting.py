@@ -7,11 +7,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from cli.manifests.objects import Manifest
-from cli.rbac.options import DEFAULT_NAMESPACE
 from cli.validation._policies.groups import find_groups
 from cli.validation._policies.notes import Note, PolicyReview
 from cli.validation._policies.unbuilt_targets import UnbuiltTargets
 from cli.validation._policies.usage import PolicyUsage
+from cli.validation._rbac.options import DEFAULT_NAMESPACE
 from cli.validation._repository.build import Builder, Built, find_written
 from cli.validation._repository.documents import File
 from cli.validation._repository.placement import known_name

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from cli.rbac.models import (
+from cli.validation._rbac.models import (
     AggregationRule,
     Binding,
     ClusterRole,

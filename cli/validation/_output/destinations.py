@@ -9,8 +9,8 @@ from click.shell_completion import CompletionItem
 
 from cli._command_line.model import Option, Options
 from cli._terminal.exits import InputError
-from cli.output import FOR_PEOPLE, FORMATS, render
-from cli.output._log_lines import inert
+from cli.validation._output import FOR_PEOPLE, FORMATS, render
+from cli.validation._output._log_lines import inert
 from cli.validation.findings import Report
 
 

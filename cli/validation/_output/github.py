@@ -6,7 +6,7 @@ Source: the escaping of ``@actions/core``, src/command.ts.
 from collections.abc import Iterator
 from typing import Final
 
-from cli.output.positions import finding_position
+from cli.validation._output.positions import finding_position
 from cli.validation.findings import Report, Severity
 
 _COMMANDS: Final = {

@@ -20,5 +20,7 @@ FOR_PEOPLE: Final = frozenset({"text", "github"})
 
 def render(format_: str, report: Report) -> Iterator[str]:
     """Return the lines of ``report`` in one of :data:`FORMATS`, importing only that format."""
-    lines: Iterator[str] = import_module(f"cli.output.{_MODULES[format_]}").render(report)
+    lines: Iterator[str] = import_module(f"cli.validation._output.{_MODULES[format_]}").render(
+        report
+    )
     return lines

@@ -6,7 +6,7 @@ Source: ``pkg/apis/rbac/validation`` and ``pkg/apis/rbac/v1/defaults.go`` of Kub
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
-from cli.rbac.models import (
+from cli.validation._rbac.models import (
     GROUP,
     NAMESPACED,
     Binding,

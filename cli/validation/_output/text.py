@@ -5,8 +5,8 @@ from typing import Final
 
 import click
 
-from cli.output._log_lines import inert_with_position
-from cli.output.positions import format_position
+from cli.validation._output._log_lines import inert_with_position
+from cli.validation._output.positions import format_position
 from cli.validation.findings import Report, Severity
 
 _COLORS: Final = {Severity.ERROR: "red", Severity.WARNING: "yellow", Severity.NOTE: "cyan"}

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from cli.output.positions import format_position
+from cli.validation._output.positions import format_position
 from cli.validation.findings import DocumentReport, FileReport, Report
 
 _not_xml: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")

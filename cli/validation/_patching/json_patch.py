@@ -7,7 +7,7 @@ from typing import Any, Final
 import jsonpatch
 
 from cli._terminal.suggestions import did_you_mean
-from cli.patching import PatchError
+from cli.validation._patching import PatchError
 from rules._text.texts import truncate
 
 _OPERATIONS: Final = ("add", "remove", "replace", "move", "copy", "test")

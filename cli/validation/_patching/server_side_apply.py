@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 
-from cli.patching import PatchError
+from cli.validation._patching import PatchError
 from rules.crd.type_hints import Schema
 
 Fields: TypeAlias = Mapping[str, Any]

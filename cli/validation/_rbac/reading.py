@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from cli._terminal.suggestions import did_you_mean
 from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import Source
-from cli.rbac.authorizer import Authorizer
-from cli.rbac.models import GROUP, KINDS, NAMESPACED, VERSION, Binding, RbacObject
-from cli.rbac.validation import validation_errors
 from cli.validation import checks
+from cli.validation._rbac.authorizer import Authorizer
+from cli.validation._rbac.models import GROUP, KINDS, NAMESPACED, VERSION, Binding, RbacObject
+from cli.validation._rbac.validation import validation_errors
 from cli.validation.findings import DocumentReport, FileReport, Finding
 from cli.validation.reporting import (
     field_input_error,

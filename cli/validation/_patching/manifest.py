@@ -6,9 +6,9 @@ from typing import Any, Final
 
 from cli.manifests.objects import Manifest
 from cli.manifests.stored import NoSingleMatch, StoredObjects
-from cli.patching import PatchError, PatchType
-from cli.patching.json_patch import apply_json_patch, merge
-from cli.patching.server_side_apply import apply
+from cli.validation._patching import PatchError, PatchType
+from cli.validation._patching.json_patch import apply_json_patch, merge
+from cli.validation._patching.server_side_apply import apply
 from cluster.files.documents import Document
 from cluster.files.positions import SourcePosition
 from rules.crd import definitions
