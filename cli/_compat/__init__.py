@@ -160,7 +160,7 @@ ALIASES |= {
     "cli.preflight.check:Surroundings": "cli.preflight.check:PreflightContext",
     "cli.rbac.models:Requirement": "rules.policies:LabelRequirement",
     "cli.recordings:Answer": "cli._replay.recordings:ResponseSummary",
-    "cli.reference:Entry": "cli.reference:RuleDoc",
+    "cli.reference:Entry": "cli._explain.reference:RuleDoc",
     "cli.status.overview:place_of": "cli.status.overview:summarize_pod",
     "cli.status.formatting:following": "cli.status.formatting:describe_next_responder",
     "cli.status.formatting:ahead": "cli._terminal.times:format_due_time",
@@ -283,7 +283,7 @@ ALIASES |= {
     "cli.manifests.objects:read_parts": "cli.manifests.objects:read_manifest_file",
     "cli.recordings:Line": "cli.manifests._json_lines:JsonLine",
     "cli.recordings:read_recorded": "cli._replay.recordings:read_recorded_review",
-    "cli.reference:entries": "cli.reference:rule_docs",
+    "cli.reference:entries": "cli._explain.reference:rule_docs",
     "cli.status.live:Observer": "cli.status.live:StatusCache",
     "cli.status.overview:Selection": "cli.status.overview:PodFilter",
     "cli.validation.reporting:report_on": "cli.validation.reporting:manifest_report",
@@ -316,7 +316,7 @@ ALIASES |= {
 
 # The modules of 0.9 and 0.10 that have moved.
 ALIASES |= {
-    "cli._finding_docs": "cli._forecast.finding_docs",
+    "cli._finding_docs": "cli._explain.findings",
     "cli.exits": "cli._terminal.exits",
     "cli.logs": "cli._terminal.logs",
     "cli.progress": "cli._terminal.progress",
@@ -346,6 +346,7 @@ ALIASES |= {
     "cli.rbac": "cli.validation._rbac",
     "cli.patching": "cli.validation._patching",
     "cli.output": "cli.validation._output",
+    "cli.reference": "cli._explain.reference",
 }
 
 install(ALIASES)

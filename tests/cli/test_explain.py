@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 import yaml
 
+from cli._explain.reference import rule_docs
 from cli._forecast.preflight.catalog import REASONS
-from cli.reference import rule_docs
 from cli.validation.checks import CHECKS
 from rules import FAMILIES
 from rules.catalog import GUARDS, RULES

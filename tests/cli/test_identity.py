@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 import yaml
 
-from cli.reference import rule_docs
+from cli._explain.reference import rule_docs
 from cli.validation.skipped_guards import NEEDS
 from rules._text.times import parse_time
 from rules.catalog import GUARDS

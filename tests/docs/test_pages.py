@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from cli._command_line.group import usher
-from cli.reference import rule_docs
+from cli._explain.reference import rule_docs
 from rules._drain.hold.record import Phase
 from rules.catalog import GUARDS, RULES
 from rules.rule import Enforcement

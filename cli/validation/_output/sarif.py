@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
-from cli.reference import RuleDoc, rule_docs
+from cli._explain.reference import RuleDoc, rule_docs
 from cli.validation._output.positions import finding_position
 from cli.validation.findings import DocumentReport, FileReport, Finding, Report
 from cluster.release import VERSION

@@ -16,9 +16,9 @@ from typing import Any, Final, TypeAlias
 
 from msgspec import Struct
 
+from cli._explain.tiers import HEADINGS, INTRODUCTIONS
 from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import PreflightCheck
-from cli._tiers import HEADINGS, INTRODUCTIONS
 from cli.validation.checks import CHECKS
 from rules._model_parts.field_validation import fields_of
 from rules._rule_parts.mutation import Mutation

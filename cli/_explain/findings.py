@@ -2,9 +2,9 @@
 
 import inspect
 
+from cli._explain.reference import RuleDoc, rule_docs
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.finding import Finding
-from cli.reference import RuleDoc, rule_docs
 
 
 def finding_docs() -> dict[str, RuleDoc]:
