@@ -160,7 +160,7 @@ ALIASES |= {
     "cli.preflight.check:Surroundings": "cli.preflight.check:PreflightContext",
     "cli.rbac.models:Requirement": "rules.policies:LabelRequirement",
     "cli.recordings:Answer": "cli._replay.recordings:ResponseSummary",
-    "cli.reference:Entry": "cli._explain.reference:RuleDoc",
+    "cli.reference:Entry": "cli.validation._rule_docs:RuleDoc",
     "cli.status.overview:place_of": "cli.status.overview:summarize_pod",
     "cli.status.formatting:following": "cli.status.formatting:describe_next_responder",
     "cli.status.formatting:ahead": "cli._terminal.times:format_due_time",

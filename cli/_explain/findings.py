@@ -2,9 +2,10 @@
 
 import inspect
 
-from cli._explain.reference import RuleDoc, rule_docs
+from cli._explain.reference import rule_docs
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.finding import Finding
+from cli.validation._rule_docs import RuleDoc
 
 
 def finding_docs() -> dict[str, RuleDoc]:

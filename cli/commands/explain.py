@@ -10,11 +10,12 @@ from msgspec import to_builtins
 
 from cli._command_line.options import CONTEXT_SETTINGS, common_options, output_option
 from cli._explain.findings import finding_docs
-from cli._explain.reference import TIERS, RuleDoc, rule_docs
+from cli._explain.reference import TIERS, rule_docs
 from cli._explain.tiers import HEADINGS, INTRODUCTIONS
 from cli._forecast.catalog import FINDINGS
 from cli._terminal.exits import InputError
 from cli._terminal.suggestions import did_you_mean
+from cli.validation._rule_docs import RuleDoc
 from rules import FAMILIES
 
 

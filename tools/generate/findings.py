@@ -6,9 +6,9 @@ from typing import Final
 from markdown.extensions.toc import slugify
 
 from cli._explain.findings import finding_docs
-from cli._explain.reference import RuleDoc
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.finding import REMEDY_LABEL
+from cli.validation._rule_docs import RuleDoc
 from tools import ROOT
 
 _DOCS: Final = ROOT / "docs"

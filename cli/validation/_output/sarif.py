@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
-from cli._explain.reference import RuleDoc, rule_docs
 from cli.validation._output.positions import finding_position
+from cli.validation._rule_docs import RuleDoc, validation_docs
 from cli.validation.findings import DocumentReport, FileReport, Finding, Report
 from cluster.release import VERSION
 from rules.rule import Enforcement
@@ -31,7 +31,7 @@ _LEVELS: Final = {
 def render(report: Report) -> Iterator[str]:
     """Yield a SARIF log that contains a single run."""
     found = list(report.findings)
-    known = rule_docs()
+    known = validation_docs()
     used = sorted({finding.rule for _, _, finding in found}, key=list(known).index)
     indexes = {rule: index for index, rule in enumerate(used)}
     rules = [_rule_descriptor(known[rule], report.rules_url) for rule in used]
