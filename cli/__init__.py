@@ -1,7 +1,7 @@
 """The ``usher`` command. ``commands/`` has one module for each subcommand.
 
-The other packages do the commands' work. The largest are the drain forecast, in ``_forecast/``, and
-the validation of files, in ``validation/``.
+One package does the work of each job, such as ``drain/``. The jobs share two engines: the drain
+forecast in ``_forecast/``, and the validation of files in ``validation/``.
 """
 
 from cli import _compat  # noqa: F401
