@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from rich.console import RenderableType
 from rich.text import Text
 
+from cli._cluster.leadership import describe_leader, describe_pause
 from cli.drain.planning import DrainProgress, estimate_time_left
-from cli.status import formatting
 from cli.status.overview import Overview
 from cli.status.rows import PodRow, PodTable, eviction_row
 from rules._text.texts import printable
@@ -47,7 +47,7 @@ def warnings(overview: Overview) -> Iterator[str]:
     """Report a missing or paused controller, and resources that cannot be read."""
     leadership = overview.leadership
     if leadership is not None and not (leadership.leader or leadership.stood_down):
-        yield f"Controller: {formatting.describe_leader(leadership, overview.now)}"
-    if leadership is not None and (pause := formatting.describe_pause(leadership, overview.now)):
+        yield f"Controller: {describe_leader(leadership, overview.now)}"
+    if leadership is not None and (pause := describe_pause(leadership, overview.now)):
         yield f"Controller: {pause}"
     yield from (f"Unknown: {reason}" for reason in overview.unknown)

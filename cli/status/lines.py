@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from cli._cluster.leadership import Leadership
+from cli._cluster.leadership import Leadership, describe_leader, describe_pause
 from cli.status import formatting
 from cli.status._remaining import PodOnCordonedNode
 from cli.status._summary import summarize
@@ -18,8 +18,8 @@ _OUTCOMES = {GONE: "gone", STAYING: "stays on its node"}
 def overview_lines(overview: Overview) -> Iterator[str]:
     """Yield a line for the controller and one for each pod."""
     if overview.leadership is not None:
-        yield f"controller: {formatting.describe_leader(overview.leadership, overview.now)}"
-        if pause := formatting.describe_pause(overview.leadership, overview.now):
+        yield f"controller: {describe_leader(overview.leadership, overview.now)}"
+        if pause := describe_pause(overview.leadership, overview.now):
             yield f"controller: {pause}"
     if not overview.evictions:
         yield summarize(overview)
@@ -32,8 +32,8 @@ def overview_lines(overview: Overview) -> Iterator[str]:
 def change_line(change: StatusChange) -> str:
     about = change.about
     if isinstance(about, Leadership):
-        text = f"controller: {formatting.describe_leader(about, change.time)}"
-        if pause := formatting.describe_pause(about, change.time):
+        text = f"controller: {describe_leader(about, change.time)}"
+        if pause := describe_pause(about, change.time):
             text += f"; {pause}"
     elif change.outcome:
         text = f"{'/'.join(about.pod)}: {_OUTCOMES[change.outcome]}"

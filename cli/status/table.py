@@ -7,6 +7,8 @@ from typing import Final
 from rich.console import RenderableType
 from rich.text import Text
 
+from cli._cluster.leadership import describe_leader, describe_pause
+from cli._terminal.times import format_due_time
 from cli.status import formatting
 from cli.status._remaining import PodOnCordonedNode
 from cli.status._summary import summarize
@@ -38,8 +40,8 @@ def _remaining_pod_row(remaining: PodOnCordonedNode) -> PodRow:
 def _heading(overview: Overview) -> Iterator[Text]:
     if (leadership := overview.leadership) is not None:
         style = "" if leadership.leader else _WARNING
-        yield Text(f"Controller: {formatting.describe_leader(leadership, overview.now)}", style)
-        if pause := formatting.describe_pause(leadership, overview.now):
+        yield Text(f"Controller: {describe_leader(leadership, overview.now)}", style)
+        if pause := describe_pause(leadership, overview.now):
             yield Text(f"Controller: {pause}", _WARNING)
     for reason in overview.unknown:
         yield Text(f"Unknown: {reason}", _WARNING)
@@ -48,7 +50,7 @@ def _heading(overview: Overview) -> Iterator[Text]:
 
 def _eviction_detail_lines(eviction: PodEviction, now: datetime) -> Iterator[str]:
     if eviction.hold is not None and eviction.hold.limit is not None:
-        yield f"limit {formatting.format_due_time(eviction.hold.limit, now)}"
+        yield f"limit {format_due_time(eviction.hold.limit, now)}"
     if eviction.phase is Phase.WAITING and (turn := eviction.turn) is not None:
         times = ", ".join(formatting.describe_turn_times(turn, now))
         yield f"{times}; next: {formatting.describe_next_responder(turn)}"
@@ -57,7 +59,7 @@ def _eviction_detail_lines(eviction: PodEviction, now: datetime) -> Iterator[str
         facts.append(f"requested by {requesters}")
     if (deadline := eviction.deadline) is not None:
         is_ahead = deadline > now and eviction.phase is not Phase.FAILED
-        due = formatting.format_due_time(deadline, now) if is_ahead else format_time(deadline)
+        due = format_due_time(deadline, now) if is_ahead else format_time(deadline)
         facts.append(f"deadline {due}")
     if facts:
         yield "; ".join(facts)
