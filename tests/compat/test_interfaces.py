@@ -3,7 +3,7 @@
 import click
 import pytest
 
-from cli._command_line.configuration import configurable_options
+from cli.configuration import configurable_options
 from cli.main import usher
 from tests.compat import RELEASED, every_release
 from tests.compat.interfaces import metric_families

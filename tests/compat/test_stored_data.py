@@ -30,9 +30,9 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from certs import _gate_secret, holdings
 from certs.store import SecretStore
-from cli._cluster.controller_settings import read_controller_settings
-from cli._cluster.leadership import leadership_of
+from cli._forecast.objects.settings import read_controller_settings
 from cli.drain import _client
+from cli.status.leadership import leadership_of
 from cluster._upstream import UpstreamState
 from cluster.controller_lease import BUDGETS, annotation
 from cluster.key import Key
