@@ -36,7 +36,7 @@ ALIASES |= {
     "webhook.facts": "cluster._admission.facts",
     "webhook.handler:Validator": "webhook.handler:ReviewHandlers",
     "webhook.listening": "cluster._process.listening",
-    "webhook.logs": "cli._terminal.logs",
+    "webhook.logs": "cli.logs",
     "webhook.review:cut": "rules._text.texts:truncate",
     "webhook.review:printable": "rules._text.texts:printable",
     "webhook.selfcheck": "webhook.health",
