@@ -60,7 +60,7 @@ def test_playground_drains_a_node_and_cleans_up(binaries: None, proxy: Proxy) ->
             )
             print(tried.stdout)
             assert tried.returncode == 0, tried.stderr
-            assert "\nNothing to fix.\n" in tried.stdout
+            assert "\nNo problem found, but pods go down.\n" in tried.stdout
             assert "db.acme.io/failover" in tried.stdout
             assert re.search(r'pods/"backup-.*gate.usher.dev', tried.stderr)
             assert "Usage: usher " in tried.stdout

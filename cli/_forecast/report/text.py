@@ -204,12 +204,18 @@ def _duration(verdict: Verdict) -> str:
 def _summary(report: Report, problems: Iterable[Problem]) -> Text:
     if count := len({(each.name, subject) for each in problems for subject in each.subjects}):
         return Text(f"{pluralize(count, 'problem')} to fix.", "bold red")
-    summary = (
-        "Nothing to fix" if report.is_installed and not report.ignored else "Nothing else to fix"
-    )
+    is_all_clear = report.is_installed and not report.ignored
+    summary = "Nothing to fix" if is_all_clear else "Nothing else to fix"
+    verdict, caveats = report.verdict, []
+    goes_down = verdict.goes_down or verdict.outages
+    if goes_down or verdict.may_go_down:
+        summary = "No problem found" if is_all_clear else "No other problem found"
+        caveats.append("pods go down" if goes_down else "pods may go down")
     has_skipped_checks = any(each.name in _SKIPPED_CHECKS for each in report.notes + report.ignored)
-    if has_skipped_checks or report.verdict.may_hang or report.verdict.has_unknown_operator:
-        return Text(f"{summary}, but the check cannot rule out a hang.", "bold yellow")
+    if has_skipped_checks or verdict.may_hang or verdict.has_unknown_operator:
+        caveats.append("the check cannot rule out a hang")
+    if caveats:
+        return Text(f"{summary}, but {', and '.join(caveats)}.", "bold yellow")
     return Text(f"{summary}.", "bold green")
 
 

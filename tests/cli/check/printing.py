@@ -7,6 +7,8 @@ from rich.console import Console
 from cli._forecast.report.text import render
 
 UNCERTAIN = "Nothing to fix, but the check cannot rule out a hang."
+OUTAGE = "No problem found, but pods go down."
+UNCERTAIN_OUTAGE = "No problem found, but pods go down, and the check cannot rule out a hang."
 
 
 def last_line(report):

@@ -187,7 +187,7 @@ def problems(report):
 def test_healthy_cluster_exits_with_0(scene):
     assert (scene.healthy.returncode, scene.healthy.stderr) == (0, ""), scene.healthy.stdout
     lines = scene.healthy.stdout.splitlines()
-    assert lines[-1] == "Nothing to fix."
+    assert lines[-1] == "No problem found, but pods go down."
     assert max(map(len, lines)) <= 80
 
 

@@ -19,7 +19,7 @@ from tests.builders.forecast_objects import (
     with_unready_pod,
 )
 from tests.builders.realistic_cluster import claim
-from tests.cli.check.printing import UNCERTAIN, last_line
+from tests.cli.check.printing import OUTAGE, UNCERTAIN_OUTAGE, last_line
 from tests.cli.check.scenes.hangs import DB, GUARD, NODES, WEB
 from tests.cli.check.scenes.replacements import verdict
 from tools.generate.check_scene import WEBHOOKS, ZONE, cluster, node, pdb, pod, service, volume
@@ -77,7 +77,7 @@ def test_webhook_with_a_url_is_not_checked():
     report = guarded(pod(GUARD), clientConfig={"url": "https://guard.acme.io"})
     (note,) = report.notes
     assert (note.name, note.subjects) == ("not-checked", ("Webhook/guard.acme.io",))
-    assert last_line(report) == UNCERTAIN
+    assert last_line(report) == UNCERTAIN_OUTAGE
 
 
 @pytest.mark.parametrize(
@@ -92,7 +92,7 @@ def test_webhook_with_a_url_is_not_checked():
 )
 def test_webhook_with_a_url_gets_no_note_if_the_drain_cannot_block_it(host, fields):
     report = guarded(pod(GUARD), clientConfig={"url": f"https://{host}/pods"}, **fields)
-    assert (report.notes, last_line(report)) == ((), "Nothing to fix.")
+    assert (report.notes, last_line(report)) == ((), OUTAGE)
 
 
 def test_only_the_host_of_a_webhooks_url_is_kept():

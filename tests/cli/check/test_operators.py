@@ -13,7 +13,7 @@ from rules.decode import decode_model
 from rules.policies import LabelSelector, ResponderPolicy
 from tests.builders.forecast_objects import unschedulable, with_counts, with_status
 from tests.builders.realistic_cluster import CNPG, EVICTIONS, LONGHORN, custom_pod, owned
-from tests.cli.check.printing import UNCERTAIN, last_line
+from tests.cli.check.printing import OUTAGE, UNCERTAIN, UNCERTAIN_OUTAGE, last_line
 from tools import ROOT
 from tools.generate.check_scene import HOSTNAME, WEBHOOKS, cluster, node, pdb, pod
 from tools.generate.status_scene import FAILOVER, before
@@ -308,7 +308,7 @@ def test_other_webhook_on_evictions_is_named(fields, is_named):
     assert tuple(each.subjects[0] for each in report.notes) == subjects
     is_general = "*" in "".join(webhook.rules[0].resources)
     assert (report.problems, report.verdict.may_hang) == ((), () if is_general else subjects)
-    assert (last_line(report) == UNCERTAIN) == (is_named and not is_general)
+    assert last_line(report) == (UNCERTAIN_OUTAGE if is_named and not is_general else OUTAGE)
 
 
 @pytest.mark.parametrize(

@@ -228,7 +228,8 @@ def test_text_says_in_one_line_that_usher_is_not_installed(is_api_served):
     assert found == ["api-not-served", "gate-not-registered", "no-leader"][is_api_served:]
     lines = printed(report).splitlines()
     assert lines[0] == "Usher is not installed, so no policy or responder protects a pod."
-    assert (lines[-1], "Remedy" in printed(report)) == ("Nothing else to fix.", False)
+    assert lines[-1] == "No other problem found, but pods go down."
+    assert "Remedy" not in printed(report)
     blocked = cluster(pod(WEB, 0, SURGE_RESPONDER), pdb(WEB, 1, 1), **absent)
     assert names(blocked)[2:] == ["spent-budget", "surge-off"]
 

@@ -102,6 +102,20 @@ def test_pool_estimate_adds_up_responders_under_a_pdb_and_overlaps_waits():
     assert report_json(build_report(state))["verdict"]["togetherSeconds"] is None
 
 
+@pytest.mark.parametrize(
+    ("verdict", "summary"),
+    [
+        ({}, "Nothing to fix."),
+        ({"goes_down": (DB,)}, "No problem found, but pods go down."),
+        ({"may_go_down": (DB,)}, "No problem found, but pods may go down."),
+    ],
+)
+def test_last_line_gives_no_all_clear_below_pods_that_go_down(verdict, summary):
+    report = build_report(cluster())
+    report = report._replace(verdict=report.verdict._replace(**verdict))
+    assert printed(report).splitlines()[-1] == summary
+
+
 def test_ignore_accepts_a_problem_for_one_subject_or_for_all(report):
     database = "harbor/StatefulSet/harbor-database"
     one = ignore(report, ["spent-budget", f"no-remaining-node={database}", "other-webhook"])
@@ -111,7 +125,7 @@ def test_ignore_accepts_a_problem_for_one_subject_or_for_all(report):
     everything = ignore(report, ["spent-budget", "no-remaining-node"])
     content = report_json(everything)
     assert (content["problems"], len(content["ignored"])) == ([], len(report.problems))
-    assert printed(everything).splitlines()[-1].startswith("Nothing else to fix, but")
+    assert printed(everything).splitlines()[-1].startswith("No other problem found, but pods go")
 
 
 @pytest.mark.parametrize(
