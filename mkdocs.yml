@@ -31,6 +31,8 @@ nav:
       - Validate and audit: validate-and-audit.md
   - Operations:
       - Guards: guards.md
+      - Policy engines: policy-engines.md
+      - Other installations: other-installations.md
       - Upgrade and uninstall: upgrade-and-uninstall.md
       - Incidents: incidents.md
       - Troubleshooting: troubleshooting.md
@@ -47,12 +49,17 @@ nav:
       - Responder protocol: responder-protocol.md
       - Python SDK: sdk.md
       - Rules: rules.md
+      - What offline validation judges: validation-reference.md
+      - The rules of policies: policy-reference.md
       - The rules of keepAvailable: keep-available-reference.md
+      - The rules of surge: surge-reference.md
+      - The rules of usher drain: drain-reference.md
       - Findings of usher check: findings.md
       - Assumptions of the forecast: forecast.md
       - API: api.md
       - Commands: commands.md
       - Configuration and file formats: file-formats.md
+      - JSON output: json-output.md
       - Chart values: values.md
       - Kustomize: kustomize.md
       - RBAC permissions: rbac.md

@@ -1,4 +1,4 @@
-"""The installers that docs/install.md offers, each with the flags that take over from another."""
+"""The installers that the manual offers, each with the flags that take over from another."""
 
 import json
 import shutil

@@ -110,7 +110,7 @@ def test_gate_gets_a_secret_when_installed_with_helm_template_and_kubectl(
         pods.create("db-2", responder=True)
         scene.evict("db-2")
 
-        # With an empty variable, as docs/install.md advises, the webhook reads it from a file.
+        # With an empty variable, as the manual advises, the webhook reads it from a file.
         empty = [{"name": "USHER_GATE_SECRET", "value": ""}]
         as_file = {"registration.gate.secret": _EXPLICIT, "extraEnv": empty}
         manifests = _render(cluster, {**values, **as_file})

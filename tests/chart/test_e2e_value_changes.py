@@ -1,9 +1,12 @@
 """Changes of chart values on a running release with one replica, while clients keep calling.
 
 Each case upgrades to entries of ``MATRIX`` and then undoes that. An answer that is the same before
-and after a change must stay the same during it, and ``helm test`` must agree with the clients.
+and after a change must stay the same during it, and ``helm test`` must agree with the clients. A
+change that is documented to cause errors must still lose no pod. The test's kubelet ignores images,
+NetworkPolicies and ``hostNetwork``, so those values only cause a rollout.
 
-A run draws a few pairs of entries. ``USHER_VALUE_CHANGES=all`` runs every entry once, and
+A run takes two changes that have lost pods, and draws a few pairs of entries.
+``USHER_VALUE_CHANGES=all`` runs every entry once, except the two that need cert-manager.
 ``USHER_VALUE_CHANGES=url+surge,audit`` runs those two cases.
 """
 

@@ -253,8 +253,9 @@ def test_docs_explain_an_early_eviction(scene, terminal):
 
 
 def test_docs_show_limit_of_two_policies(scene, terminal):
-    answer = Answer("policies.md", "With two policies, when does the pod go?")
-    show_holds, simulate_drain = answer.blocks("sh")
+    answer = Answer("policy-reference.md", "With two policies, when does the pod go?")
+    guide = Answer("policies.md", "How long a pod is held")
+    (show_holds,), (simulate_drain,) = answer.blocks("sh"), guide.blocks("sh")
     opens = (now() + timedelta(hours=4)).replace(second=0, microsecond=0)
     window = {"from": f"{opens:%H:%M}", "for": "6h"}
     scene.add_policy("night", JOB, {"atMost": "24h", "windows": [window]})
@@ -263,7 +264,7 @@ def test_docs_show_limit_of_two_policies(scene, terminal):
     scene.wait_for_denial("backup", "; then ")
 
     output = terminal.run(simulate_drain, node=scene.namespace)
-    answer.assert_explains(output, "would be held")
+    guide.assert_explains(output, "would be held")
     assert re.search(r"night .* jobs .* for at most (7h\d+m|8h)", output)
     assert scene.hold_statuses() == {}
 

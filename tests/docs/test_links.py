@@ -10,7 +10,8 @@ from markdown.extensions.toc import slugify
 from tests.examples.shell import ROOT
 
 _FOLDERS = (
-    "certs charts cli cluster controller docs examples rules sdk tests/gate/model tools webhook"
+    "certs charts cli cluster controller docs examples rules sdk tools webhook "
+    "tests/gate/model tests/sweep tests/tenant_sweep"
 )
 _SUFFIXES = {".md", ".py", ".yaml", ".json", ".tpl", ".txt"}
 _MARKDOWN_LINK = re.compile(r"\]\(([\w./-]*)(?:#([^)\s]+))?\)")

@@ -9,7 +9,7 @@ from cli.commands.export import command as export
 from tests.examples.shell import ROOT, blocks, page
 from tools.generate.rendering import render
 
-PAGE: Final = page("install.md")
+PAGE: Final = page("other-installations.md")
 OBJECTS: Final[dict[str, Any]] = {
     each["kind"]: each
     for path in [*ROOT.glob("examples/gitops/*.yaml"), ROOT / "examples/backup.yaml"]

@@ -1,4 +1,12 @@
-"""Held pods stay while two real API servers restart, and Usher recovers from an etcd restore."""
+"""Held pods stay while two real API servers restart, and Usher recovers from an etcd restore.
+
+The servers are behind a balancer without a health check, and a client keeps retrying the evictions.
+Each server restarts after SIGKILL and after SIGTERM. A starting server answers 403 only for a
+moment, so the last restarts also take away Usher's permission to read policies.
+
+No held pod may go, and no limit may move. Usher is never restarted. After the restore, it must obey
+a new policy, and evict a restored pod for a new request.
+"""
 
 import json
 from contextlib import ExitStack, closing, contextmanager
