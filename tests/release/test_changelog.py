@@ -30,11 +30,10 @@ def test_each_earlier_release_has_a_date_and_the_newest_comes_first():
     assert dates == sorted(dates, reverse=True)
 
 
-def test_changelog_names_each_upgrade_note_that_changes_an_exit_code():
-    rows = re.findall(r"^\| (.*?) \| .*\bexits? with \d", CHANGES, re.MULTILINE)
-    section = CHANGES.partition("**Exit codes change**")[2].partition("\n| ")[0]
-    entries = re.findall(r"- \*\*.*?\*\* (.*?)\.(?= - |$)", " ".join(section.split()))
-    assert {row for entry in entries for row in entry.split("; ")} == set(rows)
+def test_changed_exit_codes_are_in_their_own_table():
+    rows = re.findall(r"^\| .*\bexits? with \d.*", CHANGES, re.MULTILINE)
+    section = CHANGES.partition("### Changed exit codes\n")[2].partition("\n### ")[0]
+    assert rows == section.strip().splitlines()[2:]
 
 
 def test_published_chart_lists_the_changed_results_as_changes(tmp_path):
@@ -43,5 +42,5 @@ def test_published_chart_lists_the_changed_results_as_changes(tmp_path):
     changes = yaml.safe_load(annotations["artifacthub.io/changes"])
     assert {each["kind"] for each in changes} == {"added", "changed", "fixed"}
     areas = {each["description"].partition(":")[0] for each in changes if each["kind"] == "changed"}
-    assert "Deleted Lease" in areas
+    assert areas >= {"Deleted Lease", "Expired credentials"}
     assert "Area" not in areas

@@ -67,7 +67,7 @@ def _changes(notes: str) -> Iterator[dict[str, str]]:
         kind, _, entries = section.partition("\n")
         if kind.startswith(("Upgrade from", "Roll back to")):
             continue
-        if kind == "Changed results":
+        if kind in ("Changed exit codes", "Changed results"):
             for area, change in _ROW.findall(entries)[1:]:  # the first row has the headings
                 yield {"kind": "changed", "description": f"{area}: {change}"}
             continue
