@@ -13,7 +13,7 @@ from cli._command_line.group import usher
 from rules import FAMILIES
 from rules._lifecycle.reports import pair_responder_reports, responder_lists_match
 from rules._lifecycle.states import allowed_responder_states
-from tests.examples.shell import ROOT, blocks
+from tests.examples.shell import ROOT, blocks, page
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 # The functions that decide for a family's rules, where those only word the denial.
@@ -50,3 +50,19 @@ def test_readme_policy_matches_the_keep_available_example():
 def test_readme_shows_how_to_run_and_test_usher_before_it_mentions_drains():
     opening = README.lower().partition("drain")[0]
     assert {"make run", "make test"} <= {line.partition("  ")[0] for line in opening.splitlines()}
+
+
+def test_readme_has_the_rules_and_the_three_uses_before_drains():
+    titles = re.findall(r"^## (.+)", README, re.MULTILINE)
+    assert titles[:3] == ["Rules", "Three uses", "Drain without an outage"]
+
+
+def test_readme_installs_and_enforces_with_the_commands_that_the_guides_test():
+    def commands(text):
+        lines = text.replace("\\\n", "").splitlines()
+        return [shlex.split(line.removeprefix("$ "), comments=True) for line in lines]
+
+    guides = blocks(page("admission-webhook.md"), "console") + blocks(page("install.md"), "sh")
+    typed = "\n".join(re.findall(r"^(?:\$ |make |docker |    --).*", "".join(guides), re.MULTILINE))
+    install, enforce = blocks(README.partition("## Three uses")[2], "sh")[:2]
+    assert [each for each in commands(install + enforce) if each not in commands(typed)] == []
