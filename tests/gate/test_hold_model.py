@@ -208,8 +208,10 @@ def test_model_check_fails_if_no_pod_is_held_to_be_evicted_last(monkeypatch, mes
 
 def test_model_check_fails_if_the_clock_runs_while_the_workload_can_spare_a_pod(monkeypatch):
     monkeypatch.setattr(product_availability, "_BRIEF_ROOM", timedelta.max)
-    seeds = (75, *AVAILABILITY_SEEDS)  # few scenes resume a drain at the right moment
-    assert availability_model_reports(availability_judges.SKIPPED_TURN, seeds=seeds)
+    # Few scenes resume a drain at the right moment. This one does, depending on the latencies.
+    scene = availability_schedules.draw(75)
+    violations = (availability_model.run(seed, scene).violations for seed in range(12))
+    assert any(availability_judges.SKIPPED_TURN in str(each) for each in violations)
 
 
 def test_model_check_fails_if_a_broken_pod_blocks_other_replicas_too_long(monkeypatch):
