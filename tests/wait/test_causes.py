@@ -120,3 +120,21 @@ async def test_events_that_cannot_be_read_are_mentioned_and_an_error_keeps_the_c
     assert "list events" in cause
     scene.pod_failure = ServerFailure("timeout")
     assert await scene.cause_after(60) == cause
+
+
+def test_error_of_a_surge_is_kept_per_workload_until_surge_clears_it(scene):
+    web, cart = Key("shop", "Deployment/web"), Key("shop", "Deployment/cart")
+    scene.causes.note_surge_error(web, "exceeded quota\x1b[2J")
+    assert scene.causes.of_surge(web) == r"exceeded quota\x1b[2J"
+    assert scene.causes.of_surge(cart) == ""
+    scene.causes.note_surge_error(web, "")
+    assert scene.causes.of_surge(web) == ""
+
+
+def test_error_of_a_surge_that_reports_no_more_is_forgotten(scene):
+    web = Key("shop", "Deployment/web")
+    scene.causes.note_surge_error(web, "exceeded quota")
+    scene.seconds += 30
+    assert scene.causes.of_surge(web) == "exceeded quota"
+    scene.seconds += 31
+    assert scene.causes.of_surge(web) == ""
