@@ -22,6 +22,7 @@ from tests.chart.released import (
     CHART_05C503A4,
     CHART_6DAC9BEA,
     CHART_9C0103E5,
+    CHART_18B351E7,
     CHART_72D18A9,
     CHART_472F305A,
     CHART_760A0B45,
@@ -233,7 +234,7 @@ def released_source(chart):
 
 def _from_last_release_and(*older):
     """Run a test with each of these charts. The default run takes only the last release."""
-    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), CHART_CB082FC9]
+    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), CHART_18B351E7]
     return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
 
 
@@ -348,6 +349,7 @@ class _BusyRunner(Pods):
     CHART_9C0103E5,
     CHART_29065D37,
     CHART_6DAC9BEA,
+    CHART_CB082FC9,
 )
 def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
@@ -478,7 +480,7 @@ class _Replicas(Pods):
 
 
 @_from_last_release_and(
-    CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5, CHART_29065D37, CHART_6DAC9BEA
+    CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5, CHART_29065D37, CHART_6DAC9BEA, CHART_CB082FC9
 )
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source

@@ -22,6 +22,17 @@ def test_a_released_values_file_is_accepted_whole(chart: Path) -> None:
     assert bool(settings["controller"]["request_ttl"]) == (chart != CHART_364830D)
 
 
+@pytest.mark.parametrize("chart", RELEASED[12:], ids=lambda path: path.stem)
+@pytest.mark.parametrize("values", [{}, {"service": {"port": 8443}}], ids=["default", "port"])
+def test_same_values_keep_the_stored_checksum_of_the_gates_route(chart, values):
+    """With another checksum, an ordinary upgrade would make the gate fail closed."""
+    old, new = (
+        rendered.one("ClusterRole", "usher.dev:one-release-in-a-cluster")["metadata"]["annotations"]
+        for rendered in (render(values, chart=chart), render(values))
+    )
+    assert old["checksum/gate-route"] == new["checksum/gate-route"]
+
+
 def test_deprecated_workers_value_is_ignored() -> None:
     assert render({"webhook": {"workers": 1}}).objects == render({}).objects
 

@@ -22,6 +22,7 @@ RELEASES = (
     "29065d37",
     "6dac9bea",
     "cb082fc9",
+    "18b351e7",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

@@ -16,7 +16,7 @@ from tests.fewer import count
 ROOT = Path(__file__).parents[2]
 LAST_TWO = RELEASES[-2:]
 _COMPARED = LAST_TWO[-count(2, in_ci=1) :]
-_VERSIONS = {"6dac9bea": "0.9", "cb082fc9": "0.10"}
+_VERSIONS = {"cb082fc9": "0.10", "18b351e7": "0.11"}
 
 # Each command runs in a fork, so that a release is imported only once.
 _RUNNER = """

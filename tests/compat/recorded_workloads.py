@@ -13,9 +13,12 @@ FORMAT_9 = Snapshot("9c0103e5/workloads.jsonl", "crd-1-30-2", parse_time("2026-1
 FORMAT_10 = Snapshot("29065d37/workloads.jsonl", "crd-1-30-2", parse_time("2026-12-31T11:28:29Z"))
 FORMAT_11 = Snapshot.load("6dac9bea/workloads.jsonl")
 FORMAT_12 = Snapshot.load("cb082fc9/workloads.jsonl")
+FORMAT_13 = Snapshot.load("18b351e7/workloads.jsonl")
 RETRY_SECONDS = 5
 since_format_8 = pytest.mark.parametrize(
-    "snapshot", [FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12], ids=lambda each: each.release
+    "snapshot",
+    [FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13],
+    ids=lambda each: each.release,
 )
 
 

@@ -211,6 +211,13 @@ def test_lease_with_the_clock_error_of_0_10_keeps_its_leader_pause_and_settings(
     assert (settings.wait_limit, settings.mode) == (timedelta(days=1), None)
 
 
+@pytest.mark.parametrize("release", RELEASES[12:])
+def test_stored_lease_keeps_its_mode(release):
+    (lease,) = stored(release, "Lease")
+    settings = read_controller_settings(lease["metadata"]["annotations"])
+    assert settings.mode == annotation(lease, "usher.dev/mode") == "auto"
+
+
 @pytest.mark.parametrize("release", RELEASES[10:])
 async def test_drain_reads_the_common_labels_from_the_stored_lease(release, monkeypatch):
     (lease,) = stored(release, "Lease")
@@ -319,6 +326,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("29065d37", 72),
         ("6dac9bea", 76),
         ("cb082fc9", 76),
+        ("18b351e7", 76),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):

@@ -1,4 +1,4 @@
-"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 12).
+"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 13).
 
 Each release's webhook and controller wrote holds.jsonl on a real API server, with
 ``annotateHeldNodes`` on. The file also has the pods, nodes, policies and requests. Each pod has a
@@ -66,6 +66,7 @@ SNAPSHOTS = (
     Snapshot("29065d37/holds.jsonl", "crd-1-30-1", parse_time("2026-12-31T11:28:16Z")),
     Snapshot.load("6dac9bea/holds.jsonl"),
     Snapshot.load("cb082fc9/holds.jsonl"),
+    Snapshot.load("18b351e7/holds.jsonl"),
 )
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 

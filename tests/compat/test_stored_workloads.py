@@ -1,4 +1,4 @@
-"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 12).
+"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 13).
 
 Format 7 is format 6 plus ``keepAvailable``, the holds' ``status.workload`` and surge's field
 owners. Format 8 adds the holds' last place and count of ready pods, and surge's scale-up delay.
@@ -41,7 +41,7 @@ Format 11 and later also have this one:
 
 - ``banned``: the replacement is ready, but an admission policy denies surge's dry-run eviction.
 
-Only format 12 has this one:
+Format 12 and later also have this one:
 
 - ``forced``, in forced.jsonl: ``--then-evict`` has skipped a responder, and a PDB blocks the pod.
 """
@@ -70,6 +70,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_10,
     FORMAT_11,
     FORMAT_12,
+    FORMAT_13,
     RETRY_SECONDS,
     Drain,
     since_format_8,
@@ -82,15 +83,16 @@ FAILURES = (
     Snapshot("29065d37/failure.jsonl", "crd-1-30-3", parse_time("2026-12-31T11:28:30Z")),
     Snapshot.load("6dac9bea/failure.jsonl"),
     Snapshot.load("cb082fc9/failure.jsonl"),
+    Snapshot.load("18b351e7/failure.jsonl"),
 )
 
 every_format = pytest.mark.parametrize(
     "snapshot",
-    [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12],
+    [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13],
     ids=lambda each: each.release,
 )
 since_format_10 = pytest.mark.parametrize(
-    "snapshot", [FORMAT_10, FORMAT_11, FORMAT_12], ids=lambda each: each.release
+    "snapshot", [FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13], ids=lambda each: each.release
 )
 every_failure = pytest.mark.parametrize("snapshot", FAILURES, ids=lambda each: each.release)
 
@@ -286,8 +288,9 @@ async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gon
 
 
 @in_virtual_time
-async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upgrade():
-    drain = Drain(Snapshot.load("cb082fc9/forced.jsonl"), "forced")
+@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7"])
+async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upgrade(release):
+    drain = Drain(Snapshot.load(f"{release}/forced.jsonl"), "forced")
     store = drain.world.store
     assert THEN_EVICT_CALL_ANNOTATION in str(store.requests)
     with drain.world.change():

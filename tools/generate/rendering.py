@@ -5,6 +5,7 @@ import subprocess
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 from typing import Any, Final
 
 import yaml
@@ -68,10 +69,14 @@ def complete(values: Values) -> Values:
 
 
 def render(
-    values: Values, *flags: str, program: str = "helm", namespace: str = NAMESPACE
+    values: Values,
+    *flags: str,
+    program: str = "helm",
+    namespace: str = NAMESPACE,
+    chart: Path = CHART,
 ) -> Rendered:
     """Render the chart with ``values``."""
-    command = [helm_path(program), "template", RELEASE, str(CHART), "--namespace", namespace]
+    command = [helm_path(program), "template", RELEASE, str(chart), "--namespace", namespace]
     done = subprocess.run(
         [*command, "--kube-version", "1.37.0", "--values", "-", *flags],
         input=json.dumps(complete(values)),

@@ -21,6 +21,7 @@ CHART_9C0103E5: Final = _FOLDER / "9c0103e5.tgz"
 CHART_29065D37: Final = _FOLDER / "29065d37.tgz"
 CHART_6DAC9BEA: Final = _FOLDER / "6dac9bea.tgz"
 CHART_CB082FC9: Final = _FOLDER / "cb082fc9.tgz"
+CHART_18B351E7: Final = _FOLDER / "18b351e7.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -34,5 +35,6 @@ RELEASED: Final = (
     CHART_29065D37,
     CHART_6DAC9BEA,
     CHART_CB082FC9,
+    CHART_18B351E7,
 )
 """Oldest first."""

@@ -69,7 +69,7 @@ def _running(cluster, module, *arguments, identity):
 
 
 @contextmanager
-def _controller(cluster, *flags, module="tests.compat.recorder.local_probes"):
+def _controller(cluster, *flags):
     """Run a controller, once it leads and has found the upstream controller absent."""
 
     def holder():
@@ -83,6 +83,7 @@ def _controller(cluster, *flags, module="tests.compat.recorder.local_probes"):
     features = ("--surge", "--wait-probes", "--annotate-held-nodes")
     health = ("--health-bind", "127.0.0.1", "--health-port", "0")
     arguments = ("--lease-namespace", NAMESPACE, *features, *health, *_COMMON_LABELS, *flags)
+    module = "tests.compat.recorder.local_probes"
     with _running(cluster, module, "controller", *arguments, identity=CONTROLLER):
         eventually(lambda: holder() not in (None, "", previous), "the controller leads")
         eventually(lambda: upstream_state() == "absent", "the upstream probe is unanswered")
@@ -235,8 +236,6 @@ def _record_scenes(cluster, endpoint, files):
             files.write_snapshot("forced.jsonl", scene)
         files.write("export.jsonl", _export(cluster))
         files.write_objects("objects.jsonl", [*_paused_objects(cluster), secret])
-    with _controller(cluster, module="tests.compat.recorder.clock_jump"):
-        files.write_objects("clock-jump.jsonl", [_lease(cluster)])
 
 
 def record(folder):
