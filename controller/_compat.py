@@ -73,7 +73,7 @@ ALIASES |= {
     "controller._add_ons.node_health.reconciler:NodeReconciler.note": "serialize_rate_limits",
     "controller._add_ons.node_health.rate_limiter:ZoneRateLimiter.note": "serialize",
     "controller.eviction.planning.snapshot:PodMeta": "rules._model_parts.pod_parts:BasePodMeta",
-    "controller._add_ons.node_health.planning.pods:PodStatus": "rules._model_parts.pod_parts:StatusWithPhase",
+    "controller._add_ons.node_health.planning.pods:PodStatus": "rules._model_parts.pod_parts:StatusWithConditions",
     "controller.eviction.planning.assumptions:NobodyAsks": "controller.eviction.planning.assumptions:NoActiveRequest",
     "controller.eviction.planning.assumptions:RequestIsVoid": "controller.eviction.planning.assumptions:RequestIsInactive",
     "controller.eviction.planning.conditions:Finding": "controller.eviction.planning.conditions:ConditionValue",

@@ -15,7 +15,6 @@ from rules._drain.disruption.pdbs import (
     pdbs_for_pod,
 )
 from rules._lifecycle.states import is_condition_true
-from rules._model_parts.pod_parts import StatusWithConditions
 
 
 class PodMetaWithLabels(NodePodMeta):
@@ -24,7 +23,6 @@ class PodMetaWithLabels(NodePodMeta):
 
 class PodWithReadiness(PodObject):
     metadata: PodMetaWithLabels = PodMetaWithLabels()
-    status: StatusWithConditions = StatusWithConditions()
 
     @property
     def pdb_check_input(self) -> PodForPdbCheck:

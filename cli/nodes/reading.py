@@ -1,7 +1,7 @@
 """Build the node health planner's input from Kubernetes objects."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, Final
 
@@ -16,7 +16,7 @@ from cluster.key import Key
 from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller._add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
-from controller._add_ons.node_health.planning.zones import Node, NodeObject
+from controller._add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, NodeObject
 from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
 from rules._text.texts import printable
 from rules.api import GROUP, EvictionRequest
@@ -36,6 +36,7 @@ class ClusterState:
     """Whether the snapshot has the controller's rate limit state."""
     refusals: tuple[PdbBlockedPod, ...] | None = None
     """The pods on failed nodes that PDBs block, or None if the PDBs are unknown."""
+    is_paused: bool = False
 
 
 class ClusterStateBuilder:
@@ -44,14 +45,18 @@ class ClusterStateBuilder:
     def __init__(self, requester: str) -> None:
         """Create a builder that keeps only the EvictionRequests of ``requester``."""
         self.nodes: dict[str, Node] = {}
+        self._without_taints: set[str] = set()
         self._requester = requester
         self._pods: list[tuple[NodePod, PodForPdbCheck]] = []
         self._pdbs: list[DisruptionBudget] | None = None
         self._requests: dict[str, NodeHealthRequest] = {}
 
     def add_node(self, value: Any) -> None:
-        node = Node.from_api_object(decode_model(NodeObject, value))
+        decoded = decode_model(NodeObject, value)
+        node = Node.from_api_object(decoded)
         self.nodes[node.name] = node
+        if not any(taint.key in HEALTH_TAINTS for taint in decoded.spec.taints):
+            self._without_taints.add(node.name)
 
     def add_pod(self, value: Any) -> None:
         pod = decode_model(PodWithReadiness, value)
@@ -75,7 +80,13 @@ class ClusterStateBuilder:
             self._requests[own.pod_uid] = own
 
     def build_from_dump(self) -> ClusterState:
-        """Return the cluster state of a dump. If it has no pods, assume one pod per node."""
+        """Return the cluster state of a dump. If it has no pods, assume one pod per node.
+
+        Kubernetes gives each failed node a NoSchedule taint at once. A node that lacks even that
+        was written by hand, and counts as tainted since it failed.
+        """
+        for name in self._without_taints:
+            self.nodes[name] = replace(self.nodes[name], awaits_taint=False)
         pods = [pod for pod, _ in self._pods] or map(_placeholder_pod, self.nodes.values())
         return self._build(pods, None, knows_pods=bool(self._pods))
 

@@ -88,6 +88,18 @@ def shown(usher: Usher, *arguments: str, stdin: str | None = None) -> dict[str, 
     return content
 
 
+@pytest.mark.parametrize(
+    ("effects", "time"),
+    [([], "12:00:00"), (["NoSchedule"], "12:05:00"), (["NoSchedule", "NoExecute"], "12:03:00")],
+    ids=["hand-written", "awaits its taint", "tainted"],
+)
+def test_toleration_starts_with_the_taint_unless_the_dump_has_none(usher, effects, time):
+    taint = {"key": "node.kubernetes.io/unreachable", "timeAdded": "2026-07-01T11:58:00Z"}
+    failed = node("b", 0) | {"spec": {"taints": [taint | {"effect": each} for each in effects]}}
+    (eviction,) = shown(usher, "-", stdin=dump([failed, node("b", 1)]))["evictions"]
+    assert eviction["time"] == f"2026-07-01T{time}Z"
+
+
 def test_json_output_has_the_documented_fields(usher: Usher, folder: Path) -> None:
     content = shown(usher, "cluster.json")
     assert (content["isDown"], content["podsKnown"]) == (False, True)

@@ -124,7 +124,7 @@ def test_cached_node_keeps_only_zone_health_and_failure_time() -> None:
             "images": [{"names": ["x"] * 100}],
         },
     }
-    assert read_node(document) == Node("n", A, Health.UNREACHABLE, START)
+    assert read_node(document) == Node("n", A, Health.UNREACHABLE, START, awaits_taint=True)
 
 
 def test_cached_pod_keeps_the_fields_for_evictions_and_node_health() -> None:

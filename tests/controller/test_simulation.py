@@ -84,6 +84,17 @@ def test_repeated_failure_event_does_not_restart_the_toleration() -> None:
     assert [item.time for item in found.departures] == [START + 90 * SECOND]
 
 
+def test_toleration_starts_when_a_partly_disrupted_zone_recovers():
+    listed = nodes(A, 10)
+    names = tuple(node.name for node in listed)
+    events = [
+        NodeChange(START, names[:8], Health.UNREACHABLE),
+        NodeChange(START + 600 * SECOND, names[5:], Health.READY),
+    ]
+    found = simulate(snapshot(listed, [pod("a-000", 0, 300 * SECOND)]), events, START, HOUR)
+    assert [item.time for item in found.departures] == [START + 900 * SECOND]
+
+
 def test_simulation_does_not_overflow_at_the_maximum_time() -> None:
     late = START.max.replace(tzinfo=START.tzinfo) - 5 * SECOND
     seen = with_full_token_buckets(snapshot(nodes(A, 9, 2, since=late)), late, DEFAULTS)

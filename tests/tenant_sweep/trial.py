@@ -241,9 +241,10 @@ def _installation():
 
 def failed_node(*, is_tainted):
     """Node health limits the rate of evictions from an unready node, but not from a tainted one."""
-    taint = {"key": "k", "value": "v", "effect": "NoExecute", "timeAdded": timestamp(900)}
+    cause = {"key": "k", "value": "v"} if is_tainted else {"key": "node.kubernetes.io/not-ready"}
+    taint = cause | {"effect": "NoExecute", "timeAdded": timestamp(900)}
     ready = {"type": "Ready", "status": str(is_tainted), "lastTransitionTime": timestamp()}
-    spec = {"taints": [taint] if is_tainted else []}
+    spec = {"taints": [taint]}
     return new_object("v1", "Node", "", FAILED_NODE, spec=spec, status={"conditions": [ready]})
 
 

@@ -19,6 +19,7 @@ from controller._add_ons.node_health.planning.pods import (
     PodObject,
     needs_eviction,
 )
+from controller._add_ons.node_health.planning.timers import PodOnNode, updated_timer
 from controller._add_ons.node_health.planning.token_bucket import ZoneBucket
 from controller._add_ons.node_health.planning.zones import Node, NodeObject, Zone
 from controller.eviction.caches import PodCacheEntry, read_pod
@@ -41,13 +42,18 @@ class NodeHealthIndex:
         self._requests: dict[Key, NodeHealthRequest] = {}
         self._requested_pods: set[str] = set()
         """UIDs of the pods that have a request."""
+        self._timers: dict[str, datetime] = {}
+        """By pod UID, when Kubernetes' timer for deleting the pod expires."""
 
     def update_node(self, change: Change[Node], now: datetime) -> bool:
         """Apply a node change that was observed at ``now``."""
         old, new = change
         if new is not None:
             before = self.nodes.get(new.key.name) if old and old.uid == new.uid else None
-            self.nodes[new.key.name] = new.value.with_timestamps_from(before, now)
+            node = self.nodes[new.key.name] = new.value.with_timestamps_from(before, now)
+            if before is not None:
+                for pod in self._by_node.get(node.name, ()):
+                    self._update_timer(PodOnNode(pod, before), PodOnNode(pod, node), now)
         elif old is not None:
             del self.nodes[old.key.name]
         return True
@@ -66,6 +72,20 @@ class NodeHealthIndex:
             self._pods[new.uid] = new
             self._by_node[new.node][new] = None
         return any(map(self._affects_plan, filter(None, (old, new))))
+
+    def follow_pod_timer(self, change: Change[PodCacheEntry], now: datetime) -> None:
+        """Start, keep or stop the timer of a pod whose change was observed at ``now``."""
+        old, new = (entry.value.place if entry else None for entry in change)
+        if old and new and old.uid == new.uid:
+            before, after = (PodOnNode(pod, self.nodes.get(pod.node)) for pod in (old, new))
+            self._update_timer(before, after, now)
+        elif old:
+            self._timers.pop(old.uid, None)
+
+    def _update_timer(self, before: PodOnNode, after: PodOnNode, now: datetime) -> None:
+        uid = after.pod.uid
+        if timer := updated_timer(self._timers.pop(uid, None), before, after, now):
+            self._timers[uid] = timer
 
     def update_request(self, change: Change[EvictionRequest]) -> bool:
         old, new = (
@@ -116,7 +136,9 @@ class NodeHealthIndex:
     ) -> NodeHealthSnapshot:
         """Return the nodes, pods and rate limits to plan from, valid until the caches change."""
         pods = PodIndex(self._pods, self._by_node)
-        return NodeHealthSnapshot(self.nodes, pods, requests, budgets, elapsed, outage)
+        return NodeHealthSnapshot(
+            self.nodes, pods, requests, budgets, elapsed, outage, self._timers
+        )
 
     def _affects_plan(self, pod: NodePod) -> bool:
         node = self.nodes.get(pod.node)

@@ -134,6 +134,7 @@ class NodeReconciler:
         self._enqueue_if_needed(self._nodes.update_node(change, self._limiter.now()))
 
     def pod_changed(self, change: Change[PodCacheEntry]) -> None:
+        self._nodes.follow_pod_timer(change, self._limiter.now())
         self._enqueue_if_needed(self._nodes.update_pod(change))
 
     def request_changed(self, change: Change[EvictionRequest]) -> None:

@@ -4,7 +4,7 @@ Source: Kubernetes' documentation of nodes, "Rate limits on eviction", with Evic
 place of deletions.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
@@ -19,6 +19,7 @@ from controller._add_ons.node_health.planning.pods import (
     needs_eviction,
     taint_eviction_time,
 )
+from controller._add_ons.node_health.planning.timers import deletion_time
 from controller._add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
 from controller._add_ons.node_health.planning.zones import (
     DEFAULTS,
@@ -26,8 +27,10 @@ from controller._add_ons.node_health.planning.zones import (
     Node,
     Zone,
     ZoneRateLimits,
+    ZoneState,
     assess_zones,
 )
+from rules._text.times import add_duration
 
 REQUESTER: Final = "node-health.usher.dev/controller"
 """The default requester name."""
@@ -47,6 +50,8 @@ class NodeHealthSnapshot:
     """The monotonic time since the previous plan, which caps the refill after a clock jump."""
     outage: Outage | None = None
     """The last total outage known to the previous plan or leader."""
+    timers: Mapping[str, datetime] = field(default_factory=dict)
+    """By pod UID, when Kubernetes' timer for deleting the pod expires, if that was observed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,46 +168,59 @@ def _nodes_to_evict(
 ) -> tuple[dict[Zone, list[WaitingNode]], timedelta | None]:
     """Return by zone the failed nodes with pods to evict, and the time until more pods are due.
 
-    This is the planner's hot loop. Pods with a request are skipped whatever its intent: a withdrawn
-    request is deleted first.
+    Tolerations start with the node's taint. Only in a partly disrupted zone, where Kubernetes
+    hardly taints nodes, does the zone's rate apply to the other failed nodes too.
     """
     due: dict[Zone, list[WaitingNode]] = {zone: [] for zone in status.zones}
-    requests, next_due = snapshot.requests, None
+    upcoming: list[datetime] = []
     for node in snapshot.nodes.values():
-        if node.is_healthy or node.since is None:
+        if node.awaits_taint and status.zones[node.zone].state is not ZoneState.PARTIAL:
             continue
-        since = toleration_start(node.since, snapshot.outage)
-        elapsed, grace_of, first = now - since, GRACE[node.health], None
-        for pod in snapshot.pods.by_node.get(node.name, ()):
-            if pod.uid in requests or (grace := grace_of(pod)) is None:
-                continue
-            if pod.has_responders:
-                grace = max(grace - lead_time, _NO_DELAY)
-            if grace > elapsed:
-                left = grace - elapsed
-                if next_due is None or left < next_due:
-                    next_due = left
-            elif first is None or grace < first:
-                first = grace
-        if first is not None:
-            due[node.zone].append(WaitingNode(since + first, node.name))
-    return due, next_due
+        times = [time for time, _ in _request_times(node, snapshot, lead_time)]
+        upcoming += [time for time in times if time > now]
+        if times and (first := min(times)) <= now:
+            due[node.zone].append(WaitingNode(first, node.name))
+    return due, min(upcoming) - now if upcoming else None
 
 
 def _pods_to_evict(
     node: Node, snapshot: NodeHealthSnapshot, now: datetime, lead_time: timedelta
 ) -> tuple[NodePod, ...]:
     """Return the node's pods that are due for eviction and have no request."""
-    if node.since is None:
-        return ()
-    elapsed, grace_of = now - toleration_start(node.since, snapshot.outage), GRACE[node.health]
-    return tuple(
-        pod
-        for pod in snapshot.pods.by_node.get(node.name, ())
-        if pod.uid not in snapshot.requests
-        and (grace := grace_of(pod)) is not None
-        and (max(grace - lead_time, _NO_DELAY) if pod.has_responders else grace) <= elapsed
-    )
+    return tuple(pod for time, pod in _request_times(node, snapshot, lead_time) if time <= now)
+
+
+def _request_times(
+    node: Node, snapshot: NodeHealthSnapshot, lead_time: timedelta
+) -> Iterator[tuple[datetime, NodePod]]:
+    """Yield when to request the eviction of each pod of a failed node.
+
+    This is the planner's hot loop. Pods with a request are skipped whatever its intent: a withdrawn
+    request is deleted first.
+    """
+    if node.is_healthy or node.since is None:
+        return
+    since, grace_of = toleration_start(node.since, snapshot.outage), GRACE[node.health]
+    for pod in snapshot.pods.by_node.get(node.name, ()):
+        if pod.uid in snapshot.requests or (grace := grace_of(pod)) is None:
+            continue
+        if pod.has_responders:
+            grace = max(grace - lead_time, _NO_DELAY)
+        time = add_duration(pod.tolerates_since(since), grace)
+        yield _not_before_kubernetes(time, pod, node, snapshot, lead_time), pod
+
+
+def _not_before_kubernetes(
+    time: datetime, pod: NodePod, node: Node, snapshot: NodeHealthSnapshot, lead_time: timedelta
+) -> datetime:
+    """Delay the ``time`` of a request, so that it precedes the deletion by the lead at most."""
+    deletion = snapshot.timers.get(pod.uid)
+    if node.taints:  # Otherwise, the timestamps tell nothing that ``time`` does not include.
+        deletion = deletion_time(pod, node, deletion)
+    lead = lead_time if pod.has_responders else _NO_DELAY
+    if deletion is None or deletion - time <= lead:
+        return time
+    return deletion - lead
 
 
 def _pods_to_evict_for_taints(
@@ -218,7 +236,7 @@ def _pods_to_evict_for_taints(
         if not node.taints or status.is_down:
             continue
         due = [
-            (time, pod)
+            (_not_before_kubernetes(time, pod, node, snapshot, lead_time), pod)
             for pod in snapshot.pods.by_node.get(node.name, ())
             if pod.uid not in snapshot.requests
             and (time := taint_eviction_time(pod, node, lead_time)) is not None

@@ -5,6 +5,7 @@ Source: ``core/v1 Toleration``, and Kubernetes' documentation of taints and tole
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import lru_cache
@@ -15,8 +16,8 @@ from cluster.key import Key
 from controller._add_ons.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
 from rules._drain.disruption.tolerations import tolerates
 from rules._lifecycle.request_metadata import is_done
-from rules._lifecycle.states import is_condition_true
-from rules._model_parts.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithPhase
+from rules._lifecycle.states import condition_of, is_condition_true
+from rules._model_parts.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithConditions
 from rules._rule_parts.mutation import ApiMode
 from rules._text.times import add_duration
 from rules.api import (
@@ -26,10 +27,14 @@ from rules.api import (
     ApiType,
     ConditionType,
     EvictionRequest,
+    EvictionResponder,
     Int64,
     Intent,
     OwnerReference,
+    Time,
 )
+from rules.decode import DecodeError, decode_model, decode_responders
+from rules.policies import WAIT_RESPONDER
 
 _NO_DELAY: Final = timedelta()
 _MAX_TOLERATION_SECONDS: Final = 100 * 365 * 24 * 3600
@@ -60,7 +65,13 @@ class CompactToleration(NamedTuple):
         return tolerates(self, key, value)
 
 
-class NodePodMeta(BasePodMeta):
+class _MetaWithCreationTime(BasePodMeta, kw_only=True):
+    """The field is keyword-only, so that those of subclasses keep their positions."""
+
+    creation_timestamp: Time | None = None
+
+
+class NodePodMeta(_MetaWithCreationTime):
     owner_references: tuple[OwnerReference, ...] = ()
 
 
@@ -75,7 +86,7 @@ class PodObject(ApiType):
 
     metadata: NodePodMeta = NodePodMeta()
     spec: NodePodSpec = NodePodSpec()
-    status: StatusWithPhase = StatusWithPhase()
+    status: StatusWithConditions = StatusWithConditions()
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +105,8 @@ class NodePod:
     tolerances: tuple[CompactToleration, ...] = ()
     """The pod's tolerations of all other NoExecute taints."""
     has_responders: bool = False
+    arrival: datetime | None = None
+    """When the pod got its node."""
 
     @classmethod
     def from_pod(cls, pod: PodObject, mode: ApiMode = ApiMode.AUTO) -> "NodePod":
@@ -111,7 +124,12 @@ class NodePod:
                 tuple(each for each in tolerations if each.key not in HEALTH_TAINTS)
             ),
             _has_responders(pod, mode),
+            _arrival(pod),
         )
+
+    def tolerates_since(self, tainted: datetime) -> datetime:
+        """Return when tolerationSeconds start for a taint that was added at ``tainted``."""
+        return self.arrival if self.arrival and self.arrival > tainted else tainted
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,7 +216,8 @@ def taint_eviction_time(pod: NodePod, node: Node, lead: timedelta = _NO_DELAY) -
     for taint in node.taints:
         grace = tolerated_duration(pod.tolerances, taint.key, taint.value)
         if taint.since is not None and grace is not None:
-            times.append(add_duration(taint.since, max(grace - head_start, _NO_DELAY)))
+            since = pod.tolerates_since(taint.since)
+            times.append(add_duration(since, max(grace - head_start, _NO_DELAY)))
     return min(times, default=None)
 
 
@@ -214,10 +233,24 @@ def needs_eviction(pod: NodePod, node: Node) -> bool:
     )
 
 
+def _arrival(pod: PodObject) -> datetime | None:
+    """A pod that was created with its node has no condition until its kubelet reports one."""
+    scheduled = condition_of(pod.status.conditions, "PodScheduled")
+    if scheduled is not None and scheduled.last_transition_time is not None:
+        return scheduled.last_transition_time
+    return pod.metadata.creation_timestamp
+
+
 def _has_responders(pod: PodObject, mode: ApiMode) -> bool:
-    annotation = pod.metadata.annotations.get(RESPONDERS_ANNOTATION, "")
-    in_field = bool(pod.spec.eviction_responders) and mode is not ApiMode.CRD
-    return in_field or (annotation not in ("", "[]") and mode is not ApiMode.NATIVE)
+    """A policy's wait does not count: it has no work that is worth an earlier eviction."""
+    responders: list[EvictionResponder] = []
+    annotation = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
+    with suppress(DecodeError):  # no responder of a malformed list gets a turn
+        if pod.spec.eviction_responders and mode is not ApiMode.CRD:
+            responders += decode_model(tuple[EvictionResponder, ...], pod.spec.eviction_responders)
+        if annotation and mode is not ApiMode.NATIVE:
+            responders += decode_responders(annotation)
+    return any(each.name != WAIT_RESPONDER for each in responders)
 
 
 def _compact_tolerations(tolerations: Iterable[Toleration]) -> list[CompactToleration]:

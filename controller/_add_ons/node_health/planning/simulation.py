@@ -1,6 +1,7 @@
 """Simulates node health evictions for a timeline of node failures and recoveries. Pure.
 
 An eviction is assumed to last until its node recovers, as it does without a working kubelet.
+Kubernetes is assumed to taint a failed node as soon as its zone is not partly disrupted.
 """
 
 import sys
@@ -28,7 +29,9 @@ from controller._add_ons.node_health.planning.zones import (
     Node,
     Zone,
     ZoneRateLimits,
+    ZoneState,
     ZoneStatus,
+    assess_zones,
 )
 from rules.api import ApiType, Time
 
@@ -133,8 +136,12 @@ def simulate(
     pending = list(happenings)[::-1]
     now: datetime | None = start
     while now is not None and now <= run.result.end:
+        has_changed = now == start
         while pending and pending[-1].time <= now:
             run.apply_change(pending.pop())
+            has_changed = True
+        if has_changed:
+            run.taint_failed_nodes(now)
         watch(now - start)
         wait = run.tick(now)
         times = [change.time for change in pending[-1:]]
@@ -167,8 +174,22 @@ class _Simulation:
         for name in change.nodes:
             node = self._nodes[name]
             if node.health is not change.health:
-                changed = replace(node, health=change.health, since=change.time, down_since=None)
+                is_untainted = node.is_healthy or node.awaits_taint
+                changed = replace(
+                    node,
+                    health=change.health,
+                    since=change.time,
+                    down_since=None,
+                    awaits_taint=is_untainted and change.health is not Health.READY,
+                )
                 self._nodes[name] = changed.with_timestamps_from(node, change.time)
+
+    def taint_failed_nodes(self, now: datetime) -> None:
+        zones = assess_zones(self._nodes.values(), self._limits).zones
+        for name, node in self._nodes.items():
+            if node.awaits_taint and node.since and zones[node.zone].state is not ZoneState.PARTIAL:
+                since = max(node.since, now)
+                self._nodes[name] = replace(node, since=since, down_since=None, awaits_taint=False)
 
     def tick(self, now: datetime) -> timedelta | None:
         """Simulate one reconciliation at ``now``, and return the delay until the next one."""

@@ -116,6 +116,8 @@ class Node:
     """The first failure of a node that has since switched between not-ready and unreachable.
     Kubernetes keeps that time too (taint_eviction.go, ``scheduledEviction.CreatedAt``)."""
     taints: tuple[CustomTaint, ...] = ()
+    awaits_taint: bool = False
+    """Whether it has failed, but Kubernetes has not added the NoExecute taint for that yet."""
 
     @classmethod
     def from_api_object(cls, node: NodeObject) -> "Node":
@@ -135,6 +137,9 @@ class Node:
             for taint in node.spec.taints
             if taint.effect == NO_EXECUTE and taint.key not in HEALTH_TAINTS
         )
+        is_tainted = any(
+            taint.effect == NO_EXECUTE and taint.key in HEALTH_TAINTS for taint in node.spec.taints
+        )
         return cls(
             node.metadata.name,
             zone,
@@ -142,6 +147,7 @@ class Node:
             max(known_times, default=None),
             is_excluded=EXCLUDED_LABEL in labels,
             taints=others,
+            awaits_taint=health is not Health.READY and not is_tainted,
         )
 
     def with_timestamps_from(self, before: "Node | None", now: datetime) -> "Node":
@@ -160,8 +166,8 @@ class Node:
         return replace(node, taints=taints)
 
     def _with_first_failure_time(self, before: "Node") -> "Node":
-        """Keep the first failure time until the node is ready again."""
-        if self.is_healthy or before.is_healthy:
+        """Keep the first failure time until the node is ready, or gets or loses its taint."""
+        if self.is_healthy or before.is_healthy or self.awaits_taint != before.awaits_taint:
             return self
         down_since = before.down_since
         if down_since is None and self.health is not before.health:
