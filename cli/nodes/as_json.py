@@ -1,4 +1,4 @@
-"""The JSON output of ``usher nodes``, described in docs/node-health.md."""
+"""The JSON output of ``usher nodes``, described in docs/json-output.md."""
 
 import json
 from typing import Any
@@ -16,6 +16,7 @@ def render(outlook: NodeForecast) -> str:
         "now": format_time(outlook.now),
         "until": format_time(outlook.course.end),
         "isDown": plan.status.is_down,
+        "isPaused": outlook.is_paused,
         "podsKnown": outlook.knows_pods,
         "zones": [
             {

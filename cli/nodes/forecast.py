@@ -25,3 +25,4 @@ class NodeForecast:
     """Each zone's rate limit tokens at :attr:`now`, from 0 to 1. If None, 1 is assumed."""
     refusals: tuple[PdbBlockedPod, ...] | None = None
     """The pods on failed nodes that PDBs block, or None if the PDBs are unknown."""
+    is_paused: bool = False

@@ -1,7 +1,7 @@
 """Read a cluster's nodes, pods, EvictionRequests, PDBs and rate limit state for ``usher nodes``."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -13,8 +13,8 @@ from cli._terminal.exits import ClusterError, InputError
 from cli._terminal.progress import progress_counter
 from cli.nodes.reading import ClusterState, ClusterStateBuilder
 from cluster._connection.kubeconfig import Kubeconfig
-from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION
-from cluster.client import Cluster
+from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION, read_pause_state
+from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
@@ -65,8 +65,10 @@ async def _read_cluster(
             builder.mark_pdbs_listed()
         except Forbidden as denied:
             _warn(f"cannot check PodDisruptionBudgets: {explain_failure(denied, page=_DOCS_PAGE)}")
-        state = await _read_rate_limit_state(cluster, leases)
-        return LiveClusterState(builder.build_from_cluster(state), cluster.time.now())
+        lease = await _read_lease(cluster, leases)
+        state = builder.build_from_cluster(_rate_limit_state(lease) if lease else None)
+        is_paused = lease is not None and read_pause_state(lease) is not None
+        return LiveClusterState(replace(state, is_paused=is_paused), cluster.time.now())
 
 
 async def _for_each_object(
@@ -84,8 +86,8 @@ async def _for_each_object(
             count(advance=len(page.items))
 
 
-async def _read_rate_limit_state(cluster: Cluster, leases: Sequence[Key]) -> StoredBuckets | None:
-    """Return the zones' rate limit state from the controller's Lease, or None if unknown."""
+async def _read_lease(cluster: Cluster, leases: Sequence[Key]) -> Document | None:
+    """Return the controller's Lease, or None with a warning."""
     try:
         found = await search_leases(cluster, leases)
         key = found.choose().lease
@@ -94,11 +96,18 @@ async def _read_rate_limit_state(cluster: Cluster, leases: Sequence[Key]) -> Sto
         return None
     except Forbidden as denied:
         _warn(f"rate limit state is unknown: {explain_failure(denied, page=_DOCS_PAGE)}")
+        _warn("cannot check whether Usher is paused")
         return None
     for doubt in found.doubts():
         _warn(f"Unknown: {doubt}")
-    name, lease = "/".join(key), found.documents[key]
-    stored = (lease["metadata"].get("annotations") or {}).get(RATE_LIMITS_ANNOTATION)
+    return found.documents[key]
+
+
+def _rate_limit_state(lease: Document) -> StoredBuckets | None:
+    """Return the zones' rate limit state, or None with a warning."""
+    metadata = lease["metadata"]
+    name = f"{metadata['namespace']}/{metadata['name']}"
+    stored = (metadata.get("annotations") or {}).get(RATE_LIMITS_ANNOTATION)
     if stored is None:
         _warn(f"the Lease {name} has no rate limit state: is --node-health enabled?")
         return None

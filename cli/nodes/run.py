@@ -37,6 +37,10 @@ from controller._add_ons.node_health.planning.token_bucket import ZoneBucket
 from rules._text.texts import printable
 
 _LATEST: Final = datetime.max.replace(tzinfo=UTC)
+_PAUSED: Final = (
+    "Usher is paused, and requests nothing until 'usher resume'. "
+    "The pause does not stop Kubernetes' taint eviction."
+)
 
 
 class NodesOptions(ClusterOptions, LeaseOptions, NodeEvictionRateOptions):
@@ -88,6 +92,8 @@ def show_nodes(options: NodesOptions) -> None:
     else:
         lines = svg.render(forecast) if output == "svg" else text.render(forecast)
         click.echo("\n".join(lines))
+    if forecast.is_paused:
+        click.echo(_PAUSED, err=output != "text")
     if not forecast.knows_pods:
         click.echo("no pods in the input: one on each node is assumed", err=True)
 
@@ -128,6 +134,8 @@ def _forecast_evictions(
             timing,
             lambda done: count(completed=done.total_seconds()),
         )
+    if state.is_paused and not is_simulated:
+        result = replace(result, departures=[], withdrawals=[])
     budgets = None
     if state.knows_budgets:
         budgets = {
@@ -135,5 +143,12 @@ def _forecast_evictions(
             for zone, status in plan.status.zones.items()
         }
     return NodeForecast(
-        start, plan, result, state.knows_pods, is_simulated, budgets, state.refusals
+        start,
+        plan,
+        result,
+        state.knows_pods,
+        is_simulated,
+        budgets,
+        state.refusals,
+        state.is_paused,
     )

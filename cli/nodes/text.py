@@ -33,7 +33,8 @@ def render(outlook: NodeForecast) -> Iterator[str]:
     else:
         yield from _zone_table(outlook)
         yield from _pdb_blocked_lines(outlook.refusals or ())
-        yield from _next_evictions(outlook.course)
+        if not outlook.is_paused:
+            yield from _next_evictions(outlook.course)
 
 
 def rate_text(rate: float) -> str:

@@ -159,6 +159,26 @@ def test_pods_already_requested_by_the_controller_are_not_listed(
         bed.wait_until_gone()
 
 
+def test_no_eviction_is_predicted_during_a_pause(usher, bed, tmp_path):
+    lease = ("--lease", "kube-system/nodes-paused")
+    flags = ("--kubeconfig", bed.cluster.plane.kubeconfig(), *lease)
+    bed.create_pod("a-00-pod-0")
+    bed.turn(Health.UNREACHABLE, "a-00")
+    with running(bed.cluster, tmp_path, "--lease-name", "nodes-paused") as program:
+        program.wait_for_lead()
+        assert usher("pause", *flags).exit_code == 0
+        text = usher("nodes", *flags).stdout
+        assert "Usher is paused, and requests nothing" in text
+        assert "to evict" not in text
+        content = shown(usher, bed.cluster, *lease)
+        assert (content["isPaused"], content["evictions"]) == (True, [])
+        assert usher("resume", *flags).exit_code == 0
+        content = shown(usher, bed.cluster, *lease)
+        assert (content["isPaused"], len(content["evictions"])) == (False, 1)
+        program.terminate()
+        eventually(program.has_ended, "the controller ends")
+
+
 def test_many_pods_are_read_page_by_page(usher: Usher, bed: Bed) -> None:
     before = shown(usher, bed.cluster)
     assert before["evictions"] == []
