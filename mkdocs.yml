@@ -54,6 +54,7 @@ nav:
       - The rules of keepAvailable: keep-available-reference.md
       - The rules of surge: surge-reference.md
       - The rules of usher drain: drain-reference.md
+      - Node health without taint eviction: node-health-without-taint-eviction.md
       - Findings of usher check: findings.md
       - Assumptions of the forecast: forecast.md
       - API: api.md

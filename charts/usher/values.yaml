@@ -320,18 +320,18 @@ controller:
     - node.kubernetes.io/out-of-service
   # Request the eviction of pods on failed nodes, and withdraw the requests when the nodes recover.
   nodeHealth:
-    # Enable node-health evictions. Disable Kubernetes' taint eviction or set `lead`; otherwise it
-    # deletes the same pods. Turn taint eviction on again before you disable this.
+    # Enable node-health evictions. Set `lead` too, and leave Kubernetes' taint eviction on. If it
+    # is off, turn it on again before you disable this.
     enabled: false
     # Only report planned evictions in logs and metrics.
     dryRun: false
     # Requester name for the EvictionRequests.
     requester: node-health.usher.dev/controller
     # For pods with responders, request eviction this long before `tolerationSeconds`
-    # expires. Use it where taint eviction cannot be disabled.
+    # expires. The pod goes when they finish, so add the lead to its `tolerationSeconds`.
     lead: 0
     # Delete a pod, ignoring PDBs, this long after requesting its eviction. 0 disables
-    # deletion.
+    # deletion. Only a cluster without taint eviction needs it.
     deadline: 0
     # Nodes per second in each zone.
     evictionRate: 0.1

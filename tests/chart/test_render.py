@@ -1214,6 +1214,15 @@ def test_notes_ask_for_the_ca_bundle_with_an_existing_secret() -> None:
     assert "caBundle" not in _notes("defaults")
 
 
+@pytest.mark.parametrize("is_enabled", [False, True])
+@pytest.mark.parametrize(("lead", "has_lead"), [(0, False), ("0s", False), ("4m", True)])
+def test_notes_warn_unless_node_health_and_its_lead_are_set_together(is_enabled, lead, has_lead):
+    values = json.dumps({"enabled": is_enabled, "lead": lead})
+    notes = _notes("defaults", flags=(f"--set-json=controller.nodeHealth={values}",))
+    assert ("before their responders can act" in notes) is (is_enabled and not has_lead)
+    assert ("nodeHealth.lead has no effect" in notes) is (has_lead and not is_enabled)
+
+
 @pytest.mark.parametrize("key", ["webhookFrom", "metricsFrom"])
 def test_notes_warn_of_peers_in_a_disabled_network_policy(key):
     warning = "no effect until you set networkPolicy.enabled"

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.docs.answer import Answer
+from tests.examples.shell import page
 
 _UNINSTALL = ("upgrade-and-uninstall.md", "Uninstall")
 
@@ -12,8 +13,8 @@ _UNINSTALL = ("upgrade-and-uninstall.md", "Uninstall")
     [
         (
             "`-taint-eviction-controller`",
-            ("node-health.md", "Enable it"),
-            [("node-health.md", "Disable it")],
+            ("node-health-without-taint-eviction.md", "Turn taint eviction off"),
+            [("node-health-without-taint-eviction.md", "Turn taint eviction on again")],
         ),
         (
             "minReplicas: 1`",
@@ -31,3 +32,8 @@ def test_uninstalling_warns_first_and_restores_taint_eviction():
     before_helm = Answer(*_UNINSTALL).text.partition("helm uninstall")[0]
     assert "releases every held pod" in before_helm
     assert "node-health.md#disable-it" in before_helm
+    assert "#turn-taint-eviction-on-again" in Answer("node-health.md", "Disable it").text
+
+
+def test_guide_to_node_health_leaves_taint_eviction_on():
+    assert "-taint-eviction-controller" not in page("node-health.md")
