@@ -165,16 +165,19 @@ test-extended-e2e: test-extended-chart test-extended-drains test-extended-api ##
 EXTENDED_E2E = $(E2E) -m "($(EXTENDED)) and not real_nodes" --durations=20
 CHART_TESTS := tests/chart tests/compat tests/docs tests/examples tests/image
 DRAIN_TESTS := tests/autoscaler tests/cli tests/gate tests/outage tests/surge tests/upgrade tests/wait
+# This test compares the times of two clusters, so nothing runs beside it.
+NODE_FAILURES := tests/node_failures
 
 test-extended-chart: binaries ## The extended tests of the chart, upgrades and examples
 	$(EXTENDED_E2E) $(CHART_TESTS)
 
-test-extended-drains: binaries ## The extended tests of drains and commands
+test-extended-drains: binaries ## The extended tests of drains, commands and node failures
 	$(EXTENDED_E2E) $(DRAIN_TESTS)
+	$(BIN)/pytest $(NODE_FAILURES)
 
 test-extended-api: binaries ## The extended tests of admission, the controller and all else
 	$(MAKE) fuzz
-	$(EXTENDED_E2E) $(addprefix --ignore=,$(CHART_TESTS) $(DRAIN_TESTS))
+	$(EXTENDED_E2E) $(addprefix --ignore=,$(CHART_TESTS) $(DRAIN_TESTS) $(NODE_FAILURES))
 
 # The local cluster needs cgroup v1, so machines with cgroup v2 use kind.
 CLUSTER ?= $(if $(wildcard /sys/fs/cgroup/cgroup.controllers),kind,local)

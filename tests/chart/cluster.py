@@ -71,12 +71,13 @@ class Cluster:
 
     # --- programs -----------------------------------------------------------------------------
 
-    def start_kubelet(self) -> None:
+    def start_kubelet(self, *flags: str) -> None:
         """Start running pods."""
         command = (
             *(sys.executable, "-m", "tests.chart.kubelet"),
             *("--kubeconfig", str(self.plane.kubeconfig()), "--ca-file", str(self.plane.ca_file)),
             *("--folder", str(self.folder), "--network", self._network),
+            *flags,
         )
         # A separate process, so that pods still reach the API server while the kubelet is paused.
         relay = (sys.executable, "-m", "tests.chart.proxy", self.address, str(self.plane.port))

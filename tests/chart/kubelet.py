@@ -118,15 +118,18 @@ class Kubelet:
         self._entries: dict[str, Entry] = {}
         self._proxy = Proxy(self._host)
 
-    async def run(self) -> None:
-        """Sync all pods in a loop."""
+    async def run(self, only_scheduled_in: str | None = None) -> None:
+        """Sync all pods in a loop, or only those of one namespace that a scheduler has bound."""
+        pods = "pods?resourceVersion=0"
+        if only_scheduled_in:
+            pods = f"namespaces/{only_scheduled_in}/{pods}&fieldSelector=spec.nodeName={self._node}"
         await self._api.call("POST", "nodes", {"metadata": {"name": self._node}})
         ready = {"type": "Ready", "status": "True", "reason": "KubeletReady"}
         status = {"status": {"conditions": [ready]}}
         await self._api.call("PATCH", f"nodes/{self._node}/status", status, _STRATEGIC)
         while True:
             with suppress(aiohttp.ClientError, OSError):
-                _, listed = await self._api.call("GET", "pods?resourceVersion=0")
+                _, listed = await self._api.call("GET", pods)
                 if "items" in listed:
                     await self._look_at_services()  # pods are told their names
                     await self._look(listed["items"])
@@ -269,7 +272,7 @@ async def _main(options: argparse.Namespace) -> None:
             options.network,
             int(url.rpartition(":")[2]),
         )
-        await kubelet.run()
+        await kubelet.run(options.only_scheduled_in)
 
 
 def _options() -> argparse.Namespace:
@@ -279,6 +282,7 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--folder", type=Path, required=True, help="for logs and volumes")
     parser.add_argument("--network", required=True, help="addresses of pods, such as 100.64.1.0/24")
     parser.add_argument("--node", default="node-0")
+    parser.add_argument("--only-scheduled-in", metavar="NAMESPACE", help="beside a real scheduler")
     return parser.parse_args()
 
 
