@@ -11,7 +11,7 @@ from rules._drain.disruption.surge import (
 )
 from rules.api import ObjectMeta, OwnerReference
 
-NFS = Claim("data", ["ReadWriteOnce"], is_attached=False)
+DISK = Claim("data", ["ReadWriteOnce"])
 
 
 def autoscaler_of(api_version, kind, *, controller=True):
@@ -30,15 +30,13 @@ def autoscaler_of(api_version, kind, *, controller=True):
         (autoscaler_of("acme.io/v1", "ScaledObject"), "AUTOSCALER_OWNER"),
         (autoscaler_of("acme.io/v1", "App", controller=False), None),
         (autoscaler_of("keda.sh/v1alpha1", "ScaledObject"), None),
-        (SurgeFacts(claims=[Claim("data", [])]), None),
+        (SurgeFacts(claims=[Claim("data", [])]), "VOLUME"),
         (SurgeFacts(claims=[Claim("data", ["ReadWriteOnce", "ReadWriteMany"])]), None),
-        (SurgeFacts(claims=[NFS]), "VOLUME"),
-        (SurgeFacts(claims=[NFS], must_try=True), None),
-        (SurgeFacts(claims=[NFS._replace(is_attached=True)], must_try=True), "VOLUME"),
-        (
-            SurgeFacts(claims=[NFS._replace(access_modes=["ReadWriteOncePod"])], must_try=True),
-            "VOLUME",
-        ),
+        (SurgeFacts(claims=[Claim("data", ["ReadWriteOnce", "ReadOnlyMany"])]), "VOLUME"),
+        (SurgeFacts(claims=[Claim("data", ["ReadOnlyMany"])]), None),
+        (SurgeFacts(claims=[Claim("data", ["ReadWriteOncePod"])], must_try=True), "VOLUME"),
+        (SurgeFacts(claims=[Claim("files", ["ReadWriteMany"]), DISK]), "VOLUME"),
+        (SurgeFacts(claims=[DISK], must_try=True), "VOLUME"),
         (SurgeFacts(quota=Shortfall("full", is_certain=True)), "QUOTA"),
     ],
 )

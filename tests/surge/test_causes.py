@@ -158,9 +158,7 @@ def test_pausing_the_deployment_ends_a_surge_only_during_a_rollout(rollout):
     assert bool(converge(world).given_up) == bool(rollout)
 
 
-@pytest.mark.parametrize(
-    "facts", [{"exclusive_claim": "data"}, {"last_failure": UNREADY}, {"last_failure": REVERTED}]
-)
+@pytest.mark.parametrize("facts", [{"last_failure": UNREADY}, {"last_failure": REVERTED}])
 def test_surge_that_is_likely_to_fail_is_tried_if_the_pdb_keeps_refusing(facts):
     world = World(1, facts=dict(facts))
     world.ask("web-1")

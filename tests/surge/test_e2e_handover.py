@@ -119,9 +119,10 @@ def host_port(scene):
     scene.expect_handover(eviction, "didn't have free ports", 2)
 
 
-def volume(scene, *, mode):
+def start_on_claim(scene, mode):
     spec = {"accessModes": [mode], "storageClassName": ""}
     source = {"capacity": {"storage": "1Gi"}, "nfs": {"server": "nfs.invalid", "path": "/"}}
+    source["claimRef"] = {"namespace": scene.namespace, "name": "data"}
     document = {"metadata": {"name": scene.namespace}, "spec": spec | source}
     scene.call("POST", "/api/v1/persistentvolumes", document)
     metadata = {"name": "data", "annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
@@ -129,11 +130,27 @@ def volume(scene, *, mode):
     scene.call("POST", scene.path("persistentvolumeclaims"), {"metadata": metadata, "spec": spec})
     scene.start(pod={"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]})
     scene.open()
+
+
+def volume(scene, *, mode):
+    start_on_claim(scene, mode)
     (eviction,) = scene.ask()
     if mode == "ReadWriteMany":
         scene.expect_replacement(eviction)
     else:
         scene.expect_handover(eviction, "PersistentVolumeClaim data cannot be mounted")
+
+
+def volume_under_pdb(scene, *, tool):
+    start_on_claim(scene, "ReadWriteOnce")
+    scene.protect()
+    drain, eviction = scene.drain(tool)
+    for name in ("PodDisruptionBudget web", "PersistentVolumeClaim data"):
+        eventually(partial(drain.count, name), f"the drain names {name}")
+    scene.wait_for_message(eviction, KEEPS_TURN)
+    scene.set_pdb(minAvailable=0)
+    drain.wait()
+    assert scene.get("deployments", "web")["metadata"]["generation"] == 1
 
 
 def pod_security(scene):
@@ -372,6 +389,8 @@ SCENARIOS = {
     "host-port": host_port,
     "volume-ReadWriteOnce": partial(volume, mode="ReadWriteOnce"),
     "volume-ReadWriteOncePod": partial(volume, mode="ReadWriteOncePod"),
+    "volume-under-pdb-kubectl": partial(volume_under_pdb, tool=KubectlDrain),
+    "volume-under-pdb-usher": partial(volume_under_pdb, tool=UsherDrain),
     "volume-control": partial(volume, mode="ReadWriteMany"),
     "pod-security": pod_security,
     "scaling-denied": scaling_denied,

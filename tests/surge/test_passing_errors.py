@@ -44,7 +44,7 @@ OPTIONAL_READS = {
     "tie": lambda world: TiedPods(world, NodeReader(world), Store()).read(
         SimpleNamespace(uid=POD.name, key=POD)
     ),
-    "claim": lambda world: Reader(world, has_autoscalers=False)._is_exclusive(POD),
+    "claim": lambda world: Reader(world, has_autoscalers=False)._read_claim(POD),
     "topology": lambda world: Reader(world, has_autoscalers=False)._get_node("node-1"),
     "node pool": lambda world: Leader(world).reconciler._karpenter._is_on_karpenter_node(ON_NODE),
     "policy": lambda world: SurgePolicyManager(world, "surge", None).reconcile_policy(),

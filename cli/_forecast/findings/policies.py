@@ -98,7 +98,7 @@ def _unprotected_single_replicas(forecast: Forecast) -> Iterator[Occurrence]:
     Surge is off, or Kubernetes' own eviction controller runs.
 
     Remedy: Set the chart value `surge.enabled=true`. Beside Kubernetes' own controller, give those
-    Deployments the surge responder, or a second replica.
+    Deployments that can run twice the surge responder, or a second replica.
     See docs/surge.md#enable-surge.
     """
     for name in ("surge-off", "upstream-controller"):

@@ -7,6 +7,7 @@ from typing import Final
 from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platforms import KARPENTER
+from cli._forecast.preflight.workloads import can_add_replica
 from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules._drain.disruption.workload_protection import can_surge
 from rules.policies import SURGE_RESPONDER
@@ -25,8 +26,8 @@ FINDINGS: Final = Findings()
 def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
     """Surge starts no replacement, because a controller other than KEDA owns the HPA.
 
-    Remedy: Use a HorizontalPodAutoscaler that KEDA or no controller owns, or run at least two
-    replicas without surge.
+    Remedy: Use a HorizontalPodAutoscaler that KEDA or no controller owns. If the Deployment can
+    run twice, you can instead run at least two replicas without surge.
     """
     autoscalers = forecast.state.workload_objects.autoscalers_by_workload()
     for each in forecast.gated:
@@ -35,12 +36,11 @@ def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
             continue
         obstacle = find_surge_obstacle(SurgeFacts(autoscaler=autoscaler.metadata))
         if obstacle and (each.has_surge or SURGE_RESPONDER in pod.responders):
-            yield Occurrence(
-                each.subject,
-                f"gets no replacement from surge, because {obstacle.message}",
-                "use an HPA that KEDA or no controller owns, or run 2 or more replicas without "
-                "surge",
-            )
+            remedy = "use an HPA that KEDA or no controller owns"
+            if can_add_replica(pod, forecast.state.context):
+                remedy += ", or run 2 or more replicas without surge"
+            message = f"gets no replacement from surge, because {obstacle.message}"
+            yield Occurrence(each.subject, message, remedy)
 
 
 @FINDINGS.note("surge-obstacle", is_abridged=True, explains_hang=True)

@@ -82,13 +82,18 @@ def with_workloads(
         replicas = [_as_replica(pod) for pod in own]
         found = deployments.get(key) or DeploymentObject(spec=DeploymentSpec(len(replicas)))
         autoscaler = autoscalers.get(key)
-        volumes = {n: objects.volumes.get((key.namespace, n)) for n in doubtful_claims(replicas)}
-        claims = [_as_claim(name, volume) for name, volume in volumes.items() if volume]
+        claims = {
+            name: _as_claim(name, objects.volumes.get((key.namespace, name)))
+            for pod in own
+            for name in pod.claims
+        }
+        doubtful = [claims[name] for name in doubtful_claims(replicas, found.spec.replicas)]
         if any(pod.is_ready for pod in replicas):
             facts[key] = found.surge_facts()._replace(
                 owner=owner_of(found.metadata),
                 autoscaler=autoscaler.metadata if autoscaler else ObjectMeta(),
-                claims=claims,
+                # The controller may know the access modes that this user cannot read.
+                claims=[claim for claim in doubtful if claim.access_modes],
                 must_try=bool(selecting_pdbs(closed, own[0].pdb_check_input)),
             )
             summary = summarize_deployment(found, replicas, autoscaler, context.now)
@@ -98,8 +103,10 @@ def with_workloads(
             own[0].metadata.labels
         )
         is_singleton = runs_alone and found.spec.replicas == 1
-        exclusive = any(is_exclusive(claim, must_try=True) for claim in claims)
-        scalable[key] = all(volumes.values()) and not (exclusive or is_singleton)
+        # Pods that share a claim on one node do not show that a second node can mount it.
+        nodes = {pod.spec.node_name for pod in replicas if pod.is_ready}
+        unproven = doubtful if len(nodes) > 1 else claims.values()
+        scalable[key] = not (is_singleton or any(map(is_exclusive, unproven)))
     sources = {key: _source_of_minimum(each) for key, each in autoscalers.items()}
     return replace(
         context,
@@ -132,8 +139,8 @@ def _as_replica(pod: DrainedPod) -> ReplicaPod:
     return decode_model(ReplicaPod, to_builtins(document))
 
 
-def _as_claim(name: str, volume: PersistentVolume) -> Claim:
-    return Claim(name, volume.spec.get("accessModes", ()), is_attached="nfs" not in volume.spec)
+def _as_claim(name: str, volume: PersistentVolume | None) -> Claim:
+    return Claim(name, volume.spec.get("accessModes", ()) if volume else ())
 
 
 def owner_of(metadata: ObjectMeta) -> str:

@@ -4,7 +4,8 @@ An *obstacle* is visible without trying. It is not stored, so surge starts as so
 A *failure* ends a replacement that has started, and is stored with it.
 
 While a PDB would refuse the eviction, giving up gains nothing. Surge then tries even where success
-is unlikely, and lets a replacement wait without a timeout.
+is unlikely, and lets a replacement wait without a timeout. But it never starts a second pod on a
+claim that is for one node, because two writers can destroy the data.
 """
 
 from collections import Counter
@@ -93,6 +94,7 @@ def find_obstacles(
     """Return, by pod UID, why a replacement should not start or continue."""
     pods = {pod.uid: pod for pod in deployment.pods}
     phases = {each.pod: each.phase for each in surge.replacements}
+    claim = _claim_problem(deployment)
     full = _autoscaler_problem(surge, deployment)
     serves = any(pods[turn.pod].is_ready or surge.is_new_pod(pods[turn.pod]) for turn in turns)
     doubt = _likely_failure(deployment) if serves else _UNREADY
@@ -103,10 +105,10 @@ def find_obstacles(
     obstacles = {}
     for turn in turns:
         if turn.pod not in phases:
-            cause = stuck_rollout or deployment.obstacle or full
+            cause = stuck_rollout or deployment.obstacle or claim or full
             cause = cause or (None if _must_try(turn, now) else doubt)
         elif phases[turn.pod] is ReplacementPhase.ADDING:
-            cause = _rollout_problem(surge, deployment, stuck_rollout)
+            cause = _rollout_problem(surge, deployment, stuck_rollout) or claim
             cause = cause or (None if is_starting else full)
             cause = cause or (None if turn.refusing_pdb or new_pods_start else doubt)
         else:
@@ -141,10 +143,14 @@ def _autoscaler_problem(surge: Surge, deployment: Deployment) -> ReplacementProb
     return ReplacementProblem(FailureReason.AUTOSCALER, message)
 
 
-def _likely_failure(deployment: Deployment) -> ReplacementProblem | None:
-    """Predict a failure that would take long, or cost pods, to confirm."""
+def _claim_problem(deployment: Deployment) -> ReplacementProblem | None:
     if claim := deployment.exclusive_claim:
         return ReplacementProblem(FailureReason.UNSCHEDULABLE, describe_exclusive_claim(claim))
+    return None
+
+
+def _likely_failure(deployment: Deployment) -> ReplacementProblem | None:
+    """Predict a failure that would take long, or cost pods, to confirm."""
     last = deployment.last_failure
     if last and last.reason in (FailureReason.NOT_READY, FailureReason.AUTOSCALER):
         return replace(last, message=f"an earlier replacement failed: {last.message}")

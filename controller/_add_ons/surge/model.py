@@ -243,7 +243,7 @@ class Deployment(NamedTuple):
     is_unobserved: bool = False
     """Whether the Deployment's status is older than its spec, so that ``rollout`` is a guess."""
     exclusive_claim: str = ""
-    """The name of a PersistentVolumeClaim of its pods that only one node can mount."""
+    """The name of a PersistentVolumeClaim of its pods that a second pod must not mount."""
     failed_pods: Sequence[Replica] = ()
     interference: ReplacementProblem | None = None
     """Why added replicas do not last: a client reverts them, or the API server rejects them."""

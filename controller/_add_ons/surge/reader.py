@@ -35,7 +35,7 @@ from controller._add_ons.surge.deployments import (
     summarize_deployment,
     unsupported_owner_problem,
 )
-from controller._add_ons.surge.model import ReplacementProblem
+from controller._add_ons.surge.model import FailureReason, ReplacementProblem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.surge import Claim, is_exclusive
 from rules._drain.disruption.tolerations import Toleration
@@ -87,8 +87,7 @@ class Reader:
         self._has_autoscalers = has_autoscalers
         self._nodes = nodes or NodeReader(cluster)
         self._has_warned = False
-        self._claims: TTLCache[Key, bool] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
-        """Whether only one node can mount the PersistentVolumeClaim."""
+        self._claims: TTLCache[Key, Claim] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
         self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
         """The controller of each ReplicaSet, by the ReplicaSet's UID."""
         self._autoscaled: LRUCache[str, _AutoscalerTargets] = LRUCache(_CACHE_SIZE)
@@ -136,8 +135,12 @@ class Reader:
         autoscaler = decode(AutoscalerObject, document) if document else None
         planned = summarize_deployment(found, pods, autoscaler, self._cluster.time.now())._replace(
             spreads=[each async for each in self._spread_constraints(active)],
-            exclusive_claim=await self._find_exclusive_claim(key.namespace, active),
         )
+        count = found.spec.replicas
+        original = surge.replicas.adopt_live_replicas(count).users if surge else count
+        if claim := await self._find_exclusive_claim(key.namespace, active, original):
+            obstacle = planned.obstacle or _unreadable_claim_problem(claim)
+            planned = planned._replace(exclusive_claim=claim.name, obstacle=obstacle)
         return ObservedDeployment(
             planned,
             found.metadata.resource_version,
@@ -228,19 +231,22 @@ class Reader:
     async def _list_pods(self, namespace: str, selector: str) -> Sequence[ReplicaPod]:
         return await list_decoded(self._cluster, PODS, ReplicaPod, namespace, selector=selector)
 
-    async def _find_exclusive_claim(self, namespace: str, pods: Sequence[ReplicaPod]) -> str:
-        """Return the name of a claim of the pods that a second node cannot mount, or ""."""
-        for name in doubtful_claims(pods):
-            if await self._is_exclusive(Key(namespace, name)):
-                return name
-        return ""
+    async def _find_exclusive_claim(
+        self, namespace: str, pods: Sequence[ReplicaPod], replicas: int
+    ) -> Claim | None:
+        """Return a claim of the pods that a second pod must not mount."""
+        for name in doubtful_claims(pods, replicas):
+            if is_exclusive(claim := await self._read_claim(Key(namespace, name))):
+                return claim
+        return None
 
-    async def _is_exclusive(self, claim: Key) -> bool:
-        verdict = self._claims.get(claim)
-        if verdict is None:
+    async def _read_claim(self, key: Key) -> Claim:
+        """Return the claim, which has no access modes if it does not exist or may not be read."""
+        claim = self._claims.get(key)
+        if claim is None:
             found: Document = {}
             try:
-                found = await get_or_none(self._cluster, _CLAIMS, claim) or {}
+                found = await get_or_none(self._cluster, _CLAIMS, key) or {}
             except Forbidden as failure:
                 if not is_refusal_final(failure):
                     raise
@@ -248,8 +254,8 @@ class Reader:
             # The status has the modes of the bound volume, which may exceed the requested ones.
             modes = found.get("status", {}).get("accessModes")
             modes = modes or found.get("spec", {}).get("accessModes")
-            verdict = self._claims[claim] = is_exclusive(Claim(claim.name, modes or ()))
-        return verdict
+            claim = self._claims[key] = Claim(key.name, modes or ())
+        return claim
 
     async def _spread_constraints(
         self, pods: Sequence[ReplicaPod]
@@ -318,3 +324,10 @@ class Reader:
                 names.add(autoscaler.spec.target.name)
         self._autoscaled[deployment.namespace] = _AutoscalerTargets(now, frozenset(names))
         return None
+
+
+def _unreadable_claim_problem(claim: Claim) -> ReplacementProblem | None:
+    if claim.access_modes:
+        return None
+    message = f"PersistentVolumeClaim {claim.name} is missing, or Usher may not read it"
+    return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)

@@ -217,6 +217,6 @@ def _closed_pdb_objection(candidate: EvictionCandidate, budget: DisruptionBudget
     if budget.metadata.annotations.responders_unblock == "true":
         return ""
     return (
-        "allows no disruption; add a replica or change it, or annotate it with "
-        f"{UNBLOCK_ANNOTATION}=true if the pod's responders can unblock it"
+        "allows no disruption; change it, add a replica if the pod can run twice, or annotate the "
+        f"PDB with {UNBLOCK_ANNOTATION}=true if the pod's responders can unblock it"
     )

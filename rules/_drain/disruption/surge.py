@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 from rules.api import ObjectMeta, OwnerReference
 
 DEFAULT_SURGE_TIMEOUT: Final = timedelta(minutes=10)
-_SINGLE_NODE_MODES: Final = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
 
 
 class ObstacleReason(Enum):
@@ -36,8 +35,7 @@ class SurgeObstacle(NamedTuple):
 class Claim(NamedTuple):
     name: str
     access_modes: Collection[str]
-    is_attached: bool = True
-    """If its volume is never attached, as with NFS, nothing enforces ReadWriteOnce."""
+    """Those of its volume, if it is bound. Empty if the claim cannot be read."""
 
 
 class Shortfall(NamedTuple):
@@ -59,7 +57,7 @@ class SurgeFacts(NamedTuple):
     autoscaler: ObjectMeta = ObjectMeta()
     claims: Sequence[Claim] = ()
     must_try: bool = False
-    """Whether a PDB refuses the eviction, so that surge tries despite a claim's access modes."""
+    """Whether a PDB refuses the eviction, so that surge waits for room without a timeout."""
     quota: Shortfall | None = None
     placement: Shortfall | None = None
 
@@ -83,7 +81,7 @@ def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
                 f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
             )
     for claim in facts.claims:
-        if is_exclusive(claim, must_try=facts.must_try):
+        if is_exclusive(claim):
             yield SurgeObstacle(ObstacleReason.VOLUME, describe_exclusive_claim(claim.name))
     if facts.quota:
         yield SurgeObstacle(ObstacleReason.QUOTA, *facts.quota)
@@ -113,8 +111,11 @@ def describe_exclusive_claim(name: str) -> str:
     return f"PersistentVolumeClaim {name} cannot be mounted on a second node"
 
 
-def is_exclusive(claim: Claim, *, must_try: bool = False) -> bool:
+def is_exclusive(claim: Claim) -> bool:
+    """Whether a second pod could damage the claim's data. Without known modes, it could.
+
+    Kubernetes does not enforce ReadWriteOnce within a node, or on a file share. A volume that also
+    has ReadOnlyMany still allows only one node to write.
+    """
     modes = set(claim.access_modes)
-    if must_try and not claim.is_attached:
-        return "ReadWriteOncePod" in modes
-    return bool(modes) and modes <= _SINGLE_NODE_MODES
+    return "ReadWriteMany" not in modes and modes != {"ReadOnlyMany"}

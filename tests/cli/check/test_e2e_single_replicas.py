@@ -3,6 +3,8 @@
 The scheduler and the quota controller are real. Each Deployment has a namespace and nodes of its
 own, and one or two traits. The full run has every trait alone, too. Further cases vary the free
 room, and the priorities of two Deployments on the old node and of a bystander on the new one.
+
+A second test tries each obstacle to a surge, with and without a PDB that refuses the eviction.
 """
 
 import json
@@ -13,10 +15,12 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
-from itertools import pairwise
+from itertools import compress, pairwise
 
 import pytest
 
+from rules._drain.disruption.surge import ObstacleReason
+from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import ZONE, Pool, is_healthy, node_affinity, node_terms
 from tests.e2e.waiting import eventually
@@ -37,6 +41,7 @@ PRIORITIES = {"low": -100, "normal": 0, "high": 100}
 ROOM_FINDINGS = ("no-room", "no-room-until-uncordon", "may-be-preempted")
 NFS = {"nfs": {"server": "nfs.invalid", "path": "/"}}
 RESOURCES = {"requests": {"cpu": "100m"}, "limits": {"memory": "64Mi"}}
+OWNED_AUTOSCALER = {"maximum": 3, "ownerReferences": [owner("acme.io/v1", "App", "web")]}
 TRAITS = {
     "volume": [{}, NFS, NFS | {"mode": "ReadWriteMany"}],
     "quota": [
@@ -48,11 +53,7 @@ TRAITS = {
     "affinity": [apart("web"), apart("web", ZONE), node_affinity("age", "In", "old")],
     "spread": [spread("web", HOSTNAME), spread("web", ZONE, minDomains=2)],
     "strategy": [{"type": "Recreate"}, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}],
-    "autoscaler": [
-        {"maximum": 1},
-        {"maximum": 3},
-        {"maximum": 3, "ownerReferences": [owner("acme.io/v1", "App", "web")]},
-    ],
+    "autoscaler": [{"maximum": 1}, {"maximum": 3}, OWNED_AUTOSCALER],
     "owner": ["reverts", "tolerates"],
 }
 
@@ -225,3 +226,83 @@ def test_single_replicas_go_down_only_as_predicted(usher, tmp_path):
     for subject in (subject for each in findings for subject in each["subjects"]):
         case = case_of[subject.partition("/")[0]]
         assert case["free"] < case["cpu"]["web"] + case["cpu"]["api"], subject
+
+
+OBSTACLES = {
+    None: [{}, {"volume": NFS | {"mode": "ReadWriteMany"}}],
+    ObstacleReason.PAUSED: [{"paused": True}],
+    ObstacleReason.STRATEGY: [{"strategy": each} for each in TRAITS["strategy"]],
+    ObstacleReason.ROLLOUT: [{"stuck rollout": True}],
+    ObstacleReason.AUTOSCALER_OWNER: [{"autoscaler": OWNED_AUTOSCALER}],
+    ObstacleReason.VOLUME: [{"volume": each} for each in ({}, NFS, {"mode": "ReadWriteOncePod"})],
+    ObstacleReason.QUOTA: [{"quota": {"hard": {"pods": "1"}}}],
+    ObstacleReason.PLACEMENT: [{"affinity": apart("web", ZONE)}],
+    ObstacleReason.OWNER: [{"owner": "tolerates"}],
+    "maxReplicas": [{"autoscaler": {"maximum": 1}}],
+}
+SURGE_ANSWERS = 5
+"""kubectl gets these in 20 seconds. After 10, a refusing PDB makes surge try against the odds."""
+
+
+def build_with_obstacle(cluster, case):
+    pool = build(cluster, case)
+    path = pool.path("deployments", "web")
+    if case["pdb"]:
+        pool.budget("web", minAvailable=1)
+    if "paused" in case:
+        pool.call("PATCH", path, {"spec": {"paused": True}})
+        pool.wait_for_workload("web")
+    if "stuck rollout" in case:
+        template = {"spec": {"nodeSelector": {"team": "none"}}}
+        pool.call("PATCH", path, {"spec": {"template": template, "progressDeadlineSeconds": 2}})
+
+        def is_stuck():
+            status = pool.call("GET", path)["status"]
+            return status["replicas"] == 2 and "ProgressDeadlineExceeded" in str(status)
+
+        eventually(is_stuck, "the rollout is stuck")
+    return pool
+
+
+def starts_second_pod(pool, folder):
+    """Drain the old node. Return whether two pods had a node before either was told to stop."""
+
+    def is_decided():
+        return drain.has_ended() or drain.count(SURGE_RESPONDER) >= SURGE_ANSWERS
+
+    with watching_pods(pool, folder / f"{pool.namespace}.json") as versions:
+        drain = KubectlDrain(pool.node(0), folder)
+        eventually(is_decided, f"surge has had its chance in {pool.namespace}")
+        drain.kill()
+    running = {}
+    for pod in versions():
+        metadata = pod["metadata"]
+        running[metadata["uid"]] = "nodeName" in pod["spec"] and "deletionTimestamp" not in metadata
+        if sum(running.values()) > 1:
+            return True
+    return False
+
+
+@pytest.mark.exhaustive
+def test_surge_starts_a_pod_only_where_the_check_did_not_rule_it_out(usher, tmp_path):
+    assert OBSTACLES.keys() >= set(ObstacleReason)
+    cases = [
+        case | {"obstacle": obstacle, "pdb": has_pdb}
+        for obstacle, variants in OBSTACLES.items()
+        for case in variants
+        for has_pdb in (False, True)
+    ]
+    with (
+        without_usher("--controllers=resourcequota-controller") as cluster,
+        installed(cluster, tmp_path),
+        ThreadPoolExecutor(AT_ONCE) as threads,
+    ):
+        kubeconfig = ("--kubeconfig", cluster.plane.kubeconfig())
+        eventually(lambda: usher("check", *kubeconfig).exit_code == 0, "Usher is ready")
+        pools = list(threads.map(partial(build_with_obstacle, cluster), cases))
+        report = json.loads(usher("check", "-l", "age=old", "-o", "json", *kubeconfig).stdout)
+        results = list(threads.map(partial(starts_second_pod, folder=tmp_path), pools))
+    announced = {subject.partition("/")[0] for subject in report["verdict"]["runsTwice"]}
+    started = list(compress(cases, results))
+    assert started == list(compress(cases, (pool.namespace in announced for pool in pools)))
+    assert started == [case for case in cases if case["obstacle"] in (None, ObstacleReason.OWNER)]

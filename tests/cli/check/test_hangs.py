@@ -185,7 +185,7 @@ FAILING = unschedulable(pod(WEB, 1, labels={"pod-template-hash": "5f7c"}))
         ([], autoscaler(2), ""),
         ([], autoscaler(1), "allows no more than 1 replicas"),
         ([], disk("ReadWriteMany"), ""),
-        ([], disk("ReadWriteOnce", nfs={}), ""),
+        ([], disk("ReadWriteOnce", nfs={}), "cannot be mounted on a second node"),
         ([], disk("ReadWriteOnce"), "cannot be mounted on a second node"),
         ([], deployment(paused=True), "is paused"),
         ([], deployment({"conditions": [QUOTA]}), "exceeded quota"),
@@ -208,6 +208,7 @@ def test_surge_is_predicted_to_unblock_a_pdb_only_if_the_surge_can_start(others,
         (pod(WEB), deployment(strategy={"type": "Recreate"}), ""),
         (pod(WEB, spec=claim("data")), disk("ReadWriteOnce"), ""),
         (pod(WEB, spec=claim("data")), disk("ReadWriteOncePod"), ""),
+        (pod(WEB, spec=claim("data")), disk("ReadWriteOnce", nfs={}), ""),
         (pod(WEB, spec=claim("data")), {}, ""),
         (pod(WEB, spec=claim("data")), disk("ReadWriteMany"), "run 2 replicas"),
         (pod("shop/StatefulSet/web", spec=claim("data")), disk("ReadWriteOnce"), ""),
@@ -220,6 +221,13 @@ def test_remedy_adds_a_replica_only_where_one_can_run(target, facts, remedy):
     (problem,) = build_report(cluster(target, pdb(WEB, 1, 1), **facts)).problems
     assert remedy in problem.remedy
     assert ("replicas" in problem.remedy) == bool(remedy)
+
+
+@pytest.mark.parametrize(("second_node", "is_advised"), [("node-1", False), ("node-2", True)])
+def test_third_replica_is_advised_only_if_two_nodes_mount_the_claim(second_node, is_advised):
+    pods = (pod(WEB, spec=claim("data")), pod(WEB, 1, node=second_node, spec=claim("data")))
+    (problem,) = build_report(cluster(*pods, pdb(WEB, 2, 2), **disk("ReadWriteOnce"))).problems
+    assert ("run 3 replicas" in problem.remedy) == is_advised
 
 
 @pytest.mark.parametrize(

@@ -43,7 +43,7 @@ def report(*objects, **facts):
     [
         (pod(WEB), {}, None),
         (pod(WEB, labels=OPTED_OUT), {}, "none"),
-        (pod(WEB, spec=claim("data")), disk("ReadWriteOnce", nfs={}), "replica"),
+        (pod(WEB, spec=claim("data")), disk("ReadWriteOnce", nfs={}), "none"),
         (pod(WEB, spec=apart("web")), {}, None),
         (pod(WEB, spec=apart("web", ZONE)), {}, "room"),
         (pod(WEB), quota("pods", "1", "1"), "room"),

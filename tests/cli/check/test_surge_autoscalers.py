@@ -7,26 +7,36 @@ from cli._forecast.report.building import build_report
 from controller._add_ons.surge.deployments import AutoscalerObject
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
-from tests.builders.forecast_objects import OPERATOR
+from tests.builders.forecast_objects import OPERATOR, disk
+from tests.builders.realistic_cluster import claim
 from tools.generate.check_scene import cluster, pdb, pod
 
 WEB = "shop/Deployment/web"
 KEDA = OPERATOR | {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject"}
 
 
-def report(*objects, owners, target="Deployment"):
+def report(*objects, owners, target="Deployment", **facts):
     document = {
         "metadata": {"name": "web", "namespace": "shop", "ownerReferences": owners},
         "spec": {"scaleTargetRef": {"kind": target, "name": "web"}, "maxReplicas": 5},
     }
     autoscalers = [decode_model(AutoscalerObject, document)]
-    return build_report(cluster(*objects, heard=[SURGE_RESPONDER], autoscalers=autoscalers))
+    return build_report(
+        cluster(*objects, heard=[SURGE_RESPONDER], autoscalers=autoscalers, **facts)
+    )
 
 
 def test_hpa_of_another_controller_is_a_problem():
     (problem,) = report(pod(WEB, 0, SURGE_RESPONDER), owners=[OPERATOR]).problems
     assert (problem.name, problem.subjects) == ("owned-autoscaler", (WEB,))
     assert "HorizontalPodAutoscaler web is controlled by App web" in problem.message
+
+
+@pytest.mark.parametrize("mode", ["ReadWriteOnce", "ReadWriteMany"])
+def test_remedy_for_an_owned_hpa_adds_no_replica_on_a_claim_for_one_node(mode):
+    surged = pod(WEB, 0, SURGE_RESPONDER, spec=claim("data"))
+    (problem,) = report(surged, owners=[OPERATOR], **disk(mode)).problems
+    assert ("2 or more replicas" in problem.remedy) == (mode == "ReadWriteMany")
 
 
 @pytest.mark.parametrize(
