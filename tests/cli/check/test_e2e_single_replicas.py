@@ -20,8 +20,9 @@ from itertools import compress, pairwise
 import pytest
 
 from rules._drain.disruption.surge import ObstacleReason
+from rules.api import RESPONDERS_ANNOTATION
 from rules.policies import SURGE_RESPONDER
-from tests.cli.check.bed import installed, without_usher
+from tests.cli.check.bed import installed, ranked, without_usher
 from tests.cli.check.pools import ZONE, Pool, is_healthy, node_affinity, node_terms
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.operators import owner
@@ -118,7 +119,8 @@ def build(cluster, case):
         pool.add_volume("data", node_terms("team", "In", pool.namespace), **case["volume"])
         pod["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
     labels = {"app": "web"}
-    template = {"metadata": {"labels": labels, "annotations": {START_SECONDS: "3"}}, "spec": pod}
+    annotations = {START_SECONDS: "3"} | case.get("annotations", {})
+    template = {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod}
     spec = {
         "selector": {"matchLabels": labels},
         "strategy": case.get("strategy"),
@@ -228,11 +230,13 @@ def test_single_replicas_go_down_only_as_predicted(usher, tmp_path):
         assert case["free"] < case["cpu"]["web"] + case["cpu"]["api"], subject
 
 
+LISTS_SURGE = {RESPONDERS_ANNOTATION: json.dumps(ranked(SURGE_RESPONDER))}
+"""``keepAvailable`` adds no surge to a Deployment that has two pods, as in a rollout."""
 OBSTACLES = {
     None: [{}, {"volume": NFS | {"mode": "ReadWriteMany"}}],
     ObstacleReason.PAUSED: [{"paused": True}],
     ObstacleReason.STRATEGY: [{"strategy": each} for each in TRAITS["strategy"]],
-    ObstacleReason.ROLLOUT: [{"stuck rollout": True}],
+    ObstacleReason.ROLLOUT: [{"stuck rollout": True, "annotations": LISTS_SURGE}],
     ObstacleReason.AUTOSCALER_OWNER: [{"autoscaler": OWNED_AUTOSCALER}],
     ObstacleReason.VOLUME: [{"volume": each} for each in ({}, NFS, {"mode": "ReadWriteOncePod"})],
     ObstacleReason.QUOTA: [{"quota": {"hard": {"pods": "1"}}}],
@@ -240,8 +244,8 @@ OBSTACLES = {
     ObstacleReason.OWNER: [{"owner": "tolerates"}],
     "maxReplicas": [{"autoscaler": {"maximum": 1}}],
 }
-SURGE_ANSWERS = 5
-"""kubectl gets these in 20 seconds. After 10, a refusing PDB makes surge try against the odds."""
+DENIALS = 6
+"""kubectl gets these in 25 seconds. After 10, a refusing PDB makes surge try against the odds."""
 
 
 def build_with_obstacle(cluster, case):
@@ -268,7 +272,7 @@ def starts_second_pod(pool, folder):
     """Drain the old node. Return whether two pods had a node before either was told to stop."""
 
     def is_decided():
-        return drain.has_ended() or drain.count(SURGE_RESPONDER) >= SURGE_ANSWERS
+        return drain.has_ended() or drain.count("will retry") >= DENIALS
 
     with watching_pods(pool, folder / f"{pool.namespace}.json") as versions:
         drain = KubectlDrain(pool.node(0), folder)
