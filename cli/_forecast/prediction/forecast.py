@@ -35,7 +35,7 @@ from cli._forecast.preflight.results import check_pod
 from cli._forecast.state import ClusterState
 from cluster.key import Key
 from rules._drain.disruption.selector_index import SelectorIndex
-from rules._drain.disruption.surge import SurgeObstacle
+from rules._drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,14 +158,17 @@ def pods_with_context(
         namespace, labels = pod.metadata.namespace, pod.metadata.labels
         own_policies = context.policies and policies.candidates(namespace, labels)
         own = replace(context, budgets=budgets.candidates(namespace, labels), policies=own_policies)
-        if obstacle := _surge_obstacle(state, namespace, strandings.get(pod.key)):
+        if obstacle := _surge_obstacle(state, pod, strandings.get(pod.key)):
             own = replace(own, surge_obstacles={pod.workload_key: obstacle})
         yield pod, own
 
 
-def _surge_obstacle(state: ClusterState, namespace: str, stranding: Stranding | None) -> str:
-    if state.is_excluded(namespace) and not state.context.is_requested:
+def _surge_obstacle(state: ClusterState, pod: DrainedPod, stranding: Stranding | None) -> str:
+    if state.is_excluded(pod.metadata.namespace) and not state.context.is_requested:
         return "the gate skips it"
+    obstacle = find_surge_obstacle(state.context.surge_facts.get(pod.workload_key, SurgeFacts()))
+    if obstacle and obstacle.is_certain:
+        return obstacle.message  # a new node would not remove it
     if stranding and stranding.outcome is Outcome.BLOCKED and stranding.awaited.most:
         return f"its replacement fits no other node{stranding.awaited.need.text}"
     return ""

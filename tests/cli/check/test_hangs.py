@@ -201,6 +201,14 @@ def test_surge_is_predicted_to_unblock_a_pdb_only_if_the_surge_can_start(others,
     assert [cause in each.message for each in report.problems] == [True] * bool(cause)
 
 
+def test_blocking_pdb_names_the_claim_even_if_no_other_node_can_mount_it():
+    nodes = (node("node-1", {ZONE: "a"}), node("node-2", {ZONE: "b"}))
+    surged = pod(WEB, 0, SURGE_RESPONDER, spec=claim("data"))
+    zonal = disk("ReadWriteOnce", **volume("a").spec)
+    (problem,) = build_report(cluster(*nodes, surged, pdb(WEB, 1, 1), **zonal)).problems
+    assert "surge cannot help, because PersistentVolumeClaim data" in problem.message
+
+
 @pytest.mark.parametrize(
     ("target", "facts", "remedy"),
     [
