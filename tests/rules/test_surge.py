@@ -37,6 +37,8 @@ def autoscaler_of(api_version, kind, *, controller=True):
         (SurgeFacts(claims=[Claim("data", ["ReadWriteOncePod"])], must_try=True), "VOLUME"),
         (SurgeFacts(claims=[Claim("files", ["ReadWriteMany"]), DISK]), "VOLUME"),
         (SurgeFacts(claims=[DISK], must_try=True), "VOLUME"),
+        (SurgeFacts(shared_claims=[DISK]), "SHARED_VOLUME"),
+        (SurgeFacts(shared_claims=[Claim("files", ["ReadWriteMany"])]), None),
         (SurgeFacts(quota=Shortfall("full", is_certain=True)), "QUOTA"),
     ],
 )

@@ -95,6 +95,7 @@ async def test_access_modes_decide_for_surge_and_for_the_forecast(modes, is_repl
     if not is_replaced:
         assert ONE_NODE in message
         assert ("PodDisruptionBudget web" in message) == has_pdb
+        assert "try again" not in message
 
     objects = [node("node-1"), node("node-2"), pod(WEB, spec=world.spec)]
     objects.append(policy(WEB, wait={"atMost": "10m", "keepAvailable": True}))

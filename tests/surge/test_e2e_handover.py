@@ -147,7 +147,7 @@ def volume_under_pdb(scene, *, tool):
     drain, eviction = scene.drain(tool)
     for name in ("PodDisruptionBudget web", "PersistentVolumeClaim data"):
         eventually(partial(drain.count, name), f"the drain names {name}")
-    scene.wait_for_message(eviction, KEEPS_TURN)
+    scene.wait_for_message(eviction, "would refuse the eviction, and surge cannot help")
     scene.set_pdb(minAvailable=0)
     drain.wait()
     assert scene.get("deployments", "web")["metadata"]["generation"] == 1

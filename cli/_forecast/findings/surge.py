@@ -13,6 +13,7 @@ from rules._drain.disruption.workload_protection import can_surge
 from rules.policies import SURGE_RESPONDER
 
 _REMEDIES: Final = {
+    ObstacleReason.SHARED_VOLUME: "use a ReadWriteMany volume, or let its pods go down together",
     ObstacleReason.QUOTA: "raise the quota before the drain",
     ObstacleReason.PLACEMENT: "add a node that fits a second pod",
     ObstacleReason.OWNER: "if it can run twice, ask for a second replica in its owner's spec",
@@ -45,10 +46,11 @@ def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
 
 @FINDINGS.note("surge-obstacle", is_abridged=True, explains_hang=True)
 def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
-    """A quota, a scheduling constraint or an owner can keep surge from starting a second pod.
+    """A quota, a scheduling constraint, a volume or an owner can keep a second pod from starting.
 
     Remedy: Raise the quota, or add a node that fits a second pod. If the Deployment has an owner
-    and can run twice, ask for a second replica in the owner's spec.
+    and can run twice, ask for a second replica in the owner's spec. Replicas that share a volume
+    need one that two nodes can mount.
     See docs/surge.md#when-surge-hands-over.
     """
     obstacles = forecast.surge_obstacles

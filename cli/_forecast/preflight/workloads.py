@@ -88,12 +88,16 @@ def with_workloads(
             for name in pod.claims
         }
         doubtful = [claims[name] for name in doubtful_claims(replicas, found.spec.replicas)]
+        # Pods that share a claim on one node do not show that a second node can mount it.
+        nodes = {pod.spec.node_name for pod in replicas if pod.is_ready}
+        unproven = doubtful if len(nodes) > 1 else claims.values()
         if any(pod.is_ready for pod in replicas):
             facts[key] = found.surge_facts()._replace(
                 owner=owner_of(found.metadata),
                 autoscaler=autoscaler.metadata if autoscaler else ObjectMeta(),
                 # The controller may know the access modes that this user cannot read.
                 claims=[claim for claim in doubtful if claim.access_modes],
+                shared_claims=[claim for claim in unproven if claim not in doubtful],
                 must_try=bool(selecting_pdbs(closed, own[0].pdb_check_input)),
             )
             summary = summarize_deployment(found, replicas, autoscaler, context.now)
@@ -103,9 +107,6 @@ def with_workloads(
             own[0].metadata.labels
         )
         is_singleton = runs_alone and found.spec.replicas == 1
-        # Pods that share a claim on one node do not show that a second node can mount it.
-        nodes = {pod.spec.node_name for pod in replicas if pod.is_ready}
-        unproven = doubtful if len(nodes) > 1 else claims.values()
         scalable[key] = not (is_singleton or any(map(is_exclusive, unproven)))
     sources = {key: _source_of_minimum(each) for key, each in autoscalers.items()}
     return replace(

@@ -542,7 +542,10 @@ def _progress_message(
         return turn.hold or "the pod is surplus, but its PodDisruptionBudget needs it"
     if cause:
         refusal = f"PodDisruptionBudget {turn.refusing_pdb} would refuse the eviction"
-        action = f"{refusal}, so surge will try again" if turn.keeps_turn else "about to hand over"
+        outlook = (
+            "and surge cannot help" if deployment.exclusive_claim else "so surge will try again"
+        )
+        action = f"{refusal}, {outlook}" if turn.keeps_turn else "about to hand over"
         return f"{action}: {cause.message}"
     if phase in _PHASE_MESSAGES:
         return _PHASE_MESSAGES[phase]

@@ -20,6 +20,7 @@ class ObstacleReason(Enum):
     ROLLOUT = auto()
     AUTOSCALER_OWNER = auto()
     VOLUME = auto()
+    SHARED_VOLUME = auto()
     QUOTA = auto()
     PLACEMENT = auto()
     OWNER = auto()
@@ -29,7 +30,7 @@ class SurgeObstacle(NamedTuple):
     reason: ObstacleReason
     message: str
     is_certain: bool = True
-    """False if it depends on another controller, or on the order of evictions."""
+    """False if it depends on another controller, the storage, or the order of evictions."""
 
 
 class Claim(NamedTuple):
@@ -60,6 +61,8 @@ class SurgeFacts(NamedTuple):
     """Whether a PDB refuses the eviction, so that surge waits for room without a timeout."""
     quota: Shortfall | None = None
     placement: Shortfall | None = None
+    shared_claims: Sequence[Claim] = ()
+    """Those that its ready pods share, but only on one node."""
 
 
 def find_surge_obstacle(facts: SurgeFacts) -> SurgeObstacle | None:
@@ -83,6 +86,9 @@ def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
     for claim in facts.claims:
         if is_exclusive(claim):
             yield SurgeObstacle(ObstacleReason.VOLUME, describe_exclusive_claim(claim.name))
+    for claim in filter(is_exclusive, facts.shared_claims):
+        message = f"a second node may be unable to mount PersistentVolumeClaim {claim.name}"
+        yield SurgeObstacle(ObstacleReason.SHARED_VOLUME, message, is_certain=False)
     if facts.quota:
         yield SurgeObstacle(ObstacleReason.QUOTA, *facts.quota)
     if facts.placement:

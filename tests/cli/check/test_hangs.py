@@ -231,6 +231,17 @@ def test_remedy_adds_a_replica_only_where_one_can_run(target, facts, remedy):
     assert ("replicas" in problem.remedy) == bool(remedy)
 
 
+@pytest.mark.parametrize(("second_node", "may_hang"), [("node-1", True), ("node-2", False)])
+def test_surge_may_hang_on_a_claim_that_only_one_node_has_mounted(second_node, may_hang):
+    pods = [
+        pod(WEB, number, SURGE_RESPONDER, node=name, spec=claim("data"))
+        for number, name in enumerate(["node-1", second_node])
+    ]
+    report = build_report(cluster(*pods, pdb(WEB, 2, 2), **disk("ReadWriteOnce")))
+    assert (report.verdict.hangs, bool(report.verdict.may_hang)) == ((), may_hang)
+    assert any("unable to mount" in each.message for each in report.notes) == may_hang
+
+
 @pytest.mark.parametrize(("second_node", "is_advised"), [("node-1", False), ("node-2", True)])
 def test_third_replica_is_advised_only_if_two_nodes_mount_the_claim(second_node, is_advised):
     pods = (pod(WEB, spec=claim("data")), pod(WEB, 1, node=second_node, spec=claim("data")))
