@@ -36,6 +36,7 @@ from controller._add_ons.node_health.planning.pods import (
 from controller._add_ons.node_health.planning.simulation import with_full_token_buckets
 from controller._add_ons.node_health.planning.zones import (
     DEFAULTS,
+    NO_EXECUTE,
     READY,
     REGION_LABEL,
     ZONE_LABEL,
@@ -152,11 +153,12 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: i
 def _nodes(count: int) -> Iterator[tuple[str, Node]]:
     """All of them unreachable, zone by zone."""
     condition = {"type": READY, "status": "Unknown", "lastTransitionTime": format_time(_START)}
+    spec = {"taints": [{"key": Health.UNREACHABLE.taint, "effect": NO_EXECUTE}]}
     for number in range(count):
         name = f"node-{number:05}"
         zone = "abc"[number * _ZONES // count]
         metadata = {"name": name, "labels": {REGION_LABEL: "eu-1", ZONE_LABEL: zone}}
-        served = {"metadata": metadata, "spec": {}, "status": {"conditions": [condition]}}
+        served = {"metadata": metadata, "spec": spec, "status": {"conditions": [condition]}}
         yield name, Node.from_api_object(decode_model(NodeObject, served))
 
 
