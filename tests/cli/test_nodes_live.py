@@ -157,6 +157,9 @@ def test_pods_already_requested_by_the_controller_are_not_listed(
         assert [each["node"] for each in others["evictions"]] == ["b-00"]
         bed.turn(Health.READY, "b-00")
         bed.wait_until_gone()
+        # usher pause would report this controller until its Lease expires.
+        program.terminate()
+        eventually(program.has_ended, "the controller ends")
 
 
 def test_no_eviction_is_predicted_during_a_pause(usher, bed, tmp_path):
