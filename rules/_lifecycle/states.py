@@ -123,12 +123,30 @@ _MUST_STAY_ACTIVE: Final = AllowedStates(ACTIVE, "this responder is being waited
 _MUST_END: Final = AllowedStates(PROCESSED, "this responder must reach a final state")
 _ENDED: Final = AllowedStates(PROCESSED, "the eviction has ended")
 _ENDED_BEFORE_TURN: Final = AllowedStates(INACTIVE, "the eviction has ended")
-_WAITING: Final = AllowedStates(INACTIVE, "the responders before it have not been processed")
+_BEHIND_ACTIVE: Final = AllowedStates(INACTIVE, "a responder before it is still 'Active'")
+_BEHIND_NEXT: Final = AllowedStates(INACTIVE, "a responder before it is next in line")
+_NONE_ACTIVE: Final = AllowedStates(
+    INACTIVE,
+    "the stored status has no 'Active' responder, although the last one has not been processed "
+    "and neither Failed nor TargetEvicted is True",
+)
 
 
 @memoized
 def _allow_only_state(state: str) -> AllowedStates:
-    return AllowedStates(frozenset({state}), "a processed responder keeps its state")
+    if state in PROCESSED:
+        return AllowedStates(frozenset({state}), "a processed responder keeps its state")
+    return AllowedStates(frozenset({state}), "the turn has already passed to a later responder")
+
+
+def _keep_states(stored: Sequence[TargetResponder], *, final: bool) -> list[AllowedStates]:
+    """The allowed states of responders that can no longer get a turn."""
+    return [
+        AllowedStates(frozenset({each.state}), _ENDED.reason)
+        if final and each.state not in PROCESSED
+        else _allow_only_state(each.state)
+        for each in stored
+    ]
 
 
 def allowed_responder_states(
@@ -145,14 +163,15 @@ def allowed_responder_states(
     and ``handing_over`` says whether this write moves it. ``final`` says whether the eviction has
     ended.
     """
-    waiting = [_WAITING] * count
+    behind = _BEHIND_ACTIVE if old and not handing_over else _BEHIND_NEXT
+    waiting = [_ENDED_BEFORE_TURN if final else behind] * count
     next_in_line = _ENDED_BEFORE_TURN if final else _MUST_START
     if not old:
         return [next_in_line, *waiting[1:]]
     if active is None:
         ended = final or old[-1].state in PROCESSED
-        return [_allow_only_state(responder.state) for responder in old] if ended else waiting
-    processed = [_allow_only_state(responder.state) for responder in old[:active]]
+        return _keep_states(old, final=final) if ended else [_NONE_ACTIVE] * count
+    processed = _keep_states(old[:active], final=final)
     if not handing_over:
         return [*processed, _ENDED if final else _MUST_STAY_ACTIVE, *waiting[active + 1 :]]
     return [*processed, _MUST_END, next_in_line, *waiting[active + 2 :]]

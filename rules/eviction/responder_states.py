@@ -13,12 +13,13 @@ Refused: Active, Inactive → Active, Active; Completed, Active → Active, Inac
 
 from collections.abc import Iterator
 
-from rules._lifecycle.states import ONLY_ONE_ACTIVE
+from rules._lifecycle.states import ONLY_ONE_ACTIVE, sort_responders
 from rules.api import Eviction, ResponderState
 from rules.field import FieldError, Path, invalid
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.targetResponders")
+_REORDERED = "this write changes the order of turns, and the states must follow the stored order"
 
 
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:
@@ -27,10 +28,18 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
     for step in context.progress.steps:
         if step.report is not None and not step.on_course:
             allowed = " or ".join(f"'{state}'" for state in sorted(step.expectation.states))
-            detail = f"must be {allowed}, because {step.expectation.reason}"
+            reason = _REORDERED if _changes_order(new, old) else step.expectation.reason
+            detail = f"must be {allowed}, because {reason}"
             if step.responder.state == ResponderState.ACTIVE and _count_active(new) > 1:
                 detail += f"; {ONLY_ONE_ACTIVE}"
             yield invalid(_FIELD.at(step.place).child("state"), step.responder.state, detail)
+
+
+def _changes_order(new: Eviction, old: Eviction) -> bool:
+    """Whether changed priorities give a responder the place, and so the states, of another."""
+    after = sort_responders(new.status.target_responders)
+    before = sort_responders(old.status.target_responders)
+    return any(one.name != other.name for one, other in zip(after, before, strict=False))
 
 
 def _count_active(eviction: Eviction) -> int:

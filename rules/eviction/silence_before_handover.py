@@ -31,9 +31,11 @@ def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldE
             continue
         last = states.last_activity_time(report)
         if last is not None and context.now < states.heartbeat_deadline(last):
+            is_inactive = step.responder.state == ResponderState.INACTIVE
+            action = "be 'Inactive' with a startTime" if is_inactive else "leave 'Active'"
             yield forbidden(
                 _FIELD.at(step.place).child("state"),
-                f"may not leave 'Active' before {format_time(states.heartbeat_deadline(last))} "
+                f"may not {action} before {format_time(states.heartbeat_deadline(last))} "
                 "unless its entry in status.responders reports a completionTime",
             )
 
