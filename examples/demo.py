@@ -1,9 +1,11 @@
 """``make run``: a webhook on localhost with a throwaway certificate, and a few reviews for it.
 
-The reviews are in ``tools/demo-reviews.yaml``. The decisions shown are the webhook's responses.
+The reviews are in ``tools/demo-reviews.yaml`` and ``examples/mutation.json``. The decisions and the
+patch shown are the webhook's responses.
 """
 
 import argparse
+import base64
 import json
 import os
 import re
@@ -30,6 +32,7 @@ from rules._text.times import format_time, parse_time
 REVIEWS: Final = Path(__file__).parents[1] / "tools" / "demo-reviews.yaml"
 LOG: Final = Path(__file__).parents[1] / "build" / "webhook.log"
 WRITTEN_AT: Final = parse_time("2026-07-01T12:00:00Z")
+_MUTATION: Final = Path(__file__).with_name("mutation.json")
 _TIME: Final = re.compile(r"2026-07-01T\d\d:\d\d:\d\dZ")
 _HOST: Final = "127.0.0.1"
 _PORT: Final = 9443
@@ -58,8 +61,9 @@ def main() -> None:
     with suppress(KeyboardInterrupt), ExitStack() as stack:
         webhook = _start_webhook(stack, arguments.port)
         show_verdicts(f"https://{_HOST}:{webhook.port}/validate", webhook.certificate)
+        _show_mutation(f"https://{_HOST}:{webhook.port}/mutate", webhook.certificate)
         console = Console(highlight=False, markup=False, emoji=False, soft_wrap=True)
-        console.print(f"\nReviews:    {REVIEWS}\nServer log: {LOG}")
+        console.print(f"\nReviews:    {REVIEWS}\nMutation:   {_MUTATION}\nServer log: {LOG}")
         if arguments.keep:
             if arguments.port is None and webhook.port != _PORT:
                 console.print(f"\nPort {_PORT} is in use, so the webhook took port {webhook.port}.")
@@ -140,19 +144,11 @@ def _show_addresses(console: Console, webhook: _Webhook) -> None:
 
 def show_verdicts(url: str, certificate: Path) -> None:
     """Send every sample review to ``url`` and print the response."""
-    trust = ssl.create_default_context(cafile=str(certificate))
-    without_proxy = urllib.request.build_opener(
-        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust)
-    )
     console = Console(highlight=False)
     families = {each["title"]: each["family"] for each in yaml.safe_load(REVIEWS.read_text())}
     family = None
     for title, review in reviews(datetime.now(UTC)):  # noqa: TID251 - a real client
-        request = urllib.request.Request(  # noqa: S310 - https, to our own server
-            url, json.dumps(review).encode(), {"Content-Type": "application/json"}
-        )
-        with without_proxy.open(request) as answer:
-            response = json.load(answer)["response"]
+        response = _send(url, certificate, json.dumps(review).encode())
         if families[title] != family:
             family = families[title]
             console.print(f"\n{family}", style="bold")
@@ -161,6 +157,30 @@ def show_verdicts(url: str, certificate: Path) -> None:
         for cause in response.get("status", {}).get("details", {}).get("causes", ()):
             text = Text(f"{cause['field']}: {cause['message']}", style="dim")
             console.print(Padding.indent(text, 11))
+
+
+def _show_mutation(url: str, certificate: Path) -> None:
+    """Send a review to the mutating webhook, and print the decoded JSON patch of its response."""
+    response = _send(url, certificate, _MUTATION.read_bytes())
+    console = Console(highlight=False)
+    console.print("\nMutation (the JSON patch from /mutate)", style="bold")
+    console.print("  [yellow]patched[/]  an update of a request leaves out the UID of its pod")
+    for step in json.loads(base64.b64decode(response["patch"])):
+        text = Text(f"{step['op']} {step['path']}: {json.dumps(step['value'])}", style="dim")
+        console.print(Padding.indent(text, 11))
+
+
+def _send(url: str, certificate: Path, review: bytes) -> Any:
+    """Post an AdmissionReview, and return the ``response`` of the answer."""
+    trust = ssl.create_default_context(cafile=str(certificate))
+    without_proxy = urllib.request.build_opener(
+        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust)
+    )
+    request = urllib.request.Request(  # noqa: S310 - https, to our own server
+        url, review, {"Content-Type": "application/json"}
+    )
+    with without_proxy.open(request) as answer:
+        return json.load(answer)["response"]
 
 
 def reviews(now: datetime) -> Iterator[tuple[str, dict[str, Any]]]:

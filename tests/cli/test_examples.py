@@ -7,8 +7,8 @@ from tests.examples.shell import ROOT
 EXAMPLES = ROOT / "examples"
 
 
-def test_examples_are_valid_unless_they_show_a_denial(usher):
-    excluded = ("--exclude", "invalid", "--exclude", "families")
+def test_examples_are_valid_unless_they_show_a_denial_or_a_mutation(usher):
+    excluded = ("--exclude", "invalid", "--exclude", "families", "--exclude", "mutation.json")
     run = usher("validate", "--fail-on-warnings", "--fail-on-unchecked", *excluded, EXAMPLES)
     assert run.exit_code == 0, run.stdout + run.stderr
 

@@ -31,12 +31,12 @@ def serving():
             server.terminate()
 
 
-def check_section(heading, folder, prelude=""):
+def check_section(heading, folder, prelude="", port=9443):
     for number, (command, shown) in enumerate(transcript(heading, PAGE)):
         directory = folder / str(number)
         directory.mkdir()
         (directory / "examples").symlink_to(ROOT / "examples")
-        run = run_shell(prelude + command, directory)
+        run = run_shell((prelude + command).replace(":9443", f":{port}"), directory)
         assert shows(run.stdout, shown), run.stdout + run.stderr
         assert run.returncode == ("error:" in shown)
 
@@ -49,9 +49,10 @@ def test_section_tries_every_family(heading):
 
 @pytest.mark.slow
 @needs_program("curl")
-def test_reviews_get_the_answers_that_the_page_shows(tmp_path):
+@pytest.mark.parametrize("heading", ["With curl", "See a mutation"])
+def test_reviews_get_the_answers_that_the_page_shows(tmp_path, heading):
     with serving() as port:
-        check_section("With curl", tmp_path, FUNCTION.replace(":9443", f":{port}"))
+        check_section(heading, tmp_path, FUNCTION, port)
 
 
 @pytest.mark.slow

@@ -37,6 +37,7 @@ def test_demo_shows_each_rule_family_and_stops_its_webhook() -> None:
     assert process.returncode == 0
     assert output.startswith("\nImmutability\n")  # and not with the server's log
     assert re.findall(r"(?m)^  (allowed|denied) ", output) == ["allowed", "denied"] * 6
+    assert re.search(r'patched .*\n +add /spec/target/pod/uid:\s+"9b0a7a5e-', output)
     with socket.socket() as asked:
         assert asked.connect_ex(("127.0.0.1", port)) != 0
 
