@@ -2,10 +2,10 @@
 
 ::
 
-    async def test_a_replica_is_promoted() -> None:
+    def test_a_replica_is_promoted() -> None:
         evictions = FakeEvictions()
         eviction = evictions.add(fail_over, pod="db-0")
-        await evictions.take_turn(fail_over, eviction)
+        asyncio.run(evictions.take_turn(fail_over, eviction))
         assert eviction.outcome == "completed"
 
 If Usher is installed, its admission rules validate every report.
