@@ -8,11 +8,12 @@ import json
 from collections.abc import Iterator
 from typing import Final
 
-from rules._admission.status import has_status, status_violations
+from rules._admission.status import has_status, not_among, status_violations
+from rules._admission.unchanged import unchanged_violations
 from rules.api import GROUP, ApiType, Eviction, EvictionRequest
 from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS, DecodeError, read
-from rules.evaluate import Policy, Verdict
+from rules.evaluate import Policy, Verdict, Violation
 from rules.policies import POLICY_GROUP
 from rules.request import STATUS, Operation, Request
 from rules.rule import Enforcement
@@ -20,6 +21,7 @@ from webhook.review import Review, resource_plural
 
 _BUILT_IN_RULES: Final = Policy(dict.fromkeys(GUARDS, Enforcement.OFF))
 _OWN_GROUPS: Final = (GROUP, POLICY_GROUP)
+_UNCHANGED: Final = "not judged, because oldObject has it too"
 
 
 class _TypeMeta(ApiType):
@@ -34,6 +36,11 @@ def unjudged_warnings(review: Review, verdict: Verdict) -> list[str]:
     if review.request is None or review.is_partial:
         return []
     warnings = list(_ignored_parts(review.request))
+    if review.is_hand_written:
+        unchanged = unchanged_violations(review.request, _BUILT_IN_RULES)
+        texts = map(_describe, not_among(verdict.violations, unchanged))
+        listed = set(warnings)
+        warnings += [f"{_UNCHANGED}: {text}" for text in texts if text not in listed]
     if review.is_hand_written and verdict.unanswered and verdict.allowed:
         guards = ", ".join(verdict.unanswered)
         warnings.append(f"these guards need a cluster, and were not judged: {guards}")
@@ -112,5 +119,8 @@ def _ignored_parts(request: Request) -> Iterator[str]:
             "the status was not judged: an API server ignores it in this write; to judge it, send "
             f"an UPDATE with request.subResource '{STATUS}' and an oldObject"
         )
-        for each in status_violations(request, _BUILT_IN_RULES):
-            yield f"{each.error} (rule {each.rule})"
+        yield from map(_describe, status_violations(request, _BUILT_IN_RULES))
+
+
+def _describe(violation: Violation) -> str:
+    return f"{violation.error} (rule {violation.rule})"

@@ -30,7 +30,7 @@ from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock
 from rules._text.texts import pluralize, printable
 from rules.decode import DecodeError
-from rules.evaluate import ADMITTED, Policy, Validation
+from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.facts import Facts
 from webhook._type_errors import type_error_verdict
 from webhook._unjudged import unjudged_warnings
@@ -153,7 +153,8 @@ def _replay_line(
             found = authorizer.check_permissions(review.user, validation.needed_lookups())
             facts = Facts({**facts.answers, **found.answers})
         verdict = validation.verdict(facts)
-    for warning in unjudged_warnings(review, ADMITTED):  # the summary names skipped guards
+    # The summary names the skipped guards.
+    for warning in unjudged_warnings(review, Verdict(verdict.violations)):
         click.echo(f"{line}: warning: {printable(warning)}", err=True)
     counts.answered += 1
     counts.denied += not verdict.allowed

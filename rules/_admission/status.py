@@ -41,7 +41,7 @@ def status_violations(request: Request, policy: Policy) -> list[Violation]:
         return []
     found: list[Violation] = []
     if request.old_object is not None:
-        found += evaluate(_as_status_update(request, request.old_object), policy).violations
+        found += evaluate(as_status_update(request, request.old_object), policy).violations
     return [*found, *not_among(found, validate_stored_status(request, policy))]
 
 
@@ -58,7 +58,7 @@ def validate_stored_status(request: Request, policy: Policy) -> Iterator[Violati
         _rule_violation(limit.rule, limit.error, policy)
         for limit in validate_fields(_STATUS, stored.status, None, updating=False)
     ]
-    found += evaluate(_as_status_update(request, stored), policy).violations
+    found += evaluate(as_status_update(request, stored), policy).violations
     yield from found
     if isinstance(stored, Eviction):
         yield from not_among(found, target_responder_violations(stored.status, policy))
@@ -83,15 +83,14 @@ def not_among(known: Iterable[Violation], others: Iterable[Violation]) -> list[V
     return [each for each in others if (each.rule, each.error.field) not in reported]
 
 
-def _as_status_update(request: Request, old: ValidatedObject) -> Request:
-    """Return the update of ``old`` to the request's status, by an unknown user."""
+def as_status_update(request: Request, old: ValidatedObject) -> Request:
+    """Return the update of ``old`` to the request's status, by the same user."""
     assert isinstance(request.object, Eviction | EvictionRequest)  # noqa: S101 - it has a status
     return request._replace(
         operation=Operation.UPDATE,
         subresource=STATUS,
         object=replace(old, status=request.object.status),
         old_object=old,
-        user=None,
     )
 
 
@@ -116,7 +115,10 @@ def _state_errors(status: EvictionStatus) -> Iterator[tuple[str, FieldError]]:
         if ResponderState.ACTIVE in earlier_states:
             problem = f"must be 'Inactive', because {ONLY_ONE_ACTIVE}"
         elif ResponderState.INACTIVE in earlier_states:
-            problem = "must be 'Inactive', because the highest priority goes first"
+            problem = (
+                "must be 'Inactive', because a responder before it is still 'Inactive'; "
+                "the highest priority goes first, and names break ties"
+            )
         if problem and responder.state == ResponderState.ACTIVE:
             path = _TARGETS.at(positions[responder.name]).child("state")
             yield responder_states.RULE.name, invalid(path, responder.state, problem)

@@ -18,6 +18,7 @@ def review(case: Case) -> dict[str, Any]:
         "request": {
             "uid": UID,
             "kind": {**named, "kind": kind},
+            "requestKind": {**named, "kind": kind},
             "resource": {**named, "resource": resource_plural(kind)},
             "subResource": case.subresource,
             "operation": case.operation,

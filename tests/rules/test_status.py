@@ -4,6 +4,7 @@ import pytest
 import yaml
 
 from rules._admission.status import status_violations, validate_stored_status
+from rules._admission.unchanged import unchanged_violations
 from rules.evaluate import Policy
 from tests.cases import change
 from tests.examples.shell import ROOT
@@ -70,3 +71,17 @@ def test_status_of_a_request_is_validated():
 
 def test_object_without_a_status_has_no_stored_violation():
     assert list(validate_stored_status(request("Pod", {}), Policy())) == []
+
+
+@pytest.mark.parametrize(
+    ("subresource", "expected"),
+    [("", ["uuid-format", "maximum-values"]), ("status", ["maximum-values"])],
+)
+def test_violation_is_unchanged_only_if_both_objects_have_it(subresource, expected):
+    def unchanged(new, old):
+        write = request("Eviction", new, old, subresource=subresource)._replace(namespace="db")
+        return [each.rule for each in unchanged_violations(write, Policy())]
+
+    invalid = change(VALID, {f"{FIRST}.priority": 200000, "spec.target.pod.uid": "1234"})
+    assert unchanged(invalid, invalid) == expected
+    assert unchanged(invalid, VALID) == unchanged(VALID, invalid) == unchanged(invalid, None) == []

@@ -134,3 +134,43 @@ async def test_denial_for_a_missing_user_names_one_who_is_admitted(post, changes
     assert "without userInfo.username" in denial
     advised = {"userInfo": {"username": denial.partition("such as '")[2].partition("'")[0]}}
     assert (await response_to(post, example("valid", changes | advised)))["allowed"]
+
+
+REQUESTERS = [{"name": f"acme.io/q{number}", "intent": "Eviction"} for number in range(101)]
+
+
+@pytest.mark.parametrize(
+    ("subresource", "field", "value", "rule"),
+    [
+        ("status", "status.targetResponders[0].priority", 200000, "maximum-values"),
+        ("status", "status.requesters", REQUESTERS, "max-items"),
+        ("", "status.requesters", REQUESTERS, "max-items"),
+        ("", "spec.target.pod.uid", "1234", "uuid-format"),
+    ],
+)
+async def test_violation_in_both_objects_is_allowed_with_one_warning(
+    post, subresource, field, value, rule
+):
+    changes = {f"object.{field}": value, f"oldObject.{field}": value, "subResource": subresource}
+    response = await response_to(post, example("valid", changes))
+    assert response["allowed"]
+    assert sum(f"(rule {rule})" in each for each in response["warnings"]) == 1
+
+
+@pytest.mark.parametrize("family", ["list-lengths", "priority-range", "reserved-band"])
+async def test_unchanged_violation_is_named_only_to_a_person(post, family):
+    review = example(family, {"operation": "UPDATE"})
+    review["request"]["oldObject"] = review["request"]["object"]
+    response = await response_to(post, review)
+    assert response["allowed"]
+    assert response["warnings"][0].startswith("not judged, because oldObject has it too: ")
+    review["request"]["requestKind"] = review["request"]["kind"]
+    assert "warnings" not in await response_to(post, review)
+
+
+async def test_denied_violation_in_both_objects_is_not_called_unjudged(post):
+    review = example("single-active")
+    review["request"]["oldObject"] = review["request"]["object"]
+    response = await response_to(post, review)
+    assert not response["allowed"]
+    assert "not judged" not in str(response["warnings"])
