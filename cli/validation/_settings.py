@@ -80,7 +80,7 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
         bool,
         Option(
             "Validate objects as stored, so that a violation in their status is an error. With "
-            "--old, also validate the change of the status."
+            "--old, also validate the change of the status, with its guards."
         ),
     ] = False
     user: Annotated[

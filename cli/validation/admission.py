@@ -13,6 +13,7 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.validation import checks
 from cli.validation._carried import LIST_ROOT, carried_placeholder, carried_reports
+from cli.validation._case_files import is_case_table
 from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
 from cli.validation._embedded import Steps, is_pattern
 from cli.validation._mentions import CHECKED_MENTIONS, count_mentions, unchecked
@@ -21,7 +22,7 @@ from cli.validation._patch_targets import may_name_own_kind
 from cli.validation._patching import PatchError, PatchType
 from cli.validation._placeholders import validate_around
 from cli.validation._rbac.authorizer import Authorizer
-from cli.validation._status import status_findings
+from cli.validation._status import ignored_status_warnings, status_update_warnings
 from cli.validation._template_paths import steps_of
 from cli.validation._yaml_flaws import yaml_flaw_findings
 from cli.validation.findings import DocumentReport, Finding, Severity
@@ -43,12 +44,12 @@ from cli.validation.responder_declarations import (
 )
 from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.suppressions import suppress
-from rules._admission.status import has_status, status_violations
+from rules._admission.status import as_status_update, has_status, not_among, validate_stored_status
 from rules._drain.wait.table import is_duration
 from rules._drain.warnings.target_uid import EVICTS_SUCCESSOR
-from rules.api import RESPONDERS_ANNOTATION, EvictionRequest, EvictionResponder, Pod
+from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
 from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
-from rules.evaluate import Policy, Validation, Violation
+from rules.evaluate import ADMITTED, Policy, Validation, Verdict, Violation
 from rules.facts import NO_FACTS
 from rules.field import Path
 from rules.mutations import fill_target_uid
@@ -185,11 +186,8 @@ def _validate_known_kind(
     unanswered: tuple[str, ...] = ()
     if new is not None and (schema.model is not Pod or old is not None or _has_responders(new)):
         request = _admission_request(manifest, new, old, schema, settings)
-        violations, unanswered = _run_rules(request, settings)
-        findings += (_to_finding(manifest, each, request, settings) for each in violations)
-        if not settings.standing:
-            option = settings.stored_option
-            findings += status_findings(manifest, request, settings.policy, violations, option)
+        judged, unanswered = _judge_write(manifest, request, settings)
+        findings += judged
     if settings.lists_unchecked and _has_other_mentions(manifest, schema):
         carried = _carried_reports(manifest, pod_template_paths(manifest), settings)
         findings += (finding for each in carried for finding in each.findings)
@@ -211,6 +209,8 @@ def _has_other_mentions(manifest: Manifest, schema: KindSchema) -> bool:
 
 def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> DocumentReport:
     """Validate the pod templates and responder annotations in other kinds, such as CRs."""
+    if is_case_table(manifest):
+        return manifest_report(manifest, (), skipped=True)
     findings = list(yaml_flaw_findings(manifest))
     findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
@@ -270,7 +270,7 @@ def _validate_pod(
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
         findings += effect_findings(manifest, pod, root)
     request = _admission_request(manifest, pod, None, schema, settings)
-    violations, _ = _run_rules(request, settings)
+    violations = _run_rules(request, settings).violations
     findings += (_to_finding(manifest, each, request, settings) for each in violations)
     return manifest_report(manifest, findings)
 
@@ -392,22 +392,51 @@ def _with_default_namespace(decoded: ValidatedObject, namespace: str) -> Validat
     return replace(decoded, metadata=replace(decoded.metadata, namespace=namespace))
 
 
-def _run_rules(
-    request: Request, settings: ValidationSettings
-) -> tuple[list[Violation], tuple[str, ...]]:
-    """Return the violations, and the guards that were skipped for lack of cluster state."""
+def _run_rules(request: Request, settings: ValidationSettings) -> Verdict:
+    """Decide as the webhook does, with the RBAC manifests in place of a cluster."""
     validation = Validation(request, settings.policy)
     facts = NO_FACTS
     if settings.user is not None and settings.authorizer is not None:
         facts = settings.authorizer.check_permissions(settings.user, validation.needed_lookups())
-    verdict = validation.verdict(facts)
+    return validation.verdict(facts)
+
+
+def _judge_write(
+    manifest: Manifest, request: Request, settings: ValidationSettings
+) -> tuple[list[Finding], tuple[str, ...]]:
+    """Return the findings about a write and its status, and the guards that were skipped."""
+    verdict = _run_rules(request, settings)
+    findings = [_to_finding(manifest, each, request, settings) for each in verdict.violations]
+    if request.subresource:
+        findings += status_update_warnings(manifest, request, settings.policy, verdict.violations)
+        return findings, verdict.unanswered
+    status = _judge_status(manifest, request, settings)
+    in_status = not_among(verdict.violations, status.violations)
+    unanswered = (*verdict.unanswered, *status.unanswered)
     if not settings.standing:
-        return list(verdict.violations), verdict.unanswered
-    unanswered = verdict.unanswered
+        findings += ignored_status_warnings(manifest, in_status, settings.stored_option)
+        return findings, unanswered
+    findings += (violation_finding(manifest, each, each.error.field) for each in in_status)
     if request.old_object is None and request.user is None:
         # A stored object has no writer, so identity guards do not apply.
         unanswered = tuple(name for name in unanswered if USER not in NEEDS[name])
-    return [*verdict.violations, *status_violations(request, settings.policy)], unanswered
+    return findings, unanswered
+
+
+def _judge_status(manifest: Manifest, request: Request, settings: ValidationSettings) -> Verdict:
+    """Judge a manifest's status as the user's update of the old one, if any, and by itself."""
+    update = ADMITTED
+    if request.old_object is not None and _writes_status(manifest, request, settings):
+        update = _run_rules(as_status_update(request, request.old_object), settings)
+    stored = not_among(update.violations, validate_stored_status(request, settings.policy))
+    return Verdict((*update.violations, *stored), update.unanswered)
+
+
+def _writes_status(manifest: Manifest, request: Request, settings: ValidationSettings) -> bool:
+    """Generators add ``status: {}`` to manifests, so that counts only if a user stores it."""
+    if settings.standing and request.user is not None and "status" in manifest.value:
+        return isinstance(request.object, Eviction | EvictionRequest)
+    return has_status(request.object)
 
 
 def violation_finding(manifest: Manifest, violation: Violation, path: Path) -> Finding:

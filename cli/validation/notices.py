@@ -26,6 +26,8 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
         )
     if not documents and report.left_out_by_reason:
         yield Notice("nothing was validated: every file was left out", expects_objects)
+    if any(document.object.kind == "AdmissionReview" for document in documents):
+        yield Notice("an AdmissionReview is no manifest; 'usher replay FILE' gives its verdict")
     if report.skipped_guards:
         yield Notice(explain_skipped_guards(report.skipped_guards, given))
     if ignored := sum(document.ignores_status for document in documents):

@@ -12,6 +12,7 @@ from typing import Final
 from cli._terminal.progress import with_progress_bar
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
 from cli.validation import checks
+from cli.validation._case_files import is_case_file
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
 from cli.validation._placeholders import has_directives
 from cli.validation._repository.boundary import LinkLeavesRepositoryError, real_path
@@ -170,7 +171,7 @@ class RepositoryRun:
         known = (source.path for source in (*inputs.manifests, *inputs.others))
         for source in chain(inputs.others, other_files(inputs.named, self._options.exclude, known)):
             notes = scan(source)
-            if not notes or (path := real_path(source.path)) in outputs:
+            if not notes or (path := real_path(source.path)) in outputs or is_case_file(source):
                 continue
             if path in self._judge.validated:
                 notes = notes_at(self._file_at(path).unparsed_mentions(), _RENDER_FIRST)
