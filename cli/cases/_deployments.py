@@ -40,6 +40,8 @@ class Deployed(NamedTuple):
     warning: str = ""
     """Why a verdict may not hold in a cluster."""
     placement: Placement = Placement()
+    how_to_deploy: str = ""
+    """Set only for a policy that its kustomization omits."""
 
     @property
     def placed(self) -> Manifest:

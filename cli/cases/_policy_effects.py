@@ -40,6 +40,8 @@ class PolicyEffects(NamedTuple):
     """What the rules say about the pods that have gained responders."""
     has_workloads: bool = False
     warnings: Sequence[str] = ()
+    remedies: Sequence[str] = ()
+    """What to add to the faults of a case that fails."""
 
 
 class _Outcome(NamedTuple):
@@ -72,6 +74,7 @@ def apply_policies(
     )
     findings: list[Finding] = []
     warnings: list[str] = []
+    remedies: list[str] = []
     for deployed in workloads:
         may_meet = partial(deployments.may_meet, deployed)
         needed = [deployed, *filter(may_meet, files.unbuilt)]
@@ -81,14 +84,19 @@ def apply_policies(
         policies = [each for each in files.definitions if may_meet(each.deployed)]
         namespaces = [list(filter(may_meet, each)) for each in (files.namespaces, own_namespaces)]
         warnings += _warnings(deployed, chain((each.deployed for each in policies), *namespaces))
+        omitted = [each for each in policies if each.is_omitted_for(deployed)]
+        policies = [each for each in policies if not each.is_omitted_for(deployed)]
         for workload in find_workloads(deployed.placed, settings.namespace):
+            for cluster in possible_clusters(workload, deployed, omitted, namespaces, stated):
+                remedies += _remedies_for_omitted(cluster)
             for cluster in possible_clusters(workload, deployed, policies, namespaces, stated):
                 effects = _apply_in_cluster(case, cluster, settings)
                 findings += (each for each in effects.findings if each not in findings)
                 faults += (_locate(each, cluster) for each in effects.faults)
                 warnings += cluster.warnings
     faults = list(map(printable, dict.fromkeys(faults)))
-    return PolicyEffects(faults, findings, has_workloads=True, warnings=warnings)
+    remedies = list(map(printable, dict.fromkeys(remedies)))
+    return PolicyEffects(faults, findings, has_workloads=True, warnings=warnings, remedies=remedies)
 
 
 def _deployed_workloads(objects: Sequence[Sourced], deployments: Deployments) -> list[Deployed]:
@@ -110,6 +118,16 @@ def _warnings(workload: Deployed, others: Iterable[Deployed]) -> Iterator[str]:
     """A file with both a policy and its workload, such as a saved build, need not be deployed."""
     concerned = (each for each in others if each.target or each.path != workload.path)
     return (each.warning for each in (workload, *concerned) if each.warning)
+
+
+def _remedies_for_omitted(cluster: Cluster) -> Iterator[str]:
+    """Say how to deploy each omitted policy that could then select the workload."""
+    steps = {each.given: each.deployed.how_to_deploy for each in cluster.policies}
+    for found in PolicySet(steps).matches(cluster.workload, cluster.labels):
+        yield (
+            f"{found.given} is not deployed: {steps[found.given]}; "
+            "if it is only a sample, write it inline in the case file"
+        )
 
 
 def _locate(fault: str, cluster: Cluster) -> str:

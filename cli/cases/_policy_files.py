@@ -31,6 +31,10 @@ class Definition(NamedTuple):
     unknown_fields: tuple[str, ...]
     """The fields whose values have a placeholder."""
 
+    def is_omitted_for(self, workload: Deployed) -> bool:
+        """A policy that its kustomization omits applies to samples, but to nothing deployed."""
+        return bool(self.deployed.how_to_deploy) and workload.target is not None
+
     @property
     def written_spec(self) -> Any:
         return nested_value(self.deployed.written.value, "spec")
@@ -89,11 +93,12 @@ def _warn_if_omitted(policy: Deployed) -> Deployed:
     nearest = next(filter(None, map(kustomization_file, folders)), None)
     if nearest is None:
         return policy
-    warning = (
-        f"{policy.written.name} protects nothing, because no build has "
-        f"{os.path.relpath(policy.path)}; check the resources of {os.path.relpath(nearest)}"
+    file, resources = os.path.relpath(policy.path), f"the resources of {os.path.relpath(nearest)}"
+    name = policy.written.name
+    return policy._replace(
+        warning=f"{name} protects nothing, because no build has {file}; check {resources}",
+        how_to_deploy=f"add {file} to a build, for example to {resources}",
     )
-    return policy._replace(warning=warning)
 
 
 def _read_policy(policy: Deployed, place: str, settings: ValidationSettings) -> list[Definition]:

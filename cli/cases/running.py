@@ -1,6 +1,6 @@
 """Run each test case through the admission rules, and compare its findings with those expected."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -19,7 +19,7 @@ from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
 from cli.validation._rbac.reading import RbacManifests
 from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
 from cli.validation.findings import DocumentReport, Finding, Severity
-from cli.validation.skipped_guards import explain_skipped_guards
+from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from rules.evaluate import Policy
 from rules.request import User
 
@@ -72,8 +72,14 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             stated = Stated(table.namespace if is_namespace_given else "", labels)
             effects = apply_policies(case, parts, policies, stated, deployments, settings)
         faults = tuple(_case_failures(case, reports, effects, settings))
-        warnings = dict.fromkeys((*_status_warnings(case, reports), *effects.warnings))
-        yield Result(case.name, faults, tuple(warnings))
+        if faults:
+            faults += tuple(effects.remedies)
+        warnings = (
+            *_status_warnings(case, reports),
+            *_guard_warnings(case, reports, settings),
+            *effects.warnings,
+        )
+        yield Result(case.name, faults, tuple(dict.fromkeys(warnings)))
 
 
 def _named_files(table: CaseTable, folder: Path) -> list[Source]:
@@ -117,10 +123,27 @@ def _case_failures(
         yield "nothing was validated: no object is of a kind with rules"
     unanswered = {guard for report in reports for guard in report.unanswered}
     if skipped := unanswered.intersection(case.denied):
-        yield explain_skipped_guards(skipped, settings.identity_flags)
+        yield _explain_skipped(skipped, settings)
     yield from _unmet_expectations("denied", case.denied, findings, Severity.ERROR)
     if case.warned is not None:
         yield from _unmet_expectations("warned of", case.warned, findings, Severity.WARNING)
+
+
+def _guard_warnings(
+    case: Case, reports: Sequence[DocumentReport], settings: ValidationSettings
+) -> Iterator[str]:
+    """Name the skipped guards of a status update, and those for which a user lacks ``rbac``."""
+    may_update_status = case.old is not None and (case.subresource or case.stored or case.user)
+    lacks_rbac = case.user and settings.authorizer is None
+    skipped = {guard for report in reports for guard in report.unanswered} - set(case.denied)
+    if skipped and (may_update_status or lacks_rbac):
+        yield _explain_skipped(skipped, settings)
+
+
+def _explain_skipped(guards: Container[str], settings: ValidationSettings) -> str:
+    """Name the fields of a case file in place of the flags of ``usher validate``."""
+    message = explain_skipped_guards(guards, settings.identity_flags)
+    return message.replace(USER, "user").replace(RBAC, "rbac")
 
 
 def _status_warnings(case: Case, reports: Sequence[DocumentReport]) -> Iterator[str]:

@@ -8,12 +8,17 @@ from cli._terminal.suggestions import did_you_mean
 from cli.cases._responders import NameOrResponder
 from cli.validation._patching import PatchType
 from cluster.files.models import FileModel, Timestamp
+from rules import FAMILIES
 from rules._text import formats
 from rules.catalog import RULES
 from rules.request import Operation
 
 
 def _check_rule_id(name: str) -> str:
+    if name in FAMILIES:
+        raise ValueError(
+            f"'{name}' is a family; name one of its rules: {', '.join(FAMILIES[name])}"
+        )
     if name not in RULES:
         raise ValueError(f"no rule '{name}'{did_you_mean(name, RULES)}")
     return name

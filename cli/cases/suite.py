@@ -6,9 +6,8 @@ from pathlib import Path
 import click
 
 from cli._terminal.exits import CLEAN, VIOLATIONS
-from cli.cases.reading import read_cases
+from cli.cases._search import find_case_tables
 from cli.cases.running import Result, run_cases
-from cli.manifests.sources import find_sources
 from cli.validation._output.junit import xml_attr, xml_text
 from cluster import clock
 from rules._text.texts import pluralize, printable
@@ -19,8 +18,8 @@ def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
     """Run ``usher test`` and return its exit code."""
     now = clock.now()
     results = {
-        source.name: list(run_cases(read_cases(source), Path(source.path).parent, policy, now))
-        for source in find_sources(files)
+        source.name: list(run_cases(table, Path(source.path).parent, policy, now))
+        for source, table in find_case_tables(files).items()
     }
     for line in _as_text(results) if output == "text" else _as_junit(results):
         click.echo(line)

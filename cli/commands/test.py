@@ -46,7 +46,7 @@ def command(options: TestOptions) -> int:
 
     A case gives an object, optionally the stored object and the user, and the rules that must deny
     the write. It can also give policies, and say which of them must select a pod or workload and
-    which responders it gets. Paths are relative to the case file. See docs/file-formats.md for all
-    fields.
+    which responders it gets. Paths are relative to the case file. A directory may have sample
+    manifests beside its case files. See docs/file-formats.md for all fields.
     """
     return run_suite(options.files, options.policy(), options.output)

@@ -71,7 +71,12 @@ def folder(usher: Usher, tmp_path: Path) -> Path:
 @pytest.mark.usefixtures("folder")
 def test_passing_cases_exit_0_with_a_summary(usher: Usher) -> None:
     run = usher("test", "tests/cases.yaml")
-    assert (run.exit_code, run.stdout) == (0, "4 cases: 4 passed, 0 failed\n")
+    assert run.exit_code == 0
+    assert run.stdout.splitlines() == [
+        "tests/cases.yaml: passed: a merge patch that removes",
+        "    warning: guards skipped: controller-fields (missing user)",
+        "4 cases: 4 passed, 0 failed",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -86,7 +91,7 @@ def test_passing_cases_exit_0_with_a_summary(usher: Usher) -> None:
         (
             "rbac: [rbac/]",
             "",
-            "guards skipped: responder-identity (missing --rbac FILE)",
+            "guards skipped: responder-identity (missing rbac)",
         ),
         ("denied: [kept-fields]", "denied: [kept-fields]\n  warned: [first-sync]", "warned of by"),
     ],

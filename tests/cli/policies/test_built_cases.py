@@ -177,17 +177,38 @@ def test_object_that_a_patch_renames_keeps_what_is_written(usher):
 
 
 @pytest.mark.parametrize("file", ["base/policy.yaml", "base/policies/protect.yaml"])
-def test_policy_that_its_kustomization_omits_gets_a_warning(usher, file):
+def test_policy_that_its_kustomization_omits_applies_only_to_samples(usher, file):
     write(file, PROTECT)
     kustomization("base", DEPLOYMENT, namespace="shop")
     warning = (
         f"ResponderPolicy protect protects nothing, because no build has {file}; "
         "check the resources of base/kustomization.yaml"
     )
-    assert remarks(usher) == ([], [warning])
-    assert remarks(usher, workloads=DEPLOYMENT) == ([], [warning])
+    (fault, remedy), warnings = remarks(usher)
+    assert (UNPROTECTED in fault, warnings) == (True, [warning])
+    assert f"add {file} to a build, for example to the resources of base/kustomization" in remedy
+    assert faults(usher, selectedBy=None, responders=["wait.usher.dev/policy"])[-1] == remedy
+    assert remarks(usher, selectedBy=[]) == ([], [warning])
+    assert remarks(usher, policies=PROTECT) == ([], [])
+    for sample in (DEPLOYMENT, in_file("base/sample.yaml", DEPLOYMENT)):
+        assert remarks(usher, workloads=sample) == ([], [warning])
     kustomization("prod", resources=["../base", f"../{file}"], namespace="shop")
     assert remarks(usher) == ([], [])
+
+
+def test_omitted_cluster_policy_does_not_protect_what_flux_deploys_as_written(usher):
+    write("base/all.yaml", workload())
+    write("flux.yaml", gitops_objects.flux("apps", "base"))
+    kustomization("rules", namespace())
+    write("rules/policy.yaml", cluster_policy(WEB, name="protect"))
+    assert "add rules/policy.yaml to a build" in faults(usher, policies="rules")[-1]
+
+
+def test_omitted_policy_for_other_pods_is_no_remedy(usher):
+    write("base/policy.yaml", policy(labeled(app="db"), namespace=""))
+    kustomization("base", DEPLOYMENT, namespace="shop")
+    (fault,) = faults(usher)
+    assert UNPROTECTED in fault
 
 
 def test_saved_build_beside_a_kustomization_gets_no_warning(usher):
