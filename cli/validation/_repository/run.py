@@ -68,8 +68,10 @@ class RepositoryRun:
 
     def add_to(self, report: Report) -> None:
         """Validate everything, and add the results and what was left out to ``report``."""
-        for path, _ in with_progress_bar(self._sources, "Validating"):
-            self._file_at(path).checked()
+        # Two passes are faster than one, in which the parser and the rules share the CPU's caches.
+        files = [self._file_at(path) for path, _ in with_progress_bar(self._sources, "Reading")]
+        for file in with_progress_bar(files, "Validating"):
+            file.checked()
         if self._is_deployment and self._needs_targets(report):
             self._judge.judge_all()
         unselected = sorted(self._judge.files_with_results - self._selected.keys())
