@@ -97,7 +97,7 @@ class AddOn:
         """Enqueue initial work items, or run in the background while this replica leads."""
 
     async def run_while_paused(self) -> None:
-        """Enqueue the initial items of :attr:`work_while_paused`."""
+        """Like :meth:`run`, during a pause. Only items of :attr:`work_while_paused` are handled."""
 
     def stop(self) -> None:
         """Drop the add-on's leader-only state, after losing the Lease or being paused."""

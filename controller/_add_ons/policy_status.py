@@ -90,6 +90,10 @@ class PolicyReconciler(AddOn):
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._changed.wait(), next_count - monotonic())
 
+    async def run_while_paused(self) -> None:
+        """Keep writing: Helm and Flux wait for a policy's status, and may roll back without it."""
+        await self.run()
+
     async def update_pod_counts(self) -> None:
         """Update every policy's status, and log the failures."""
         self._seen.clear()

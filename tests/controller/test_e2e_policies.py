@@ -5,8 +5,9 @@ from typing import Final
 
 import pytest
 
+from cluster._leases.controller_lease import PAUSED
 from rules.policies import POLICY_API_VERSION
-from tests.controller.program import Users, cluster, running
+from tests.controller.program import LEASE, Users, cluster, running
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster, path_of
 from tests.e2e.waiting import eventually
@@ -81,3 +82,16 @@ def test_policy_status_counts_the_matching_pods(cluster: Cluster, tmp_path: Path
         again = wait_for_status(users, narrow, generation=1, pods=2)
     # What has not changed is not written again.
     assert again["metadata"]["resourceVersion"] == first["metadata"]["resourceVersion"]
+
+
+def test_edited_policy_gets_its_status_during_a_pause(cluster: Cluster, tmp_path: Path) -> None:
+    """Helm and Flux wait for ``observedGeneration``."""
+    users = Users(cluster)
+    jobs = policy("ResponderPolicy", "jobs", wait={"atMost": "20m"})
+    users.call("POST", path_of(jobs, users.namespace), jobs)
+    with running(cluster, tmp_path) as program:
+        wait_for_status(users, jobs, generation=1, pods=0)
+        users.patch(LEASE, {"metadata": {"annotations": {PAUSED: "incident"}}})
+        eventually(lambda: program.line("paused"), "the leader is paused")
+        users.patch(path_of(jobs, users.namespace, "jobs"), {"spec": {"wait": {"atMost": "4h"}}})
+        wait_for_status(users, jobs, generation=2, pods=0)
