@@ -196,7 +196,7 @@ enforceIn: {}
 certificates:
   # Issuer of the serving certificate. `own`: Usher runs its own CA, renews certificates and updates
   # `caBundle`. `cert-manager`: cert-manager does. `secret`: you provide it. A running release needs
-  # the manual's steps under "Change the certificate source".
+  # the steps in docs/upgrade-and-uninstall.md#change-the-gates-address-or-certificate.
   source: own
   # Settings for source `own`.
   own:
@@ -247,7 +247,7 @@ webhook:
   healthPort: 8080
   # `https://host[:port][/path]` of the webhook, for API servers that cannot reach Services. The
   # host is added to the certificate. On a running release, see
-  # docs/upgrade-and-uninstall.md#change-a-value.
+  # docs/upgrade-and-uninstall.md#change-the-gates-address-or-certificate.
   url: ""
   # Maximum number of requests that wait for their body, and of requests that wait for the API
   # server.
@@ -417,7 +417,8 @@ tolerations: []
 affinity: {}
 # PriorityClass of the pods. Use `system-cluster-critical` to have Usher scheduled first after an
 # outage. The pods of `helm test` and the reports get no `system-` class, so that they preempt no
-# pod. They do get a class of your own, and can then preempt protected pods.
+# pod. They do get a class of your own, and can then preempt protected pods. GKE creates no pod of a
+# `system-` class until Usher's namespace has a ResourceQuota whose `scopeSelector` names that class.
 priorityClassName: ""
 # RuntimeClass of all pods.
 runtimeClassName: ""
@@ -456,7 +457,7 @@ extraVolumeMounts: []
 
 service:
   # Port that API servers call. On a running release, see
-  # docs/upgrade-and-uninstall.md#change-a-value.
+  # docs/upgrade-and-uninstall.md#change-the-gates-address-or-certificate.
   port: 443
   # Annotations of the Service.
   annotations: {}
@@ -594,7 +595,8 @@ networkPolicy:
   # Allowed webhook clients, as in `ingress[].from`. Empty allows all. API servers usually need an
   # `ipBlock`.
   webhookFrom: []
-  # Allowed metrics clients, as in `ingress[].from`. Empty allows all.
+  # Allowed metrics clients, as in `ingress[].from`. Empty allows all. Older versions of
+  # OVN-Kubernetes read the webhook's named port as all TCP ports, and so allow its clients too.
   metricsFrom: []
   # Port and target port of the `kubernetes` Service.
   apiServerPorts: [443, 6443]
@@ -618,7 +620,7 @@ flowSchema:
 # Replaces the chart name in object names.
 nameOverride: ""
 # Replaces the generated prefix of object names. At most 50 characters. Before you rename a running
-# release, see docs/upgrade-and-uninstall.md#change-a-value.
+# release, see docs/upgrade-and-uninstall.md#change-the-gates-address-or-certificate.
 fullnameOverride: ""
 # Extra labels for every object of the chart, and for every object that Usher's pods create. Do not
 # include a label by which a GitOps tool tracks its objects: it could prune Usher's Secret, Lease and

@@ -12,6 +12,9 @@ kind: HelmRelease
 metadata: {name: usher, namespace: usher-system}
 spec:
   interval: 1h
+  releaseName: usher
+  targetNamespace: usher-system
+  storageNamespace: usher-system
   chartRef: {kind: OCIRepository, name: usher}
   test: {enable: true}
   driftDetection: {mode: enabled}

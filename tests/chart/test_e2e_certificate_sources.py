@@ -102,7 +102,7 @@ def test_manual_changes_the_certificate_source_without_losing_a_pod(
     release.cluster.call("POST", SECRET.rpartition("/")[0], body)
     terminal = Terminal(release.cluster, tmp_path)
     terminal.files["my-ca.crt"] = authority.pem_key_pair.certificate.decode()
-    (command,) = Answer("migration-and-backup.md", "Change the certificate source").blocks("sh")
+    (command,) = Answer("upgrade-and-uninstall.md", "A new certificate source").blocks("sh")
 
     def settle() -> None:
         release.cluster.await_rollout()
@@ -112,6 +112,7 @@ def test_manual_changes_the_certificate_source_without_losing_a_pod(
 
     with repeatedly(lambda: pods.try_evict("db"), 0.2) as evictions:
         with repeatedly(release.write, 0.2) as writes:
+            release.upgrade({"registration.gate.failurePolicy": "Fail"}, "--wait")
             terminal.run(command)
             settle()
             release.upgrade({"certificates.existingSecret.caBundle": terminal.files["my-ca.crt"]})
@@ -120,7 +121,6 @@ def test_manual_changes_the_certificate_source_without_losing_a_pod(
         assert (set(writes), set(evictions)) == ({""}, {429})
         assert release.bundles()[0] == {authority.certificate}
 
-        release.upgrade({"registration.gate.failurePolicy": "Fail"}, "--wait")
         no_secret = {"name": "", "caBundle": ""}
         release.upgrade({"certificates": {"source": "own", "existingSecret": no_secret}}, "--wait")
         settle()

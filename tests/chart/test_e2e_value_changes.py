@@ -22,6 +22,7 @@ from tests.chart.clients import ENFORCED, Answer, Clients, count_codes
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Result, running_cluster
 from tests.chart.live_matrix import CANNOT_RUN, merged, prepare_entries
 from tests.chart.matrix import MATRIX
+from tests.chart.release import Release
 from tests.chart.released import RELEASED
 from tests.e2e.waiting import eventually
 from tests.needs import needs_program
@@ -52,7 +53,7 @@ _NOT_HOLDING = {"audit", "gate", "no-gate"}
 _UNREACHABLE = {"secret", "client-ca"}
 """The API server lacks the CA of the first, and a client certificate for the second."""
 _REROUTING = {"url", "webhook", "secret", "secret-with-its-ca", "pods-of-ours"}
-"""The gate fails closed during these changes. The manual says to undo them with an upgrade."""
+"""The gate fails closed during these changes. It does not during their rollback."""
 _BRIEF_ERRORS = {*_REROUTING, "fail-closed", "rights-of-ours"}
 """values.yaml says that calls fail during these changes. They must still lose no pod."""
 _ALONE = {*_ALWAYS, *_NOT_HOLDING, *_UNREACHABLE, *_BRIEF_ERRORS, "one-replica"}
@@ -129,12 +130,23 @@ class Site:
         self.clients = Clients(cluster)
 
     def upgrade(self, values, chart=CHART) -> Result:
-        file = self.cluster.folder / "values.json"
-        file.write_text(json.dumps(complete(merged(_BASE, values))))
-        flags = ["--install", "--create-namespace", f"--values={file}"]
+        flags = ["--install", "--create-namespace", self._values_flag(values)]
         if values.get("certificates", {}).get("existingSecret", {}).get("caBundle"):
             flags.append("--force-conflicts")  # the certificate agent owns caBundle
         return self.cluster.helm("upgrade", RELEASE, str(chart), *flags)
+
+    def upgrade_with_conflict(self, values) -> Result:
+        """Omit ``--force-conflicts``. Helm replaces the pods, but not ``caBundle``."""
+        result = self.cluster.helm(
+            "upgrade", RELEASE, str(CHART), self._values_flag(values), check=False
+        )
+        assert "conflict" in result.errors
+        return result
+
+    def _values_flag(self, values) -> str:
+        file = self.cluster.folder / "values.json"
+        file.write_text(json.dumps(complete(merged(_BASE, values))))
+        return f"--values={file}"
 
     def roll_back(self) -> Result:
         return self.cluster.helm("rollback", RELEASE)
@@ -211,6 +223,28 @@ def test_change_of_values_and_its_undoing_keep_the_answers(site, case):
     assert there.wrong_answers(allow_errors=allow_errors) == {}
     assert back.wrong_answers(allow_errors=allow_errors) == {}
     assert has_passed == (there.after["write"] == 201)
+
+
+@pytest.mark.parametrize("does_fail", [True, False], ids=["failed", "successful"])
+def test_manuals_three_steps_lose_no_pod_if_the_second_is_rolled_back(site, does_fail):
+    """The chart's own switch to ``Fail`` covers neither a failed upgrade nor a rollback."""
+    closed = {"registration": {"gate": {"failurePolicy": "Fail"}}}
+    changed = merged(closed, site.entries["secret-with-its-ca"])
+    site.clients.hold_new_pod()
+    with site.clients.calling() as answers:
+        site.change(lambda: site.upgrade(closed), ENFORCED)
+        if does_fail:
+            site.change(lambda: site.upgrade_with_conflict(changed), {"protected": 500})
+        else:
+            site.change(lambda: site.upgrade(changed), ENFORCED)
+        site.change(site.roll_back, ENFORCED)
+        assert site.passes_helm_test()
+        site.change(lambda: site.upgrade({}), ENFORCED)
+
+    codes = count_codes(answers)
+    assert codes["protected"].keys() == {429, 500}
+    assert codes["held"].keys() <= _DENIALS
+    assert Release(site.cluster).webhooks()["gate.usher.dev"]["failurePolicy"] == "Ignore"
 
 
 def test_upgrade_from_the_last_released_chart_and_its_rollback_keep_the_answers(site):
