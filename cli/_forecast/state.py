@@ -27,8 +27,18 @@ from rules.api import EvictionRequest
 from rules.field import Path
 from rules.policies import selector_matches
 
-GATE_WEBHOOKS: Final = ("gate.usher.dev", START_WEBHOOK)
+_LAST_TRY: Final = "gate.usher.dev"
+"""The webhook that has the chart value ``registration.gate.failurePolicy``."""
+CLOSED_WEBHOOKS: Final = ("closed.gate.usher.dev", "namespaces.closed.gate.usher.dev")
+"""The webhooks that ``registration.gate.failClosed`` adds."""
+GATE_WEBHOOKS: Final = (START_WEBHOOK, "retry.gate.usher.dev", _LAST_TRY, *CLOSED_WEBHOOKS)
+"""A call to any one of them is enough to hold a pod."""
 POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
+
+
+def selects_by_responders(webhook: Webhook) -> bool:
+    """Whether the webhook gets only the evictions of pods that list responders."""
+    return webhook.name in CLOSED_WEBHOOKS and bool(webhook.object_selector.match_labels)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +50,8 @@ class ClusterState:
     gate: GateAnswer = field(default_factory=GateAnswer)
     leadership: Leadership | None = None
     """Without a holder if there is no Lease."""
+    held_leases: Sequence[Key] = ()
+    """The Lease of each running controller, without those that a tenant could have written."""
     is_api_served: bool = True
     missing_permissions: Mapping[str, str] = field(default_factory=dict)
     """Each with its resource."""
@@ -96,13 +108,18 @@ class ClusterState:
         """Whether a webhook has one of ``names``; True if that is unknown."""
         return self.webhooks is None or any(each.name in names for each in self.webhooks)
 
-    def is_called_for(self, names: Sequence[str], namespace: str) -> bool:
-        """Whether a webhook with one of ``names`` selects ``namespace``."""
+    def is_called_for(
+        self, names: Sequence[str], namespace: str, *, has_responders: bool = False
+    ) -> bool:
+        """Whether a webhook with one of ``names`` selects a pod in ``namespace``."""
         if self.webhooks is None:  # assume the chart's defaults
             return namespace not in (*SYSTEM_NAMESPACES, self.own_namespace)
         labels = self.context.labels_of(namespace)
-        selectors = (each.namespace_selector for each in self.webhooks if each.name in names)
-        return any(selector_matches(selector, labels) for selector in selectors)
+        return any(
+            selector_matches(each.namespace_selector, labels)
+            for each in self.webhooks
+            if each.name in names and (has_responders or not selects_by_responders(each))
+        )
 
     def is_excluded(self, namespace: str) -> bool:
         """Whether the gate skips ``namespace``, or would if it were registered."""
@@ -126,6 +143,12 @@ class ClusterState:
     def does_gate_hold(self) -> bool:
         gate = self.gate
         return self.is_registered(GATE_WEBHOOKS) and not gate.has_failed and gate.mode == "hold"
+
+    @property
+    def does_gate_fail_closed(self) -> bool:
+        """Whether it does so for all pods that it covers, not only for those of ``failClosed``."""
+        webhooks = self.webhooks or ()
+        return any(each.name == _LAST_TRY and each.failure_policy == "Fail" for each in webhooks)
 
     @property
     def can_responders_start(self) -> bool:

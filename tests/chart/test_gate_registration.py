@@ -2,6 +2,7 @@
 
 import pytest
 
+from cli._forecast.state import CLOSED_WEBHOOKS, GATE_WEBHOOKS
 from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e
@@ -19,7 +20,7 @@ def _gate_webhooks(gate, *flags):
         for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
         for configuration in sorted(chart.all(kind), key=lambda each: each["metadata"]["name"])
         for webhook in configuration["webhooks"]
-        if webhook["name"].endswith("gate.usher.dev")
+        if any("pods/eviction" in rule["resources"] for rule in webhook["rules"])
     }
 
 
@@ -53,3 +54,9 @@ def test_fail_closed_selects_labeled_namespaces_on_every_version(version, by_pod
         if each["failurePolicy"] == "Fail"
     ]
     assert selectors == [(None, {"matchLabels": _LABEL})] * by_pod + [(_LABEL, None)]
+
+
+def test_usher_check_knows_every_webhook_of_the_gate():
+    webhooks = _gate_webhooks({"failClosed": True}, "--kube-version=1.36.0")
+    assert set(GATE_WEBHOOKS) == webhooks.keys()
+    assert set(CLOSED_WEBHOOKS) == webhooks.keys() - _gate_webhooks({}).keys()

@@ -53,6 +53,20 @@ def test_expected_lease_is_chosen_among_the_candidates(documents, registered, ch
     assert FoundLeases(DEFAULTS, documents, NOW, registered).choose().lease == chosen
 
 
+@pytest.mark.parametrize(
+    ("other", "age", "registered", "counts"),
+    [
+        pytest.param(NEW, 1, [OLD, NEW], True, id="second release"),
+        pytest.param(OLD._replace(name="b-controller"), 1, [], True, id="default namespace"),
+        pytest.param(NEW, 60, [OLD, NEW], False, id="stopped"),
+        pytest.param(NEW, 1, [OLD], False, id="tenant"),
+    ],
+)
+def test_second_lease_counts_if_it_is_held_in_a_namespace_of_usher(other, age, registered, counts):
+    found = FoundLeases(DEFAULTS, {OLD: lease(1), other: lease(age)}, NOW, registered)
+    assert set(found.held_leases) == ({OLD, other} if counts else {OLD})
+
+
 @pytest.mark.parametrize("other", [lease(60), lease(1)], ids=["unused", "held"])
 @pytest.mark.parametrize("named", [lease(90), lease(1, {PAUSED: ""})], ids=["unused", "paused"])
 def test_named_lease_is_shown_and_another_leader_is_mentioned(named, other):

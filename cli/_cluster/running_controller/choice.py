@@ -90,6 +90,12 @@ class FoundLeases:
     def leaders(self) -> list[Leadership]:
         return [state for state in self.states if state.leader]
 
+    @property
+    def held_leases(self) -> list[Key]:
+        """The leaders' Leases in Usher's namespaces. Elsewhere, a tenant could have written one."""
+        namespaces = {key.namespace for key in (*self.expected, *self.registered)}
+        return sorted(each.lease for each in self.leaders if each.lease.namespace in namespaces)
+
     def choose(self) -> Leadership:
         """Return the state of the installation's Lease. Raises InputError if it has none."""
         if not self.documents or (self.named and self.named not in self.documents):

@@ -5,6 +5,7 @@ from typing import Final
 
 from cli._cluster.leadership import describe_leader
 from cli._cluster.missing_api import MISSING_API
+from cli._cluster.running_controller.choice import lease_name
 from cli._forecast.finding import Findings, Occurrence, finding_of
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.preflight.reasons import paused
@@ -169,6 +170,29 @@ def _missing_secret(forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(GATE, message, "set the chart value registration.gate.secret")
 
 
+@FINDINGS.note("gate-fails-closed")
+def _closed_gate(forecast: Forecast) -> Iterator[Occurrence]:
+    """The gate fails closed, so even unprotected pods cannot be evicted while Usher is down.
+
+    Either `registration.gate.failurePolicy` is `Fail`, or the chart has overridden it for a
+    revision that changed the gate's address or certificate.
+
+    Remedy: If pods that are not held yet may be evicted while Usher is down, wait until its rollout
+    has ended and `usher probe` passes. Then upgrade with `registration.gate.failurePolicy=Ignore`,
+    even if that is its value already. With unchanged values, Flux needs
+    `flux reconcile helmrelease NAME --force`.
+    See docs/upgrade-and-uninstall.md#change-the-gates-address-or-certificate.
+    """
+    if forecast.state.does_gate_fail_closed:
+        yield Occurrence(
+            GATE,
+            "fails closed, so even unprotected pods cannot be evicted while Usher is down",
+            "if pods that are not held yet may be evicted while Usher is down, wait until its "
+            "rollout has ended and 'usher probe' passes. Then upgrade the release with "
+            "registration.gate.failurePolicy=Ignore, even if that is its value already",
+        )
+
+
 @FINDINGS.note("standing-down")
 def _standing_down(forecast: Forecast) -> Iterator[Occurrence]:
     """Kubernetes' own controller handles Evictions, without Usher's extensions.
@@ -197,6 +221,26 @@ def _missing_leader(forecast: Forecast) -> Iterator[Occurrence]:
     if (leadership := forecast.state.leadership) and not leadership.leader:
         remedy = "check that it is running, or name its Lease with --lease"
         yield Occurrence(CONTROLLER, "has no leader, so no responder starts", remedy)
+
+
+@FINDINGS.problem("several-controllers")
+def _several_controllers(forecast: Forecast) -> Iterator[Occurrence]:
+    """Several controllers run with different Leases, so evictions can hang.
+
+    Usually Usher is installed twice, and each webhook denies the other controller's writes.
+
+    Remedy: Remove all installations but one, and keep the CRDs.
+    See docs/troubleshooting.md#usher-is-installed-twice.
+    """
+    leases = forecast.state.held_leases
+    if len(leases) > 1:
+        names = " and ".join(map(lease_name, leases))
+        yield Occurrence(
+            "The cluster",
+            f"has several of Usher's controllers, with the Leases {names}, so evictions can hang",
+            "remove all installations but one, and keep the CRDs; "
+            "see docs/troubleshooting.md#usher-is-installed-twice",
+        )
 
 
 def _pause(forecast: Forecast) -> Iterator[Occurrence]:

@@ -7,8 +7,7 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
-from cli._forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
-from cluster._installation.registration.webhooks import Webhook
+from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, selects_by_responders
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
@@ -20,7 +19,6 @@ _VALUES: Final = {
     SAFE_TO_EVICT: ("true", "'false' or 'on-completion'"),
 }
 """For each annotation, the value that asks for no protection, and those that ask for it."""
-_CLOSED_WEBHOOKS: Final = ("closed.gate.usher.dev", "namespaces.closed.gate.usher.dev")
 FINDINGS: Final = Findings()
 
 
@@ -174,27 +172,21 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
     eviction in the namespace.
     See docs/security.md#fail-closed.
     """
-    hooks = {webhook.name: webhook for webhook in forecast.state.webhooks or ()}
-    closed = [hooks[name] for name in _CLOSED_WEBHOOKS if name in hooks]
-    if not closed or hooks.get(GATE_WEBHOOKS[0], closed[0]).failure_policy == "Fail":
+    state = forecast.state
+    closed = [each for each in state.webhooks or () if each.name in CLOSED_WEBHOOKS]
+    if not closed or state.does_gate_fail_closed:
         return
     remedy = "label its namespace usher.dev/fail-closed=true"
-    if all(map(_selects_by_responders, closed)):
+    if all(map(selects_by_responders, closed)):
         remedy = f"upgrade Usher's chart to 0.11 or newer, and {remedy}"
     for each in forecast.gated:
         is_protected = each.pod.responders or each.declared.wait.limit
-        if is_protected and not any(_covers(hook, each, forecast.state) for hook in closed):
+        is_covered = state.is_called_for(
+            CLOSED_WEBHOOKS, each.pod.metadata.namespace, has_responders=bool(each.pod.responders)
+        )
+        if is_protected and not is_covered:
             message = "is not covered by failClosed, so it is evicted while Usher is down"
             yield Occurrence(each.subject, message, remedy)
-
-
-def _selects_by_responders(closed: Webhook) -> bool:
-    return bool(closed.object_selector.match_labels)
-
-
-def _covers(closed: Webhook, each: PodForecast, state: ClusterState) -> bool:
-    is_selected = bool(each.pod.responders) or not _selects_by_responders(closed)
-    return is_selected and state.is_called_for((closed.name,), each.pod.metadata.namespace)
 
 
 @FINDINGS.problem("hold-not-stored", explains_hang=True)

@@ -110,7 +110,9 @@ def forecast_pod(
 ) -> PodForecast:
     """Reduce a pod's ``declared`` protection to the part that a drain would respect."""
     pod, result = declared.pod, declared
-    is_gated = state.is_called_for(GATE_WEBHOOKS, pod.metadata.namespace)
+    is_gated = state.is_called_for(
+        GATE_WEBHOOKS, pod.metadata.namespace, has_responders=bool(pod.responders)
+    )
     if not (is_gated and state.does_gate_hold):
         result = check_pod(
             _without_responders(pod), replace(context, policies=(), queued=frozenset())

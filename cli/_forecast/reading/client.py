@@ -9,6 +9,7 @@ import click
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.leadership import Leadership
+from cli._cluster.running_controller.choice import FoundLeases
 from cli._cluster.running_controller.search import search_leases
 from cli._cluster.unreadable import collect_unreadable, list_readable
 from cli._cluster.upstream import why_upstream_is_unknown
@@ -81,7 +82,8 @@ class CheckClient(RegistrationClient):
         if is_served:
             evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace, minor))
             is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
-        leadership = await attempt(self._read_leadership(leases))
+        found_leases = await attempt(search_leases(self, leases))
+        leadership = _choose_leadership(found_leases) if found_leases else None
         budgets = await attempt(
             list_readable(self, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
         )
@@ -104,6 +106,7 @@ class CheckClient(RegistrationClient):
             room_doubt=other_pods[0].permission if other_pods else "",
             webhooks=None if configurations is None else list(chain(*configurations.values())),
             leadership=leadership,
+            held_leases=found_leases.held_leases if found_leases else (),
             is_api_served=is_served,
             namespace=namespace,
             upstream_doubt=await why_upstream_is_unknown(self, leadership, namespace),
@@ -191,13 +194,13 @@ class CheckClient(RegistrationClient):
             for each in await list_readable(self, resource, WebhookConfiguration)
         }
 
-    async def _read_leadership(self, leases: Sequence[Key]) -> Leadership:
-        found = await search_leases(self, leases)
-        try:
-            leadership = found.choose()
-        except InputError:
-            registered = (key for key in found.registered if key.namespace)
-            return Leadership(found.named or next(registered, leases[0]))
-        for doubt in found.doubts():
-            click.echo(f"Unknown: {doubt}", err=True)
-        return leadership
+
+def _choose_leadership(found: FoundLeases) -> Leadership:
+    try:
+        leadership = found.choose()
+    except InputError:
+        registered = (key for key in found.registered if key.namespace)
+        return Leadership(found.named or next(registered, found.expected[0]))
+    for doubt in found.doubts():
+        click.echo(f"Unknown: {doubt}", err=True)
+    return leadership

@@ -262,7 +262,7 @@ def test_check_notes_pods_that_need_a_kubectl_drain_flag():
         ({"object_selector": FAIL_CLOSED}, "Ignore", [(JOB,)]),
         ({"namespace_selector": FAIL_CLOSED}, "Ignore", [(DB, JOB)]),
         ({}, "Ignore", []),
-        ({"object_selector": FAIL_CLOSED}, "Fail", []),
+        ({"object_selector": FAIL_CLOSED}, "Fail", [("The gate",)]),
     ],
     ids=["by pod", "unlabeled namespace", "labeled namespace", "everything fails closed"],
 )
@@ -273,6 +273,39 @@ def test_check_notes_protected_pods_that_the_fail_closed_webhook_does_not_cover(
     webhooks = (gate, WEBHOOKS[1], Webhook("closed.gate.usher.dev", **closed))
     report = build_report(cluster(*PROTECTED, pod(WEB), webhooks=webhooks))
     assert (report.problems, [note.subjects for note in report.notes]) == ((), subjects)
+
+
+@pytest.mark.parametrize(("policy", "notes"), [("Fail", ["gate-fails-closed"]), ("Ignore", [])])
+def test_gate_that_fails_closed_for_all_pods_is_a_note(policy, notes):
+    by_namespace = Webhook("closed.gate.usher.dev", FAIL_CLOSED, failure_policy="Fail")
+    webhooks = (Webhook("gate.usher.dev", failure_policy=policy), by_namespace)
+    report = build_report(cluster(pod(WEB), webhooks=webhooks))
+    assert (report.problems, [note.name for note in report.notes]) == ((), notes)
+    assert all("failurePolicy=Ignore" in note.remedy for note in report.notes)
+
+
+@pytest.mark.parametrize(
+    ("remaining", "with_responder", "with_wait"),
+    [
+        (Webhook("other.acme.io"), "evicted", "evicted"),
+        (Webhook("retry.gate.usher.dev"), "held", "held"),
+        (Webhook("namespaces.closed.gate.usher.dev"), "held", "held"),
+        (Webhook("closed.gate.usher.dev", object_selector=FAIL_CLOSED), "held", "evicted"),
+    ],
+)
+def test_pod_is_held_if_any_webhook_of_the_gate_selects_it(remaining, with_responder, with_wait):
+    elsewhere = Webhook("gate.usher.dev", namespace_selector=FAIL_CLOSED)
+    report = build_report(cluster(*PROTECTED, webhooks=(elsewhere, remaining)))
+    found = {f"{each.namespace}/{each.name}": each.outcome for each in report.workloads}
+    assert found == {DB: with_responder, JOB: with_wait}
+
+
+def test_second_running_controller_is_a_problem():
+    assert names(cluster(held_leases=[LEASE])) == []
+    second = LEASE._replace(name="second-controller")
+    (problem,) = build_report(cluster(held_leases=[LEASE, second])).problems
+    assert problem.name == "several-controllers"
+    assert f"{LEASE.name} and {LEASE.namespace}/second-controller" in problem.message
 
 
 def test_namespace_label_is_the_remedy_only_if_the_chart_registers_its_webhook():
