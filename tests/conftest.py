@@ -55,6 +55,7 @@ _LONGEST_FIRST = (
     "examples/test_e2e_in_pod.py",
     "upgrade/test_e2e_upgrade.py",
     "chart/test_e2e_certificate_sources.py",
+    "chart/test_e2e_second_release.py",
     "chart/test_e2e_required_labels.py",
     "chart/test_e2e_service.py",
     "chart/test_e2e_permissions.py",

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import pytest
 
-from tests.chart.cluster import NAMESPACE, RELEASE, Cluster
+from tests.chart.cluster import RELEASE, Cluster
 from tests.chart.load import load
 from tests.chart.release import Release
 from tests.chart.scene import ROLES, Scene
@@ -115,18 +115,3 @@ def test_controller_that_runs_out_of_memory_restarts_no_container(release: Relea
         "the controller is ended",
     )
     assert [each["restartCount"] for each in _statuses(cluster.pods()[0])] == [0, 0, 0]
-
-
-def test_second_helm_release_in_the_same_cluster_is_refused(
-    cluster: Cluster, release: Release
-) -> None:
-    release.install({"replicas": 1}, "--wait")
-    refused = cluster.helm(
-        *("install", "second", "charts/usher", "--namespace", "other", "--create-namespace"),
-        *("--set", "image.registry=registry.example.com", "--set", "crds.enabled=false"),
-        check=False,
-    )
-    assert refused.status != 0
-    assert "usher.dev:one-release-in-a-cluster" in refused.errors
-    assert f'"{RELEASE}"' in refused.errors
-    assert f'"{NAMESPACE}"' in refused.errors

@@ -31,6 +31,21 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Fails if Usher is installed under another release name, or in another namespace. Flux and
+     --take-ownership skip Helm's own check. Every installer registers validate.usher.dev. */}}
+{{- define "usher.refuseSecondRelease" -}}
+{{- range $installed := (lookup "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "" "").items -}}
+{{- range $webhook := $installed.webhooks -}}
+{{- $name := dig "metadata" "labels" "app.kubernetes.io/instance" $.Release.Name $installed -}}
+{{- $helmNamespace := dig "metadata" "annotations" "meta.helm.sh/release-namespace" "" $installed -}}
+{{- $namespace := $helmNamespace | default (dig "clientConfig" "service" "namespace" $.Release.Namespace $webhook) -}}
+{{- if and (eq $webhook.name "validate.usher.dev") (or (ne $name $.Release.Name) (ne $namespace $.Release.Namespace)) -}}
+{{- fail (printf "Usher is already installed as the release %[1]q in the namespace %[2]q, and a cluster can have only one. To take it over, use that name and namespace, and keep its values. In Flux, set releaseName: %[1]s, targetNamespace: %[2]s and storageNamespace: %[2]s. See docs/other-installations.md#change-the-installer." $name $namespace) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The expressions that AKS has already added to a namespaceSelector, as a YAML list. AKS then
      owns the field, and server-side apply accepts only the same value.
      Takes (list root kind suffix). */}}

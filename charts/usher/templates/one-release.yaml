@@ -1,4 +1,5 @@
 {{- include "usher.resolveValues" . -}}
+{{- include "usher.refuseSecondRelease" . -}}
 # The fixed name makes Helm reject a second release. Two controllers would conflict, and each
 # webhook would deny the other controller's writes. The next upgrade reads the annotation.
 {{- $annotations := dict "checksum/gate-route" (include "usher.gateRoute" .) }}
