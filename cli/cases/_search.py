@@ -15,6 +15,8 @@ from cli.manifests.sources import Source, find_sources
 from cli.validation._case_files import is_case_list
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES
 from cluster.files.documents import UnreadableDocument
+from rules._drain.hold.record import HOLD_KIND
+from rules.policies import POLICY_GROUP
 
 
 def find_case_tables(paths: Sequence[str]) -> dict[Source, CaseTable]:
@@ -40,18 +42,28 @@ def find_case_tables(paths: Sequence[str]) -> dict[Source, CaseTable]:
 
 
 def _has_cases(part: Manifest | UnreadableDocument) -> bool:
-    """Whether a document is meant as a case file, even if its cases have the wrong key."""
+    """Whether a document is meant as a case file, even if its cases are in the wrong place."""
     if not isinstance(part, Manifest) or not isinstance(part.value, dict):
         return False
-    return "cases" in part.value or any(map(is_case_list, part.value.values()))
+    places = [each for each in (part.value, part.value.get("spec")) if isinstance(each, dict)]
+    return "cases" in part.value or any(
+        is_case_list(value) for place in places for value in place.values()
+    )
 
 
 def _is_sample(source: Source, parts: Sequence[Manifest | UnreadableDocument]) -> bool:
     if Path(source.path).name in KUSTOMIZATION_NAMES:  # It needs no kind.
         return True
     return bool(parts) and all(
-        isinstance(each, Manifest) and (each.name.kind or _is_json_patch(each)) for each in parts
+        isinstance(each, Manifest) and (_is_object(each) or _is_json_patch(each)) for each in parts
     )
+
+
+def _is_object(document: Manifest) -> bool:
+    """A kind that Usher's own group does not have is a guess at the format of a case file."""
+    if document.group_version[0] == POLICY_GROUP and document.name.kind != HOLD_KIND:
+        return document.kind_schema is not None
+    return bool(document.name.api_version and document.name.kind)
 
 
 def _is_json_patch(document: Manifest) -> bool:

@@ -73,6 +73,9 @@ def test_directory_may_have_samples_beside_its_cases(usher):
         "{name: a, object: pod.yaml}",
         "{apiVersion: v1, kind: Test, tests: [{name: a, object: pod.yaml}]}",
         "kind: Pod\n---\ncases: [{name: a, object: pod.yaml}]",
+        "{apiVersion: v1, kind: Test, spec: {cases: [{name: a, object: pod.yaml}]}}",
+        "{apiVersion: usher.dev/v1alpha1, kind: Test, tests: [{name: a}]}",
+        "{kind: Test, tests: [{name: a, objects: [pod.yaml]}]}",
         "# cases:",
     ],
 )
