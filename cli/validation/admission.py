@@ -44,7 +44,7 @@ from cli.validation.responder_declarations import (
 )
 from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.suppressions import suppress
-from rules._admission.status import as_status_update, has_status, not_among, validate_stored_status
+from rules._admission.status import as_status_update, has_status, not_among, with_stored_status
 from rules._drain.wait.table import is_duration
 from rules._drain.warnings.target_uid import EVICTS_SUCCESSOR
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
@@ -428,15 +428,21 @@ def _judge_status(manifest: Manifest, request: Request, settings: ValidationSett
     update = ADMITTED
     if request.old_object is not None and _writes_status(manifest, request, settings):
         update = _run_rules(as_status_update(request, request.old_object), settings)
-    stored = not_among(update.violations, validate_stored_status(request, settings.policy))
-    return Verdict((*update.violations, *stored), update.unanswered)
+    violations = with_stored_status(update.violations, request, settings.policy)
+    return Verdict(tuple(violations), update.unanswered)
 
 
 def _writes_status(manifest: Manifest, request: Request, settings: ValidationSettings) -> bool:
     """Generators add ``status: {}`` to manifests, so that counts only if a user stores it."""
-    if settings.standing and request.user is not None and "status" in manifest.value:
+    if settings.standing and request.user is not None and _names_status(manifest, settings):
         return isinstance(request.object, Eviction | EvictionRequest)
     return has_status(request.object)
+
+
+def _names_status(manifest: Manifest, settings: ValidationSettings) -> bool:
+    """A patched object lacks only what the patch removes. A null field has only a position."""
+    written = manifest.field_position("").members or ()
+    return settings.patch is not None or "status" in manifest.value or "status" in written
 
 
 def violation_finding(manifest: Manifest, violation: Violation, path: Path) -> Finding:

@@ -3,7 +3,7 @@
 An API server drops the status of any other write. A person who wrote one still expects a verdict.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Final
 
@@ -42,7 +42,19 @@ def status_violations(request: Request, policy: Policy) -> list[Violation]:
     found: list[Violation] = []
     if request.old_object is not None:
         found += evaluate(as_status_update(request, request.old_object), policy).violations
-    return [*found, *not_among(found, validate_stored_status(request, policy))]
+    return with_stored_status(found, request, policy)
+
+
+def with_stored_status(
+    of_update: Sequence[Violation], request: Request, policy: Policy
+) -> list[Violation]:
+    """Add the violations of the status by itself to those of its update.
+
+    If the update has wrong states, only it can say which ones would be right.
+    """
+    explained = {each.rule for each in of_update} & {responder_states.RULE.name}
+    stored = not_among(of_update, validate_stored_status(request, policy))
+    return [*of_update, *(each for each in stored if each.rule not in explained)]
 
 
 def validate_stored_status(request: Request, policy: Policy) -> Iterator[Violation]:

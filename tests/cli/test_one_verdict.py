@@ -157,8 +157,25 @@ def test_stranger_may_leave_the_status_out_but_may_not_empty_it(usher):
     case = example_case(FAMILIES / "valid.yaml")
     write_files(replace(case, object=change(case.object, unset=["status"])))
     assert validate(usher, case, "--stored", "--as=jane").exit_code == 0
-    write("new.yaml", case.object | {"status": {}})
-    assert "[controller-fields]" in validate(usher, case, "--stored", "--as=jane").stdout
+    write("new.yaml", {"metadata": {"annotations": {"a": "b"}}})
+    assert validate(usher, case, "--stored", "--as=jane", "--patch=merge").exit_code == 0
+    for document, *flags in (
+        (case.object | {"status": {}},),
+        (case.object | {"status": None},),
+        ({"status": None}, "--patch=merge"),
+        ([{"op": "remove", "path": "/status"}], "--patch=json"),
+    ):
+        write("new.yaml", document)
+        run = validate(usher, case, "--stored", "--as=jane", *flags)
+        assert "[controller-fields]" in run.stdout, document
+
+
+def test_wrong_states_get_only_the_reason_that_fits_the_old_object(usher):
+    old = FAMILIES / "valid.yaml"
+    canceled = old.read_text("utf-8").replace("state: Active", "state: Canceled")
+    run = usher("validate", "--stored", "--old", old, "-", stdin=canceled)
+    (error,) = (line for line in run.stdout.splitlines() if "[responder-states]" in line)
+    assert "must be 'Active', because this responder is next in line" in error
 
 
 def test_review_in_place_of_a_manifest_is_referred_to_replay(usher):
