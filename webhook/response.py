@@ -17,7 +17,7 @@ from cluster._installation.registration.probe import WEBHOOK_ANSWER
 from cluster.client import PROBE
 from cluster.resources import POLICIES
 from rules._rule_parts.patch import render
-from rules._text.texts import ELLIPSIS, printable, truncate
+from rules._text.texts import ELLIPSIS, printable, truncate, truncate_middle
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
 from rules.mutate import MutationResult
 from rules.rule import DenialReason, Enforcement
@@ -161,20 +161,13 @@ def _status_cause(violation: Violation) -> dict[str, str]:
 
 def truncate_warnings(messages: Iterable[str]) -> list[str]:
     """Fit ``messages`` into the API server's warning limits, marking any truncation."""
-    texts = list(dict.fromkeys(_truncate_middle(printable(message)) for message in messages))
+    # The end of a warning says how to fix the problem.
+    texts = list(dict.fromkeys(truncate_middle(printable(each), MAX_TEXT) for each in messages))
     total, size, rest = len(texts), sum(map(len, texts)), ""
     while size + len(rest) > MAX_WARNINGS:
         size -= len(texts.pop())
         rest = f"{ELLIPSIS} and {total - len(texts)} more warnings"
     return [*texts, rest] if rest else texts
-
-
-def _truncate_middle(text: str) -> str:
-    """Cut the middle out of a long warning, because its end says how to fix the problem."""
-    if len(text) <= MAX_TEXT:
-        return text
-    half = MAX_TEXT // 2
-    return truncate(text, half) + text[-half:]
 
 
 def _audit_annotations(verdict: Verdict) -> dict[str, str]:

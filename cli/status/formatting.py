@@ -17,8 +17,9 @@ from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_
 from rules._lifecycle.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
 from rules._lifecycle.turns import ActiveResponder
 from rules._text.texts import pluralize, printable, truncate
+from rules._text.time_limits import truncate_keeping_limit
 from rules.api import EVICTOR, EvictionRequest
-from rules.policies import WAIT_RESPONDER
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 MAX_MESSAGE: Final = 200
 """The longest message shown, in characters. A responder's message can have 4,000."""
@@ -84,8 +85,13 @@ def _state_message(eviction: PodEviction) -> str:
         text = eviction.cause.removeprefix(STUCK_TERMINATING_PREFIX)
         text = text.removeprefix(AWAITING_RETRY_MESSAGE).lstrip()
     else:
-        return truncate(printable(eviction.turn.message), MAX_MESSAGE) if eviction.turn else ""
-    return truncate(printable(text), _MAX_OWN_MESSAGE)
+        return _turn_message(eviction.turn) if eviction.turn else ""
+    return truncate_keeping_limit(printable(text), _MAX_OWN_MESSAGE)
+
+
+def _turn_message(turn: ActiveResponder) -> str:
+    length = _MAX_OWN_MESSAGE if turn.responder == SURGE_RESPONDER else MAX_MESSAGE
+    return truncate_keeping_limit(printable(turn.message), length)
 
 
 def describe_next_responder(turn: ActiveResponder) -> str:

@@ -5,12 +5,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions
 from rich.text import Text
 
 from cli.status import formatting
 from cli.status.overview import Phase, PodEviction
 from rules._text.texts import ELLIPSIS, printable
+from rules._text.time_limits import truncate_keeping_limit
 from rules._text.times import ZERO, format_duration
 
 _STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red", Phase.WITHDRAWN: "dim"}
@@ -59,7 +61,7 @@ class PodTable:
         name_width = _name_column_width(rows, width)
         notes = [_wrap_lines(console, width, _detail_lines(row, name_width)) for row in rows]
         if room is not None and len(self.rows) + sum(map(len, notes)) > room:
-            notes = list(_short_detail_lines(rows, room - len(self.rows)))
+            notes = list(_short_detail_lines(rows, width, room - len(self.rows)))
         yield _render_row(PodRow("POD", "AGE", Text("STATE")), name_width, "bold")
         for row, lines in zip(rows, notes, strict=True):
             yield _render_row(row, name_width, can_wrap=room is None)
@@ -94,11 +96,18 @@ def _wrap_lines(console: Console, width: int, texts: Iterable[str]) -> list[str]
     return [line.plain.rstrip() for text in texts for line in Text(text).wrap(console, columns)]
 
 
-def _short_detail_lines(rows: Sequence[PodRow], spare: int) -> Iterator[list[str]]:
+def _short_detail_lines(rows: Sequence[PodRow], width: int, spare: int) -> Iterator[list[str]]:
     """Yield each pod's message as one line, using at most ``spare`` terminal lines in total."""
+    columns = max(width - len(_INDENT), 1)
     for row in rows:
-        yield [row.message] if row.message and spare > 0 else []
+        yield [_one_line(row.message, columns)] if row.message and spare > 0 else []
         spare -= bool(row.message)
+
+
+def _one_line(message: str, columns: int) -> str:
+    """Truncate ``message`` until it fits. Some characters take two columns."""
+    lines = (truncate_keeping_limit(message, length) for length in range(columns, 0, -1))
+    return next((line for line in lines if cell_len(line) <= columns), ELLIPSIS)
 
 
 def _render_row(row: PodRow, name_width: int, style: str = "", *, can_wrap: bool = False) -> Text:

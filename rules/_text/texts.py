@@ -14,6 +14,14 @@ def truncate(text: str, limit: int) -> str:
     return text if len(text) <= limit else text[: limit - len(ELLIPSIS)] + ELLIPSIS
 
 
+def truncate_middle(text: str, limit: int) -> str:
+    """Truncate ``text`` to ``limit`` characters, with an ellipsis in place of its middle."""
+    if len(text) <= limit:
+        return text
+    tail = limit // 2
+    return truncate(text, limit - tail) + text[len(text) - tail :]
+
+
 def pluralize(number: int, noun: str) -> str:
     """Format a count with its noun, such as "1 pod" or "2 pods"."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -9,8 +9,10 @@ from typing import Final
 
 from rules._lifecycle.turns import ActiveResponder
 from rules._text.texts import printable, truncate
+from rules._text.time_limits import truncate_keeping_limit
 from rules._text.times import format_duration
 from rules.api import EvictionResponder
+from rules.policies import SURGE_RESPONDER
 from webhook.gate.decision import ClassifiedPod, EvictionState
 from webhook.gate.progress import GateProgress
 
@@ -25,6 +27,8 @@ UNKNOWN: Final = (
 OVERLOADED: Final = "Usher's webhook is overloaded and has not checked the pod for responders"
 _MAX_MESSAGE: Final = 256
 """Characters shown of a responder's message, which may have 4000."""
+_MAX_SURGE_MESSAGE: Final = 600
+"""The same for surge, which quotes why a replacement is not ready."""
 
 
 def hold_message(found: ClassifiedPod, progress: GateProgress, now: datetime) -> str:
@@ -55,7 +59,9 @@ def waiting_message(
     """Describe the active responder's turn, or list ``responders`` if none is active yet."""
     if turn is not None:
         details = ", ".join(_describe_turn(turn, now))
-        message = f": {truncate(printable(turn.message), _MAX_MESSAGE)}" if turn.message else ""
+        length = _MAX_SURGE_MESSAGE if turn.responder == SURGE_RESPONDER else _MAX_MESSAGE
+        shown = truncate_keeping_limit(printable(turn.message), length)
+        message = f": {shown}" if shown else ""
         return f"{MESSAGE_PREFIX}: waiting for {details}{message}"
     if not responders:
         return f"{MESSAGE_PREFIX}: waiting for the controller to call the pod's responders"

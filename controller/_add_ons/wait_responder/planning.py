@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from rules._drain.hold import limits
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from rules._text.time_limits import truncate_keeping_limit
 from rules.api import MAX_MESSAGE, ResponderStatus
 
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 2
@@ -18,7 +19,7 @@ def next_responder_status(
     stored: ResponderStatus, decision: limits.WaitDecision, now: datetime
 ) -> ResponderStatus | None:
     """Return the wait responder's next status entry, or None if the stored one is recent."""
-    message = decision.message[:MAX_MESSAGE]
+    message = truncate_keeping_limit(decision.message, MAX_MESSAGE)
     if decision.until is None:
         return replace(stored, completion_time=now, message=message)
     interval = _HEARTBEAT_INTERVAL if message == stored.message else _MIN_WRITE_INTERVAL

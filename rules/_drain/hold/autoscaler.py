@@ -13,7 +13,7 @@ from rules._drain.hold.limits import WaitDecision
 from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
 from rules._drain.hold.record import MAX_TEXT, OWNER_ANNOTATION, EvictionHold, Phase
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER, wants_eviction
-from rules._text.texts import truncate
+from rules._text.time_limits import truncate_keeping_limit
 from rules.api import EvictionRequest
 
 SCALE_DOWN_DISABLED: Final = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
@@ -108,7 +108,9 @@ def end_pause(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Eviction
     hold = reset_clocks(hold, now)
     if hold.is_waiting and hold.status.clocks.policies:
         reason = f"{_RESUMED}: {decision.message}" if inputs.pod else _RESUMED
-        hold = hold.with_status(reason=truncate(reason, MAX_TEXT), limit_time=decision.shown_limit)
+        hold = hold.with_status(
+            reason=truncate_keeping_limit(reason, MAX_TEXT), limit_time=decision.shown_limit
+        )
     return hold.with_status(
         deferred=False,
         autoscaler=False,

@@ -37,6 +37,7 @@ from rules._drain.hold.record import (
 from rules._drain.node import NodeDrainState
 from rules._drain.wait.condition import NO_TURN, NOT_PROBED, PROBES_OFF, WaitingPod
 from rules._text.texts import truncate
+from rules._text.time_limits import truncate_keeping_limit
 
 RARE_RECORD: Final = timedelta(minutes=5)
 """How often retries are recorded during a wait, which may last for hours."""
@@ -306,7 +307,7 @@ def _reason(status: HoldStatus, decision: WaitDecision) -> str:
     if status.phase == Phase.RESPONDING:
         return RESPONDING_REASON
     pause = "cluster-autoscaler's scale-down is paused: " if status.deferred else ""
-    return truncate(pause + decision.message, MAX_TEXT)
+    return truncate_keeping_limit(pause + decision.message, MAX_TEXT)
 
 
 def _is_write_due(status: HoldStatus, attempt: Attempt, reason: str, now: datetime) -> bool:

@@ -34,7 +34,7 @@ from rules._drain.hold.record import (
     WorkloadStatus,
     is_recent,
 )
-from rules._text.texts import truncate
+from rules._text.time_limits import truncate_keeping_limit
 from rules._text.times import ZERO
 
 _REQUEST_DELAY: Final = timedelta(seconds=15)
@@ -178,7 +178,8 @@ def _with_remaining_limit(hold: EvictionHold, inputs: HoldInputs, now: datetime)
     decision = decide_hold(hold, inputs, now)
     if decision.is_provisional or decision.is_end_unknown or not decision.holds:
         return hold
-    return hold.with_status(limit_time=decision.limit, reason=truncate(decision.message, MAX_TEXT))
+    reason = truncate_keeping_limit(decision.message, MAX_TEXT)
+    return hold.with_status(limit_time=decision.limit, reason=reason)
 
 
 def _end_stopped_drain(

@@ -23,7 +23,7 @@ from rules._drain.hold.record import (
     WorkloadStatus,
     is_recent,
 )
-from rules._text.texts import truncate
+from rules._text.time_limits import truncate_keeping_limit
 
 _TURN_RENEWAL: Final = timedelta(seconds=4)
 """The age at which a stored turn is written again."""
@@ -126,7 +126,7 @@ def record_answer(
     if not new.is_waiting or new.status.deferred or decision.is_provisional:
         return new
     is_free = not (decision.reason or decision.surge_until)
-    reason = _FREE_REASON if is_free else truncate(decision.message, MAX_TEXT)
+    reason = _FREE_REASON if is_free else truncate_keeping_limit(decision.message, MAX_TEXT)
     new = new.with_status(reason=reason, limit_time=decision.recorded_limit)
     return _without_wait_for_call(new, inputs, now)
 
