@@ -1,10 +1,11 @@
 """Measure what the drain of a full node costs the API server: python -m tests.bench.full_node
 
 kubectl drains the same node twice: without a policy, and under keepAvailable. Usher is installed
-both times. Each number of workloads gets a control plane of its own.
+both times. Each number of workloads and each start time gets a control plane of its own.
 """
 
 import argparse
+import heapq
 import os
 import tempfile
 import time
@@ -25,12 +26,17 @@ from tests.outage.history import recording
 from tests.outage.pool import OldPool
 from tests.surge.bed import is_ready
 from tools.controlplane import ControlPlane, Mode
-from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
+from tools.controlplane.fake_kubelet import START_SECONDS, START_STEPS, STOP_SECONDS
 from tools.generate.rendering import render
 
-MAX_REQUESTS_PER_POD = 45
+MAX_REQUESTS_PER_POD = {5: 45, 40: 60}
+"""By the seconds in which a pod starts."""
 MAX_CPU_RATIO = 3
-MAX_TIME_RATIO = 2
+MAX_TIME_RATIO = 1.2
+"""Relative to :func:`floor_seconds`."""
+_KUBECTL_QPS, _KUBECTL_BURST = 5, 10
+"""The defaults of client-go."""
+_KUBECTL_RETRY_SECONDS = 5
 _POLICY_KINDS = {
     "ValidatingAdmissionPolicy": "validatingadmissionpolicies",
     "ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings",
@@ -52,6 +58,10 @@ class Result(NamedTuple):
     def requests_per_pod(self) -> float:
         return self.ushers_requests.total() / self.pods
 
+    @property
+    def event_lists(self) -> int:
+        return sum(n for kind, n in self.ushers_requests.items() if kind.endswith("list events"))
+
 
 class FullNode(OldPool):
     """One old node and one new one. Of 16 workloads, 14 are Deployments of one pod.
@@ -59,8 +69,9 @@ class FullNode(OldPool):
     The others are a Deployment of two and a StatefulSet of one.
     """
 
-    def __init__(self, cluster, folder, workloads):
+    def __init__(self, cluster, folder, workloads, start_seconds):
         Pool.__init__(self, cluster)
+        self._start_seconds = start_seconds
         self._folder = folder / self.namespace
         self._folder.mkdir()
         self.old = [self.add_node(capacity={"pods": "500"})]
@@ -76,7 +87,8 @@ class FullNode(OldPool):
 
     def _deploy(self, resource, app, replicas):
         labels = {"app": app}
-        metadata = {"labels": labels, "annotations": {START_SECONDS: "5", STOP_SECONDS: "2"}}
+        annotations = {START_SECONDS: str(self._start_seconds), START_STEPS: "", STOP_SECONDS: "2"}
+        metadata = {"labels": labels, "annotations": annotations}
         pod = {"containers": [{"name": "c", "image": "c"}], "tolerations": [self.taint]}
         template = {"metadata": metadata, "spec": pod}
         spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
@@ -134,35 +146,62 @@ def measure(node: FullNode) -> Result:
     return Result(node.size, seconds, cpu, len(requests), ours, down)
 
 
-def compare(workloads: int) -> None:
+def floor_seconds(pods: int, start_seconds: int) -> float:
+    """Compute how long kubectl's eviction calls take under a gate that costs no time.
+
+    That gate holds each pod from its first call until a replacement has started.
+    """
+    calls = [(0.0, pod) for pod in range(pods)]
+    first_calls, now, tokens = {}, 0.0, _KUBECTL_BURST
+    while calls:
+        wanted, pod = heapq.heappop(calls)
+        sent = max(wanted, now, now + (1 - tokens) / _KUBECTL_QPS)
+        tokens = min(tokens + (sent - now) * _KUBECTL_QPS, _KUBECTL_BURST) - 1
+        now = sent
+        if round(now - first_calls.setdefault(pod, now), 3) < start_seconds:
+            heapq.heappush(calls, (now + _KUBECTL_RETRY_SECONDS, pod))
+    return now
+
+
+def compare(workloads: int, start_seconds: int) -> None:
     with tempfile.TemporaryDirectory() as folder, cluster_with_usher(Path(folder)) as cluster:
-        plain = measure(FullNode(cluster, Path(folder), workloads))
-        node = FullNode(cluster, Path(folder), workloads)
+        plain = measure(FullNode(cluster, Path(folder), workloads, start_seconds))
+        node = FullNode(cluster, Path(folder), workloads, start_seconds)
         node.keep_available()
         protected = measure(node)
     results = plain, protected
-    table = Table(f"{workloads} workloads, {plain.pods} pods", "kubectl", "keepAvailable")
+    floors = floor_seconds(plain.pods, 0), floor_seconds(plain.pods, start_seconds)
+    title = f"{workloads} workloads, {plain.pods} pods, start in {start_seconds} s"
+    table = Table(title, "kubectl", "keepAvailable")
     table.add_row("Deployments that went down", *(str(each.deployments_down) for each in results))
     table.add_row("duration of the drain (s)", *(f"{each.seconds:.1f}" for each in results))
+    table.add_row("its floor (s)", *(f"{each:.1f}" for each in floors))
     table.add_row("API server's CPU time (s)", *(f"{each.cpu_seconds:.1f}" for each in results))
     table.add_row("requests of all clients", *(str(each.requests) for each in results))
     table.add_row("Usher's requests per pod", *(f"{each.requests_per_pod:.1f}" for each in results))
+    table.add_row("Usher's lists of Events", *(str(each.event_lists) for each in results))
     table.add_section()
     for kind, count in protected.ushers_requests.most_common(12):
         counts = plain.ushers_requests[kind], count
         table.add_row(f"  {kind}", *(f"{each / plain.pods:.1f}" for each in counts))
     Console().print(table)
     cpu_ratio = protected.cpu_seconds / plain.cpu_seconds
-    print(f"requests per pod: {protected.requests_per_pod:.1f} (target: {MAX_REQUESTS_PER_POD})")
+    max_requests = MAX_REQUESTS_PER_POD[start_seconds]
+    print(f"requests per pod: {protected.requests_per_pod:.1f} (target: {max_requests})")
     print(f"CPU time: {cpu_ratio:.2f} times kubectl's (target: {MAX_CPU_RATIO})")
-    print(f"duration: {protected.seconds / plain.seconds:.2f} times (target: {MAX_TIME_RATIO})")
+    time_ratio = protected.seconds / floors[1]
+    print(f"duration: {time_ratio:.2f} times its floor (target: {MAX_TIME_RATIO})")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("workloads", type=int, nargs="*", default=[80], help="on the node")
-    for workloads in parser.parse_args().workloads:
-        compare(workloads)
+    starts = list(MAX_REQUESTS_PER_POD)
+    parser.add_argument("--start", type=int, choices=starts, help="only pods that start this fast")
+    arguments = parser.parse_args()
+    for workloads in arguments.workloads:
+        for start_seconds in [arguments.start] if arguments.start else starts:
+            compare(workloads, start_seconds)
     print(f"load average: {os.getloadavg()[0]:.1f}")
 
 

@@ -23,6 +23,9 @@ import yaml
 
 START_SECONDS: Final = "test.usher.dev/start-seconds"
 """Pod annotation: how long the pod stays Pending on its node. Default 0; "inf" is forever."""
+START_STEPS: Final = "test.usher.dev/start-steps"
+"""Pod annotation: with any value, the pod reports the usual steps during its start. Its containers
+are created in the first half of that time. Then they run, and fail one readiness probe."""
 STOP_SECONDS: Final = "test.usher.dev/stop-seconds"
 """Pod annotation: how long the pod stays Terminating, whatever its grace period."""
 RUN_SECONDS: Final = "test.usher.dev/run-seconds"
@@ -83,13 +86,27 @@ class _Kubelet:
                 self._started[uid] = self._tasks.create_task(self._run(pod))
 
     async def _run(self, pod: Object) -> None:
-        await self._delay(pod, START_SECONDS)
+        if START_STEPS in pod["metadata"].get("annotations", {}):
+            await self._start_in_steps(pod)
+        else:
+            await self._delay(pod, START_SECONDS)
         status = _status(pod, "Running", {"running": {"startedAt": _now()}})
         await self._report(pod, status | {"podIP": str(next(self._addresses)), "startTime": _now()})
         if any(owner["kind"] == "Job" for owner in pod["metadata"].get("ownerReferences", ())):
             await self._delay(pod, RUN_SECONDS)
             ended = {"exitCode": 0, "reason": "Completed", "finishedAt": _now()}
             await self._report(pod, _status(pod, "Succeeded", {"terminated": ended}))
+
+    async def _start_in_steps(self, pod: Object) -> None:
+        await self._nodes[pod["spec"]["nodeName"]].wait()
+        creating = {"waiting": {"reason": "ContainerCreating"}}
+        await self._report(pod, _status(pod, "Pending", creating))
+        await self._delay(pod, START_SECONDS, share=0.5)
+        unready = _status(pod, "Pending", {"running": {"startedAt": _now()}})
+        await self._report(pod, unready | {"phase": "Running"})
+        events = f"namespaces/{pod['metadata']['namespace']}/events"
+        await self._write("POST", events, _failed_probe(pod))
+        await self._delay(pod, START_SECONDS, share=0.5)
 
     async def _stop(self, pod: Object) -> None:
         await self._delay(pod, STOP_SECONDS)
@@ -100,9 +117,10 @@ class _Kubelet:
         options = {"gracePeriodSeconds": 0, "preconditions": {"uid": pod["metadata"]["uid"]}}
         await self._write("DELETE", _path(pod), options)
 
-    async def _delay(self, pod: Object, annotation: str) -> None:
+    async def _delay(self, pod: Object, annotation: str, share: float = 1) -> None:
         await self._nodes[pod["spec"]["nodeName"]].wait()
-        await asyncio.sleep(float(pod["metadata"].get("annotations", {}).get(annotation, 0)))
+        seconds = float(pod["metadata"].get("annotations", {}).get(annotation, 0))
+        await asyncio.sleep(share * seconds)
 
     async def _report(self, pod: Object, status: Object) -> None:
         patch = {"metadata": {"uid": pod["metadata"]["uid"]}, "status": status}
@@ -149,6 +167,18 @@ def _status(pod: Object, phase: str, state: Object) -> Object:
             {"name": each["name"], "image": each["image"], **common}
             for each in pod["spec"]["containers"]
         ],
+    }
+
+
+def _failed_probe(pod: Object) -> Object:
+    reference = {key: pod["metadata"][key] for key in ("namespace", "name", "uid")}
+    return {
+        "metadata": {"name": f"unhealthy-{reference['uid']}"},
+        "involvedObject": {"kind": "Pod", **reference},
+        "type": "Warning",
+        "reason": "Unhealthy",
+        "message": "Readiness probe failed: connection refused",
+        "lastTimestamp": _now(),
     }
 
 
