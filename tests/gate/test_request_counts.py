@@ -84,12 +84,13 @@ def drain(*workloads):
 
 
 def single(name, kind="Deployment", startup=5, **options):
-    return WorkloadSpec(name, kind, (NODE,), LONG_LIMIT, startup=startup, grace=2, **options)
+    options |= {"startup": startup, "grace": 2, "reports_steps": True}
+    return WorkloadSpec(name, kind, (NODE,), LONG_LIMIT, **options)
 
 
-def requests_per_pod(deployments):
-    workloads = [single(f"web{number}") for number in range(deployments)]
-    requests = drain(*workloads, single("db", "StatefulSet"))
+def requests_per_pod(deployments, startup=5):
+    workloads = [single(f"web{number}", startup=startup) for number in range(deployments)]
+    requests = drain(*workloads, single("db", "StatefulSet", startup))
     kinds = Counter(each.kind for each in requests if each.seconds >= 0)
     return {kind: count / (deployments + 1) for kind, count in kinds.most_common()}
 
@@ -124,6 +125,26 @@ def test_api_requests_per_pod_do_not_grow_with_the_number_of_pods_on_the_node():
     assert controller_requests(many) <= 1.1 * controller_requests(few), (few, many)
     assert many["controller replace evictionholds"] <= 2.5
     assert many["controller get pods"] + many["controller list pods"] <= 4
+
+
+@pytest.mark.slow
+def test_pods_that_start_in_40_seconds_stay_within_their_request_budget():
+    kinds = requests_per_pod(10, startup=40)
+    assert sum(kinds.values()) <= 51, kinds
+    assert "controller list events" not in kinds
+    assert kinds["controller get pods"] <= 1
+    assert kinds["controller replace evictionholds"] <= 3
+    assert kinds["controller apply evictions/status"] <= 4
+
+
+@pytest.mark.parametrize(
+    ("kind", "replicas", "at_most"),
+    [("Deployment", 1, 120), ("Deployment", 2, 120), ("StatefulSet", 4, 600)],
+)
+def test_healthy_replacements_cause_no_list_of_events(kind, replicas, at_most):
+    options = {"startup": 40, "recreation": 8, "reports_steps": True}
+    requests = drain(WorkloadSpec("web", kind, (NODE,) * replicas, at_most, **options))
+    assert "controller list events" not in {each.kind for each in requests}
 
 
 def controller_requests(kinds):

@@ -53,7 +53,7 @@ def fail_to_mount(shop):
     status = {"status": {"containerStatuses": [container]}}
     shop.patch(shop.path("pods", metadata["name"], "status"), status)
     pod = {"kind": "Pod", **{key: metadata[key] for key in ("namespace", "name", "uid")}}
-    event = {"type": "Warning", "reason": "FailedMount", "message": NO_VOLUME}
+    event = {"type": "Warning", "reason": "FailedMount", "message": NO_VOLUME + ": why" * 200}
     shop.call(
         "POST", shop.path("events"), {"metadata": {"name": "mount"}, "involvedObject": pod, **event}
     )

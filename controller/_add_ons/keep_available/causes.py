@@ -18,17 +18,26 @@ async def find_causes(
     waits: WaitChecker, index: WorkloadIndex, workload: Key, holds: Sequence[EvictionHold]
 ) -> list[str]:
     """Say why the workload's pods are missing or unready, if a held pod waits for them."""
-    answers = {hold.metadata.name: hold.status.workload for hold in holds if hold.is_open}
-    waiting = [uid for uid, answer in answers.items() if answer.problem or answer.is_surged]
+    waits.causes.expect_replacements(workload.namespace)
+    waiting = [hold for hold in holds if _waits_for_replacement(hold)]
     if not waiting or (len(waiting) > _MANY_WAITING_PODS and index.has_newly_ready_pod(workload)):
+        waits.causes.note_no_missing_pod(workload)
         return []
     pods, causes = index.replicas(workload), []
     size = max(hold.status.workload.size for hold in holds)
+    limit = min(filter(None, (hold.status.limit_time for hold in waiting)), default=None)
     if error := waits.causes.of_surge(workload):
         causes.append(error)
-    elif len(pods) < size and (owner := waits.pods.owner(waiting[0])):
-        causes.append(await waits.causes.of_missing_pod(workload.namespace, owner))
+    elif len(pods) >= size:
+        waits.causes.note_no_missing_pod(workload)
+    elif owner := waits.pods.owner(waiting[0].metadata.name):
+        causes.append(await waits.causes.of_missing_pod(workload, owner, limit))
     unready = sorted((pod.key, pod.uid) for pod in pods if is_unready(pod))
     for key, uid in unready[: _MAX_CAUSES - len(causes)]:
-        causes.append(await waits.causes.of_unready_pod(key, uid))
+        causes.append(await waits.causes.of_unready_pod(key, uid, limit))
     return list(filter(None, causes))
+
+
+def _waits_for_replacement(hold: EvictionHold) -> bool:
+    answer = hold.status.workload
+    return hold.is_open and bool(answer.problem or answer.is_surged)

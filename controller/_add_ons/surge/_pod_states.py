@@ -73,8 +73,11 @@ class PodStates:
         now = self._core.cluster.time.now()
         return await self._core.waits.newly_ready.find_doubtful(pods, now)
 
-    async def find_unready_cause(self, pod: Key, uid: str) -> str:
-        return await self._core.waits.causes.of_unready_pod(pod, uid)
+    def expect_replacements(self, namespace: str) -> None:
+        self._core.waits.causes.expect_replacements(namespace)
+
+    async def find_unready_cause(self, pod: Key, uid: str, limit: datetime | None) -> str:
+        return await self._core.waits.causes.of_unready_pod(pod, uid, limit)
 
     def note_creation_error(self, deployment: Key, error: str) -> None:
         workload = Key(deployment.namespace, f"Deployment/{deployment.name}")

@@ -11,6 +11,8 @@ from msgspec.structs import replace
 from controller._add_ons.surge.model import FailureReason, ReplacementProblem
 from controller.eviction.routing import WorkItem
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from rules._text.time_limits import limit_text, truncate_keeping_limit
+from rules.api import MAX_MESSAGE
 
 REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
 """It is written with the turn's completion."""
@@ -43,8 +45,8 @@ class WaitingTurn:
     """Since when a PDB would refuse the pod's eviction."""
     abandoned_since: datetime | None = None
     """Since when cluster-autoscaler no longer drains the pod's node."""
-    limit_text: str = ""
-    """If a policy has asked for the replacement, names its limit or surge's earlier timeout."""
+    limit: datetime | None = None
+    """If a policy has asked for the replacement, its limit or surge's earlier timeout."""
     is_replaced: bool = False
     admitted_time: datetime | None = None
     """When admission last allowed a dry run of the pod's eviction."""
@@ -56,14 +58,14 @@ class WaitingTurn:
     async def report_progress(self, message: str) -> None:
         """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
         self.last_error = message
-        message += self.limit_text
+        message = self._with_limit(message)
         if message != self.last_message:
             self.last_message = message
             await self.send_report(message)
 
     async def send_heartbeat(self, message: str, now: datetime) -> None:
         """Report a planned wait, and repeat it often enough to keep the turn."""
-        message = self._with_cause(message) + self.limit_text
+        message = self._with_limit(self._with_cause(message))
         self.last_error = ""
         is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
         if is_due or message != self.last_message:
@@ -77,6 +79,9 @@ class WaitingTurn:
             problem = replace(problem, message=self._with_cause(problem.message) + error)
         if not self.result.done():
             self.result.set_result(problem)
+
+    def _with_limit(self, message: str) -> str:
+        return truncate_keeping_limit(message + limit_text(self.limit), MAX_MESSAGE)
 
     def _with_cause(self, message: str) -> str:
         return message if self.cause in message else f"{message}; {self.cause}"

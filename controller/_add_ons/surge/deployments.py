@@ -10,6 +10,7 @@ from typing import Final
 
 from msgspec import field
 
+from controller._add_ons.hold_records.pod_start import STARTING_REASONS
 from controller._add_ons.surge import model
 from controller._add_ons.surge._handover import STARTING
 from controller._add_ons.surge.model import FailureReason, ReplacementProblem
@@ -37,7 +38,6 @@ from rules.policy._selector_text import format_selector
 
 DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 """The annotation that orders a ReplicaSet's scale-down (core/v1, ``PodDeletionCost``)."""
-_STARTING_REASONS: Final = ("ContainerCreating", "PodInitializing")
 """The waiting reasons of a container that is starting normally."""
 _STALLED_REASON: Final = "ProgressDeadlineExceeded"
 """The reason of the Progressing condition when a rollout has stalled."""
@@ -305,7 +305,7 @@ def _unready_cause(pod: ReplicaPod) -> ReplacementProblem:
 def _container_errors(status: ReplicaPodStatus) -> Iterator[str]:
     for container in (*status.init_container_statuses, *status.container_statuses):
         waiting = container.state.waiting
-        if waiting and waiting.reason and waiting.reason not in _STARTING_REASONS:
+        if waiting and waiting.reason and waiting.reason not in STARTING_REASONS:
             yield ": ".join(filter(None, (waiting.reason, waiting.message)))
 
 

@@ -433,7 +433,7 @@ class SurgeReconciler:
         if self._states:
             trouble = observed.deployment.trouble
             self._states.note_creation_error(item.key, trouble.message if trouble else "")
-        cause = await self._find_unready_cause(item, surge, observed.deployment)
+        cause = await self._find_unready_cause(item, surge, observed.deployment, turns)
         for waiter in waiters:
             waiter.cause = cause
         turns = [t for t in turns if not await self._stop_at_limit(item, t, surge, observed)]
@@ -495,7 +495,7 @@ class SurgeReconciler:
             return False
         timeout = timeout_time(turn, surge, observed.deployment, self._timeout())
         shown = decision.with_surge_timeout(timeout or self._removal.timeout_time(waiter))
-        waiter.limit_text = "" if turn.keeps_turn else shown.surge_limit_text
+        waiter.limit = None if turn.keeps_turn else shown.shown_surge_limit
         if (delay := time_to_limit(turn, decision, self._cluster.time.now())) is not None:
             self._enqueue(item, delay.total_seconds())
         staying = surge.pods_to_keep(observed.deployment) if surge else []
@@ -510,13 +510,23 @@ class SurgeReconciler:
         return timedelta.max if is_recent(timeout, time.last_correction, time.now()) else timeout
 
     async def _find_unready_cause(
-        self, item: WorkItem, surge: Surge | None, deployment: model.Deployment
+        self,
+        item: WorkItem,
+        surge: Surge | None,
+        deployment: model.Deployment,
+        turns: list[PodToReplace],
     ) -> str:
         """Explain a pod whose status has no error. The planner names those that have one."""
+        if self._states is None:
+            return ""
+        self._states.expect_replacements(item.key.namespace)
         for pod in surge.pods_to_keep(deployment) if surge else ():
-            if self._states and pod.trouble == STARTING:
+            if pod.trouble == STARTING:
+                ends = [timeout_time(turn, surge, deployment, self._timeout()) for turn in turns]
+                ends += [waiter.limit for waiter in self._waiting_turns(item)]
+                limit = min(filter(None, ends), default=None)
                 key = Key(item.key.namespace, pod.name)
-                return await self._states.find_unready_cause(key, pod.uid)
+                return await self._states.find_unready_cause(key, pod.uid, limit)
         return ""
 
     async def _save_surge(self, item: WorkItem, before: Surge | None, after: Surge | None) -> None:

@@ -66,7 +66,8 @@ class ClusterApi(HoldWorld):
                 self._publish_node(node)
         for pod in self.cluster.pods:
             phase = (pod.node, pod.started, pod.deleted, pod.ready.is_open, now < pod.busy_until)
-            if self._has_changed(pod, phase if now < pod.gone else None):
+            state = phase, _container_state(pod, now)
+            if self._has_changed(pod, state if now < pod.gone else None):
                 self._publish_pod(pod, self.uid_of(pod))
         for each in self.cluster.workloads.values():
             pods = each.active_pods, each.ready_pods(now)
@@ -260,6 +261,9 @@ def _pod_document(pod, now, kubelet_ahead):
     spec = pod.spec
     responders = [(FAILOVER, 9000)] if spec.has_responder else []
     document = served_objects.pod(pod.name, 0, responders, **_pod_status(pod, kubelet_ahead))
+    if state := _container_state(pod, now):
+        container = {"name": "app", "ready": pod.ready.is_open, "state": state}
+        document["status"]["containerStatuses"] = [container]
     document["spec"]["nodeName"] = pod.node.name if pod.node else ""
     document["spec"]["restartPolicy"] = "Always" if spec.is_service else "Never"
     if pod.is_tied:
@@ -279,6 +283,17 @@ def _pod_document(pod, now, kubelet_ahead):
         metadata["deletionTimestamp"] = _timestamp(pod.gone)
         metadata["deletionGracePeriodSeconds"] = spec.grace
     return document
+
+
+def _container_state(pod, now):
+    spec = pod.spec
+    if not (spec.reports_steps and pod.node):
+        return None
+    if pod.ready or now >= pod.started + spec.startup / 2:
+        return {"running": {}}
+    if spec.pull_error:
+        return {"waiting": {"reason": "ErrImagePull", "message": spec.pull_error}}
+    return {"waiting": {"reason": "ContainerCreating"}}
 
 
 def _pod_status(pod, kubelet_ahead):

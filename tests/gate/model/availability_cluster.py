@@ -178,6 +178,8 @@ class Cluster:
         if pod.node and pod.started == NEVER and is_supplied:
             pod.started = now
             self._at(now + spec.startup, self.reconcile)
+            if spec.reports_steps:
+                self._at(now + spec.startup / 2, self.reconcile)
         is_ready = (
             (pod.created < BEGIN or now >= pod.started + spec.startup)
             and now < min(pod.broke, pod.deleted)

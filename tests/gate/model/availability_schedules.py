@@ -88,6 +88,10 @@ class WorkloadSpec:
     ban: Ban | None = None
     shares_pdb: bool = False
     """Whether the scene's one PDB with ``minAvailable: 1`` selects it. Not with a ``budget``."""
+    reports_steps: bool = False
+    """Whether a new pod's container is created in the first half of its start, and then runs."""
+    pull_error: str = ""
+    """With ``reports_steps``, what the status says in that first half."""
 
     @property
     def size(self):
