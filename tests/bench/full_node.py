@@ -29,8 +29,9 @@ from tools.controlplane import ControlPlane, Mode
 from tools.controlplane.fake_kubelet import START_SECONDS, START_STEPS, STOP_SECONDS
 from tools.generate.rendering import render
 
-MAX_REQUESTS_PER_POD = {5: 45, 40: 60}
-"""By the seconds in which a pod starts."""
+QUICK_START, USUAL_START = 5, 40
+"""The seconds in which a pod starts."""
+MAX_REQUESTS_PER_POD = {QUICK_START: 45, USUAL_START: 60}
 MAX_CPU_RATIO = 3
 MAX_TIME_RATIO = 1.2
 """Relative to :func:`floor_seconds`."""
@@ -87,7 +88,9 @@ class FullNode(OldPool):
 
     def _deploy(self, resource, app, replicas):
         labels = {"app": app}
-        annotations = {START_SECONDS: str(self._start_seconds), START_STEPS: "", STOP_SECONDS: "2"}
+        annotations = {START_SECONDS: str(self._start_seconds), STOP_SECONDS: "2"}
+        if self._start_seconds == USUAL_START:
+            annotations[START_STEPS] = "true"
         metadata = {"labels": labels, "annotations": annotations}
         pod = {"containers": [{"name": "c", "image": "c"}], "tolerations": [self.taint]}
         template = {"metadata": metadata, "spec": pod}

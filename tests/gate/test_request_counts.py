@@ -84,7 +84,7 @@ def drain(*workloads):
 
 
 def single(name, kind="Deployment", startup=5, **options):
-    options |= {"startup": startup, "grace": 2, "reports_steps": True}
+    options |= {"startup": startup, "grace": 2, "reports_steps": startup > 5}
     return WorkloadSpec(name, kind, (NODE,), LONG_LIMIT, **options)
 
 

@@ -153,6 +153,9 @@ class States:
     async def find_doubtful(self, _pods):
         return frozenset()
 
+    def expect_replacements(self, _namespace):
+        pass
+
     def note_creation_error(self, *_):
         pass
 

@@ -84,7 +84,7 @@ def test_drain_and_warning_name_the_cause(cluster, tmp_path, tool):
             fail_to_mount(shops[NO_VOLUME, replicas])
         for (cause, replicas), drain in drains.items():
             lines = drain.wait().splitlines()
-            assert any(cause in line and "waiting until" in line for line in lines), drain.text
+            assert any(cause in line and "Z at most" in line for line in lines), drain.text
             expiries = partial(Node.events, shops[cause, replicas], "EvictionWaitExpired")
             (warning,) = eventually(expiries, "the limit is reported")
             assert cause in warning
