@@ -86,7 +86,8 @@ def _over(defaults: Any, found: Any) -> Any:
 
 def test_test_matrix_sets_every_chart_value() -> None:
     tried = {path for case in MATRIX.values() for path, _ in leaves(case)}
-    assert tried == {each.path for each in VALUES if each.default is not None}
+    wanted = {each.path for each in VALUES if each.default is not None}
+    assert tried == wanted, "set each value in tests/chart/matrix.py"
 
 
 def test_the_matrix_sets_no_value_to_its_default() -> None:

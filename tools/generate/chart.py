@@ -55,11 +55,25 @@ def _rows() -> Iterator[str]:
 def schema() -> str:
     """values.schema.json as it is, with descriptions, and what must be there, from values.yaml."""
     found: dict[str, Any] = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
-    for each in values():
-        if isinstance(each, Value) and each.text:
+    if missing := [step for each in VALUES for step in _missing_steps(found, each)]:
+        raise SystemExit("\n".join(['See "Add a chart value" in CONTRIBUTING.md.', *missing]))
+    for each in VALUES:
+        if each.text:
             _describe(found, each)
     _require(found, DEFAULTS, default_values(CHART_364830D))
     return json.dumps(found, indent=2, ensure_ascii=False) + "\n"
+
+
+def _missing_steps(found: dict[str, Any], value: Value) -> Iterator[str]:
+    """Say which handwritten parts of a value are missing. ``found`` is the whole schema."""
+    name = ".".join(value.path)
+    if value.default is not None and not value.text:
+        yield f"{name}: add a comment above it in charts/usher/values.yaml"
+    for key in value.path:
+        if key not in found.get("properties", {}):
+            yield f"{name}: add its type to charts/usher/values.schema.json"
+            return
+        found = found["properties"][key]
 
 
 def _describe(found: dict[str, Any], value: Value) -> None:
@@ -81,6 +95,8 @@ def _require(found: dict[str, Any], defaults: Values, oldest: Values) -> None:
     """
     required = []
     for name, default in defaults.items():
+        if name not in found["properties"]:  # a key inside a value, which has no comment of its own
+            raise SystemExit(f"{name}: add its type to charts/usher/values.schema.json")
         schema = found["properties"][name]
         is_group = isinstance(default, dict) and bool(default) and "properties" in schema
         if is_group:
