@@ -71,6 +71,7 @@ test: setup ## Lint, types, unit tests and core end-to-end tests; needs no Go
 	@PYTEST_ADDOPTS="$$PYTEST_ADDOPTS --skips=$(SKIPS)" $(MAKE) --no-print-directory check test-core
 	@$(BIN)/python -m tests.plugins.skip_summary $(SKIPS)
 
+test-all: export USHER_TEST_OLD_UPGRADES = 1
 test-all: test test-lowest test-models test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
@@ -158,7 +159,7 @@ slow-tests: setup ## The slow tests that need no cluster
 	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
 		--ignore $(SWEEP) --ignore $(TENANT_SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
 
-test-extended: test-extended-e2e test-extended-nodes ## All that .ci/run leaves out; needs Go and root
+test-extended: test-extended-e2e test-extended-nodes ## The extended stages of .ci/run; needs Go and root
 
 test-extended-e2e: test-extended-chart test-extended-drains test-extended-api ## The next three
 

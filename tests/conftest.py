@@ -14,7 +14,7 @@ import structlog
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadScopeScheduling
 
-from tests.fewer import ALLOWED_SKIPS, IS_FEWER
+from tests.fewer import ALLOWED_SKIPS, IS_FEWER, RUNS_OLD_UPGRADES
 from tests.reporting import Reporting
 from tests.skips import FailOnSkip, is_applicable
 from tools.controlplane import Mode
@@ -164,6 +164,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items[:] = [item for item in items if is_applicable(item)]
     if IS_FEWER:
         items[:] = [item for item in items if not item.get_closest_marker("exhaustive")]
+    if not RUNS_OLD_UPGRADES:
+        items[:] = [item for item in items if not item.get_closest_marker("old_upgrade")]
     items[:] = _without_repetitions(items)
     items.sort(key=lambda item: places.get(item.path, len(places)))
 

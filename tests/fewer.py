@@ -7,12 +7,16 @@ A test is in the default run unless it has one of these markers:
 
 ``count(20_000, in_ci=5_000)`` lowers a number of cases, calls or pods. A test that uses it has the
 marker ``scaled``, so that the extended run repeats it at its full size.
+
+``old_upgrade`` marks an exhaustive test that upgrades from a release older than the last two. It
+runs only with ``USHER_TEST_OLD_UPGRADES=1``, which ``make test-all`` and the release workflow set.
 """
 
 import os
 from typing import Final
 
 IS_FEWER: Final = os.environ.get("USHER_TEST_FEWER") == "1"
+RUNS_OLD_UPGRADES: Final = os.environ.get("USHER_TEST_OLD_UPGRADES") == "1"
 
 ALLOWED_SKIPS: Final = {
     "chart/test_e2e_held_pods.py::test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none": (

@@ -1,3 +1,4 @@
+# The default stages of .ci/run. extended.yml has the others.
 name: CI
 
 on:
@@ -23,13 +24,8 @@ jobs:
           - lowest
           - offline
           - prebuilt
-          - extended-chart
-          - extended-drains
-          - extended-api
-          - extended-nodes
     runs-on: ubuntu-24.04
-    # Without a cache, an extended stage first compiles Kubernetes.
-    timeout-minutes: ${{ startsWith(matrix.stage, 'extended') && 75 || 45 }}
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v6
         with:
@@ -38,15 +34,6 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13" # only starts .ci/run, which installs each stage's Python
-      - uses: actions/setup-go@v6
-        if: startsWith(matrix.stage, 'extended')
-        with:
-          go-version-file: tools/binaries/drain-tools/go.mod
-          cache: false
-      - uses: helm/kind-action@v1
-        if: matrix.stage == 'extended-nodes'
-        with:
-          install_only: true
       - uses: actions/cache@v5
         with:
           path: ~/.cache/usher-tests

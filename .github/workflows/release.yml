@@ -11,7 +11,15 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
 
 jobs:
+  extended:
+    uses: ./.github/workflows/extended.yml
+    with:
+      old-upgrades: true
+    permissions:
+      contents: read
+
   packages:
+    needs: extended
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

@@ -18,19 +18,7 @@ from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.chart.cluster import RELEASE, running_cluster
 from tests.chart.holds import STILL_HELD, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release, flags
-from tests.chart.released import (
-    CHART_05C503A4,
-    CHART_6DAC9BEA,
-    CHART_9C0103E5,
-    CHART_18B351E7,
-    CHART_72D18A9,
-    CHART_472F305A,
-    CHART_760A0B45,
-    CHART_773FA55D,
-    CHART_29065D37,
-    CHART_A20CA2D8,
-    CHART_CB082FC9,
-)
+from tests.chart.released import CHART_05C503A4, CHART_72D18A9, CHART_A20CA2D8, RELEASED
 from tests.chart.sandbox import ROOT
 from tests.chart.scene import ROLES, Scene
 from tests.chart.shared_release import SMALL
@@ -232,9 +220,15 @@ def released_source(chart):
         yield folder
 
 
-def _from_last_release_and(*older):
-    """Run a test with each of these charts. The default run takes only the last release."""
-    charts = [*(pytest.param(each, marks=pytest.mark.exhaustive) for each in older), CHART_18B351E7]
+def _from_each_release_since(first):
+    """The default run takes the last release, and the extended run also the one before it."""
+    *older, previous, last = RELEASED[RELEASED.index(first) :]
+    before_a_release = [pytest.mark.exhaustive, pytest.mark.old_upgrade]
+    charts = [
+        *(pytest.param(each, marks=before_a_release) for each in older),
+        pytest.param(previous, marks=pytest.mark.exhaustive),
+        last,
+    ]
     return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
 
 
@@ -246,6 +240,7 @@ def _install_released(release, chart, source, values):
 
 
 @pytest.mark.exhaustive
+@pytest.mark.old_upgrade
 @pytest.mark.parametrize("chart", [CHART_72D18A9], ids=["72d18a9"])
 def test_pods_stay_held_through_an_upgrade_and_a_rollback(
     cluster, release, values, chart, released_source
@@ -340,17 +335,7 @@ class _BusyRunner(Pods):
             raise AssertionError(f"{error}\n{eviction}\n{self._drain.tail()}") from None
 
 
-@_from_last_release_and(
-    CHART_05C503A4,
-    CHART_472F305A,
-    CHART_760A0B45,
-    CHART_A20CA2D8,
-    CHART_773FA55D,
-    CHART_9C0103E5,
-    CHART_29065D37,
-    CHART_6DAC9BEA,
-    CHART_CB082FC9,
-)
+@_from_each_release_since(CHART_05C503A4)
 def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
     cluster, release, values, chart, released_source
 ):
@@ -479,9 +464,7 @@ class _Replicas(Pods):
         }
 
 
-@_from_last_release_and(
-    CHART_A20CA2D8, CHART_773FA55D, CHART_9C0103E5, CHART_29065D37, CHART_6DAC9BEA, CHART_CB082FC9
-)
+@_from_each_release_since(CHART_A20CA2D8)
 def test_upgrade_during_a_drain_ends_no_keep_available_hold_early(
     cluster, release, values, chart, released_source
 ):

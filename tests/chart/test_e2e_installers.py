@@ -89,6 +89,7 @@ def test_switching_the_install_tool_keeps_holds_without_the_certificate_agent(cl
         _sequence(client_side, helm_3),
     ],
 )
+@pytest.mark.old_upgrade
 def test_upgrade_repairs_the_mismatched_gate_secrets_left_by_version_0_6(cluster, installers):
     drain = Drain(cluster)
     for installer in installers:

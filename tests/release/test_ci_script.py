@@ -10,6 +10,7 @@ import sys
 import pytest
 import yaml
 
+from tests.compat import RELEASES
 from tools import ROOT
 
 EXTENDED_E2E = ("test-extended-chart", "test-extended-drains", "test-extended-api")
@@ -34,8 +35,8 @@ def ci(tmp_path):
         (tmp_path / name).write_text(STAND_IN)
         (tmp_path / name).chmod(0o755)
 
-    def run(*stages, failing="nothing"):
-        env = {"PATH": f"{programs}:{os.environ['PATH']}", "FAILING": failing}
+    def run(*stages, failing="nothing", **variables):
+        env = {"PATH": f"{programs}:{os.environ['PATH']}", "FAILING": failing, **variables}
         command = [tmp_path / ".ci/run", *stages]
         return subprocess.run(command, env=env, capture_output=True, text=True, check=False)
 
@@ -74,12 +75,26 @@ def test_virtual_environment_of_another_python_is_replaced(ci, tmp_path):
     assert not (tmp_path / ".venv").exists()
 
 
-def test_workflow_has_a_job_for_each_stage(ci):
-    stages = ci("unknown").stderr.partition("the stages are ")[2].split()
-    jobs = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_bytes())["jobs"]
+def workflow_jobs(name):
+    return yaml.safe_load((ROOT / ".github/workflows" / name).read_bytes())["jobs"]
+
+
+def test_pull_request_has_a_job_for_each_default_stage_and_no_other(ci):
+    jobs = workflow_jobs("ci.yml")
     assert jobs["nodes"]["steps"][-1]["run"].endswith(".ci/run nodes")
     in_matrix = jobs["test"]["strategy"]["matrix"]["stage"]
-    assert {*in_matrix, "nodes"} == set(stages) - {"extended"}
+    assert {*in_matrix, "nodes"} == results(ci()).keys() - {"setup", "packages", "download"}
+
+
+def test_extended_workflow_has_a_job_for_each_other_stage(ci):
+    stages = ci("unknown").stderr.partition("the stages are ")[2].split()
+    in_matrix = workflow_jobs("extended.yml")["test"]["strategy"]["matrix"]["stage"]
+    assert set(in_matrix) == set(stages) - {"extended", *results(ci())}
+
+
+def test_run_prints_its_seed(ci):
+    assert "USHER_TEST_SEED=1\n" in ci("test").stdout
+    assert "USHER_TEST_SEED=42\n" in ci("extended-api", USHER_TEST_SEED="42").stdout
 
 
 def test_extended_names_four_stages_that_all_run_after_a_failure(ci, tmp_path):
@@ -171,3 +186,14 @@ def test_each_test_case_is_selected_by_exactly_one_make_target():
     assert sorted([*core, *prebuilt, *extended]) == sorted(collected(files))
     assert all("crd-1.30" in each for each in core | prebuilt)
     assert all("native" in each or "chaos" in each for each in extended)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("switch", "first"), [("0", RELEASES[-2]), ("1", "72d18a9")], ids=["weekly", "release"]
+)
+def test_upgrades_from_old_releases_run_only_before_a_release(monkeypatch, switch, first):
+    monkeypatch.setenv("USHER_TEST_OLD_UPGRADES", switch)
+    cases = collected_by("test-extended-chart", ["tests/chart/test_e2e_held_pods.py"])
+    upgraded = tuple(each for each in RELEASES if any(each in case for case in cases))
+    assert upgraded == RELEASES[RELEASES.index(first) :]

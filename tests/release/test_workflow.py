@@ -24,7 +24,7 @@ def test_workflow_passes_actionlint() -> None:
 
 def run_step(name: str, folder: Path, **variables: str) -> subprocess.CompletedProcess[str]:
     """Run the step whose name starts with ``name``. The stubs print their arguments."""
-    steps = (step for job in RELEASE["jobs"].values() for step in job["steps"])
+    steps = (step for job in RELEASE["jobs"].values() for step in job.get("steps", ()))
     (script,) = (step["run"] for step in steps if step.get("name", "").startswith(name))
     stubs = 'make() { echo "$@"; }; gh() { echo "$@"; }\n'
     stubs += 'cosign() { cp "$4" "${3#--bundle=}"; }\n'  # the signature is a copy of the file
@@ -38,9 +38,17 @@ def run_step(name: str, folder: Path, **variables: str) -> subprocess.CompletedP
     )
 
 
+def test_release_publishes_only_after_the_extended_stages_with_all_upgrades() -> None:
+    jobs = RELEASE["jobs"]
+    assert jobs["extended"]["uses"] == "./.github/workflows/extended.yml"
+    assert jobs["extended"]["with"] == {"old-upgrades": True}
+    assert (jobs["packages"]["needs"], jobs["files"]["needs"]) == ("extended", "packages")
+
+
 def test_each_release_job_writes_to_one_place_and_signs_without_a_secret() -> None:
     assert RELEASE["permissions"] == {}
     assert {name: job["permissions"] for name, job in RELEASE["jobs"].items()} == {
+        "extended": {"contents": "read"},
         "packages": {"contents": "read", "packages": "write", "id-token": "write"},
         "files": {"contents": "write", "id-token": "write"},
     }
