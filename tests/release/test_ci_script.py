@@ -156,15 +156,15 @@ def collected(files, *flags, fewer=False):
     return {line for line in text.splitlines() if "::" in line}
 
 
-def last_command(target):
+def pytest_commands(target):
     command = ["make", "--dry-run", "--no-print-directory", target]
     recipe = subprocess.check_output(command, cwd=ROOT, text=True)
-    return shlex.split(recipe.splitlines()[-1])
+    return [shlex.split(line) for line in recipe.splitlines() if "/pytest " in line]
 
 
 def test_last_extended_stage_takes_every_folder_that_the_others_do_not_name():
-    chart, drains, rest = map(last_command, EXTENDED_E2E)
-    named = [word for word in (*chart, *drains) if word.startswith("tests/")]
+    chart, drains, (rest,) = map(pytest_commands, EXTENDED_E2E)
+    named = [word for words in (*chart, *drains) for word in words if word.startswith("tests/")]
     assert len(set(named)) == len(named)
     assert all((ROOT / folder).is_dir() for folder in named)
     assert [word for word in rest if "tests/" in word] == [f"--ignore={each}" for each in named]
@@ -172,7 +172,7 @@ def test_last_extended_stage_takes_every_folder_that_the_others_do_not_name():
 
 def collected_by(target, files):
     """Return the tests in ``files`` that the markers of a target of the Makefile select."""
-    words = last_command(target)
+    words = pytest_commands(target)[-1]
     markers = words[words.index("-m") + 1]
     return collected(files, "-m", markers, fewer="USHER_TEST_FEWER=1" in words)
 
