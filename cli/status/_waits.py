@@ -36,7 +36,8 @@ def waiting_holds(
     }
     by_uid |= {hold.spec.pod.uid: hold for hold in holds}
     requested = {pod.uid for each in requests if is_open(each) and (pod := each.spec.target.pod)}
-    # An open request outlasts any silence. Only its clocks are reset.
+    # A pod with an open EvictionRequest stays listed even if no drain tool has retried for hours.
+    # Only its clocks are reset then.
     standing = (reset_clocks(hold, now) for uid, hold in by_uid.items() if uid in requested)
     called = (hold for uid, hold in by_uid.items() if uid not in requested)
     held = [hold for hold in standing if hold.is_waiting and not hold.is_overridden]
