@@ -57,7 +57,11 @@ from rules.policies import AnyPolicy
 
 _CONTROLLER: Final = "usher-controller"
 _RETRY_TIME: Final = timedelta(seconds=10)
-"""How long after a record is due the gate gets the retry to write it with."""
+"""The time allowed for a drain tool's next retry.
+
+The gate updates an EvictionHold only during a call. Once an update is due, the controller waits
+this long before it writes the update itself.
+"""
 
 
 @dataclass(frozen=True)
@@ -187,6 +191,7 @@ class WaitChecker:
             hold, inputs = await self._gather(key, hold, is_cache_enough=is_cache_enough)
         except (ClusterFailure, DecodeError) as error:
             return self._hold_after_error(hold, error)
+        # keepAvailable holds no pod that lacks a workload, so only the other conditions apply.
         surplus = inputs.pod and inputs.pod._replace(workload="")
         return decide_hold(hold, inputs._replace(pod=surplus), now())
 
