@@ -271,3 +271,19 @@ def test_templates_use_no_lookup_random_value_or_current_time(path: Path) -> Non
     assert "kind: Secret" not in text
     # The only caBundle is the one that the user provides.
     assert text.count("caBundle:") == text.count("with $v.certificates.existingSecret.caBundle")
+
+
+_BY_POSITION: Final = re.compile(
+    r"""
+    \b(first|last|rest|initial|slice|append|prepend)\ [.$][\s)]
+    | \bindex\ [.$]\ \d
+    | \binclude\ "(?!usher\.merged")[\w.]+"\ \((list|append|prepend)\b
+    """,
+    re.VERBOSE,
+)
+"""Reading or passing a list of arguments. The list of usher.merged is one value: the maps."""
+
+
+def test_only_the_aliases_of_released_helpers_take_arguments_by_position() -> None:
+    found = [each.name for each in _TEMPLATES if _BY_POSITION.search(each.read_text("utf-8"))]
+    assert found == ["_aliases.tpl"]

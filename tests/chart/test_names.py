@@ -9,7 +9,7 @@ import pytest
 
 from cluster.release import VERSION
 from tests.chart.cluster import CHART, documents
-from tools.generate.rendering import helm_path
+from tools.generate.rendering import helm_path, render
 
 pytestmark = pytest.mark.e2e
 
@@ -53,3 +53,29 @@ def test_alias_that_cannot_work_fails_with_the_remedy(tmp_path, release, alias, 
     run = _render(tmp_path, release, alias)
     assert run.returncode == 1
     assert remedy in run.stderr
+
+
+def test_extra_objects_can_call_the_released_helpers_for_names_and_labels():
+    manifest = """
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "usher.fullname" . }}-extra
+  labels:
+    {{- include "usher.selectorLabels" (list . (dict "suffix" "-certs")) | nindent 4 }}
+data:
+  workload: {{ include "usher.serviceAccountName" (list . (dict "suffix" "-certs")) }}
+  component: {{ include "usher.accountOf" (list . "controller") }}
+  user: {{ include "usher.user" (list . "backup") }}
+"""
+    chart = render({"topology": "separate", "extraObjects": [manifest]})
+    extra = chart.one("ConfigMap", "usher-extra")
+    assert extra["metadata"]["labels"] == {
+        "app.kubernetes.io/name": "usher-certs",
+        "app.kubernetes.io/instance": "usher",
+    }
+    assert extra["data"] == {
+        "workload": "usher-certs",
+        "component": "usher-controller",
+        "user": "system:serviceaccount:usher-system:backup",
+    }

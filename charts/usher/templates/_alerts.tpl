@@ -9,47 +9,45 @@
 {{- ceil $longest | int -}}
 {{- end -}}
 
-{{/* A Prometheus duration, or a number of seconds if that is longer. Takes (list duration seconds). */}}
+{{/* A Prometheus duration, or a number of seconds if that is longer. Takes `duration` and `seconds`. */}}
 {{- define "usher.atLeast" -}}
-{{- ternary (printf "%ds" (last .)) (first .) (gt (float64 (last .)) (include "usher.seconds" (first .) | float64)) -}}
+{{- ternary (printf "%ds" .seconds) .duration (gt (float64 .seconds) (include "usher.seconds" .duration | float64)) -}}
 {{- end -}}
 
 {{/* A query for a counter's increase, in which a single event counts. increase() misses the first
      sample of a series, so a new series counts whole: if its process is new too, or was scraped
-     without it. Otherwise only Prometheus is new. Takes (list selector range). */}}
+     without it. Otherwise only Prometheus is new. Takes `counter` and `range`. */}}
 {{- define "usher.increase" -}}
-{{- $counter := first . -}}
-{{- $range := last . -}}
-({{ $counter }} and on (job, instance) (time() - process_start_time_seconds < {{ include "usher.seconds" $range }}))
-or (({{ $counter }} unless {{ $counter }} offset {{ $range }}) and on (job, instance) (up offset {{ $range }} == 1))
-or increase({{ $counter }}[{{ $range }}])
+({{ .counter }} and on (job, instance) (time() - process_start_time_seconds < {{ include "usher.seconds" .range }}))
+or (({{ .counter }} unless {{ .counter }} offset {{ .range }}) and on (job, instance) (up offset {{ .range }} == 1))
+or increase({{ .counter }}[{{ .range }}])
 {{- end -}}
 
 {{/* The share of its validity that a certificate has left when its renewal is overdue: three
-     quarters of the share at which it is due. Takes (list secondsLeftWhenDue validSeconds). */}}
+     quarters of the share at which it is due. Takes `leftWhenDue` and `validity`, in seconds. */}}
 {{- define "usher.overdueShare" -}}
-{{- minf 0.25 (divf (mulf 0.75 (maxf 0 (first .))) (maxf 1 (last .))) | printf "%.3g" -}}
+{{- minf 0.25 (divf (mulf 0.75 (maxf 0 .leftWhenDue)) (maxf 1 .validity)) | printf "%.3g" -}}
 {{- end -}}
 
 {{/* The same for the certificate agent, which renews with a third of the lifetime left, and backdates
-     by an hour. Takes (list lifetimeSeconds delaySeconds). */}}
+     by an hour. Takes `lifetime` and `delay`, in seconds. */}}
 {{- define "usher.ownOverdueShare" -}}
-{{- include "usher.overdueShare" (list (subf (divf (first .) 3) (last .)) (addf (first .) 3600)) -}}
+{{- include "usher.overdueShare" (dict "leftWhenDue" (subf (divf .lifetime 3) .delay) "validity" (addf .lifetime 3600)) -}}
 {{- end -}}
 
-{{/* The alerts. `.own` selects this release's metrics and `.values` holds the chart's values.
+{{/* The alerts. `.release` selects this release's metrics and `.values` holds the chart's values.
      `above` and `below` are default thresholds, which users can override. */}}
 {{- define "usher.alerts" -}}
-{{- $own := .own -}}
+{{- $release := .release -}}
 {{- $threeScrapes := mul 3 (include "usher.scrapeSeconds" .values) -}}
-{{- $short := include "usher.atLeast" (list "5m" $threeScrapes) -}}
-{{- $long := include "usher.atLeast" (list "10m" $threeScrapes) -}}
+{{- $short := include "usher.atLeast" (dict "duration" "5m" "seconds" $threeScrapes) -}}
+{{- $long := include "usher.atLeast" (dict "duration" "10m" "seconds" $threeScrapes) -}}
 {{- $webhooks := `name=~"(((pods|pod-updates|policies|withdrawals)[.])?(validate|mutate)|((start|retry|closed|namespaces[.]closed)[.])?gate)[.]usher[.]dev"` -}}
 {{- $memoryLimit := include "usher.bytes" (dig "limits" "memory" "" (default dict .values.controller.resources)) -}}
 {{- $validating := .values.registration.validating.timeoutSeconds -}}
 {{- $mutating := .values.registration.mutating.timeoutSeconds -}}
 - alert: UsherWebhookAbsent
-  expr: absent(up{ {{- $own }},endpoint="webhook-health"} == 1)
+  expr: absent(up{ {{- $release }},endpoint="webhook-health"} == 1)
   for: 5m
   severity: {{ ternary "critical" "warning" (eq .failurePolicy "Fail") }}
   summary: No Usher webhook replica is up.
@@ -60,9 +58,9 @@ or increase({{ $counter }}[{{ $range }}])
   # A pod that was slow to start, or that has stopped, has a low average for 15 more minutes.
   expr: |-
     min by (pod, endpoint) (
-      avg_over_time(up{ {{- $own }}}[15m])
-        and min_over_time(up{ {{- $own }}}[10m]) == 0
-        and up{ {{- $own }}}
+      avg_over_time(up{ {{- $release }}}[15m])
+        and min_over_time(up{ {{- $release }}}[10m]) == 0
+        and up{ {{- $release }}}
     )
   below: 0.9
   for: 15m
@@ -71,15 +69,15 @@ or increase({{ $counter }}[{{ $range }}])
   description: The other components keep running. Check the container's log.
 - alert: UsherWebhookErrors
   expr: |-
-    sum(rate(usher_webhook_errors_total{ {{- $own }},code=~"5.."}[{{ $short }}]))
-      / sum(rate(usher_webhook_requests_total{ {{- $own }}}[{{ $short }}]))
+    sum(rate(usher_webhook_errors_total{ {{- $release }},code=~"5.."}[{{ $short }}]))
+      / sum(rate(usher_webhook_requests_total{ {{- $release }}}[{{ $short }}]))
   above: 0.01
   for: 5m
   severity: critical
   summary: The Usher webhook is returning server errors.
   description: failurePolicy decides these requests. Check the webhook container's log.
 - alert: UsherWebhookOverloaded
-  expr: sum(rate(usher_webhook_shed_total{ {{- $own }}}[{{ $short }}]))
+  expr: sum(rate(usher_webhook_shed_total{ {{- $release }}}[{{ $short }}]))
   above: 0
   for: 5m
   severity: warning
@@ -95,7 +93,7 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherWebhookSlow
   expr: |-
     histogram_quantile(0.99, sum by (le) (
-      rate(usher_webhook_request_duration_seconds_bucket{ {{- $own }},webhook="{{ $webhook }}"}[{{ $short }}])
+      rate(usher_webhook_request_duration_seconds_bucket{ {{- $release }},webhook="{{ $webhook }}"}[{{ $short }}])
     ))
   above: {{ $slow }}
   for: 5m
@@ -108,7 +106,7 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherWebhookFailsOpen
   expr: |-
     sum by (name) (
-      {{- include "usher.increase" (list (printf "apiserver_admission_webhook_fail_open_count{%s}" $webhooks) "10m") | nindent 6 }}
+      {{- include "usher.increase" (dict "counter" (printf "apiserver_admission_webhook_fail_open_count{%s}" $webhooks) "range" "10m") | nindent 6 }}
     )
   above: 0
   severity: warning
@@ -118,7 +116,7 @@ or increase({{ $counter }}[{{ $range }}])
   # Uses API server metrics, because Usher cannot count calls that never arrive.
   expr: |-
     sum by (name) (
-      {{- include "usher.increase" (list (printf `apiserver_admission_webhook_rejection_count{%s,error_type="calling_webhook_error"}` $webhooks) "10m") | nindent 6 }}
+      {{- include "usher.increase" (dict "counter" (printf `apiserver_admission_webhook_rejection_count{%s,error_type="calling_webhook_error"}` $webhooks) "range" "10m") | nindent 6 }}
     )
   above: 0
   for: 5m
@@ -129,7 +127,7 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherGateHoldsLong
   # Each unresponsive responder takes 20 minutes to time out. The metric omits wait policies.
   expr: |-
-    max(usher_webhook_gate_longest_hold_seconds{ {{- $own }}})
+    max(usher_webhook_gate_longest_hold_seconds{ {{- $release }}})
   above: {{ mul (add1 (int .values.webhook.responseBudget)) 1200 }}
   for: 5m
   severity: warning
@@ -139,7 +137,7 @@ or increase({{ $counter }}[{{ $range }}])
 {{- if ne .values.gate "off" }}
 - alert: UsherPolicyHoldsLong
   expr: |-
-    max(usher_webhook_gate_longest_wait_seconds{ {{- $own }}})
+    max(usher_webhook_gate_longest_wait_seconds{ {{- $release }}})
   above: 21600
   for: 5m
   severity: warning
@@ -148,11 +146,11 @@ or increase({{ $counter }}[{{ $range }}])
 {{- end }}
 {{- $holdWrites := list }}
 {{- if ne .values.gate "off" }}
-{{- $holdWrites = append $holdWrites (printf `increase(usher_webhook_gate_hold_write_failures_total{%s,kind!="Conflict"}[%s])` $own $long) }}
+{{- $holdWrites = append $holdWrites (printf `increase(usher_webhook_gate_hold_write_failures_total{%s,kind!="Conflict"}[%s])` $release $long) }}
 {{- end }}
 {{- if .values.controller.enabled }}
 {{- /* The controller also deletes holds, which another writer may have deleted first. */}}
-{{- $holdWrites = append $holdWrites (printf `increase(usher_controller_writes_total{%s,resource="evictionholds",result!~"ok|Conflict|Missing"}[%s])` $own $long) }}
+{{- $holdWrites = append $holdWrites (printf `increase(usher_controller_writes_total{%s,resource="evictionholds",result!~"ok|Conflict|Missing"}[%s])` $release $long) }}
 {{- end }}
 {{- with $holdWrites }}
 - alert: UsherHoldWritesFail
@@ -175,7 +173,7 @@ or increase({{ $counter }}[{{ $range }}])
       {{- if $index }}
       or
       {{- end }}
-      {{- include "usher.increase" (list (printf `usher_%s_reading_failures_total{%s,kind="Silent"}` $watcher $own) $long) | nindent 6 }}
+      {{- include "usher.increase" (dict "counter" (printf `usher_%s_reading_failures_total{%s,kind="Silent"}` $watcher $release) "range" $long) | nindent 6 }}
       {{- end }}
     )
   above: 0
@@ -189,16 +187,16 @@ or increase({{ $counter }}[{{ $range }}])
 {{- if eq $certificates.source "own" }}
 {{- /* A certificate ends with its CA, and its renewal can wait for a new one. */}}
 {{- $leafLife := minf $caLife (include "usher.seconds" $certificates.own.leafLife) }}
-{{- $overdue = include "usher.ownOverdueShare" (list $leafLife (include "usher.seconds" $certificates.own.wait)) }}
+{{- $overdue = include "usher.ownOverdueShare" (dict "lifetime" $leafLife "delay" (include "usher.seconds" $certificates.own.wait)) }}
 {{- else if eq $certificates.source "cert-manager" }}
-{{- $overdue = include "usher.overdueShare" (list (include "usher.seconds" $certificates.certManager.renewBefore) (include "usher.seconds" $certificates.certManager.duration)) }}
+{{- $overdue = include "usher.overdueShare" (dict "leftWhenDue" (include "usher.seconds" $certificates.certManager.renewBefore) "validity" (include "usher.seconds" $certificates.certManager.duration)) }}
 {{- end }}
 - alert: UsherCertificateExpires
   expr: |-
     min(
-      (usher_webhook_certificate_not_after_timestamp_seconds{ {{- $own }}} - time())
-        / (usher_webhook_certificate_not_after_timestamp_seconds{ {{- $own }}}
-          - usher_webhook_certificate_not_before_timestamp_seconds{ {{- $own }}})
+      (usher_webhook_certificate_not_after_timestamp_seconds{ {{- $release }}} - time())
+        / (usher_webhook_certificate_not_after_timestamp_seconds{ {{- $release }}}
+          - usher_webhook_certificate_not_before_timestamp_seconds{ {{- $release }}})
     )
   below: {{ $overdue }}
   for: 5m
@@ -208,7 +206,7 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherCertificateUnusable
   expr: |-
     (
-      {{- include "usher.increase" (list (printf "usher_webhook_certificate_reload_failures_total{%s}" $own) $long) | nindent 6 }}
+      {{- include "usher.increase" (dict "counter" (printf "usher_webhook_certificate_reload_failures_total{%s}" $release) "range" $long) | nindent 6 }}
     )
   above: 0
   severity: warning
@@ -218,29 +216,29 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherAuthorityExpires
   expr: |-
     min(
-      (usher_certs_not_after_timestamp_seconds{ {{- $own }},certificate="ca"} - time())
-        / (usher_certs_not_after_timestamp_seconds{ {{- $own }},certificate="ca"}
-          - usher_certs_not_before_timestamp_seconds{ {{- $own }},certificate="ca"})
+      (usher_certs_not_after_timestamp_seconds{ {{- $release }},certificate="ca"} - time())
+        / (usher_certs_not_after_timestamp_seconds{ {{- $release }},certificate="ca"}
+          - usher_certs_not_before_timestamp_seconds{ {{- $release }},certificate="ca"})
     )
-  below: {{ include "usher.ownOverdueShare" (list $caLife 0) }}
+  below: {{ include "usher.ownOverdueShare" (dict "lifetime" $caLife "delay" 0) }}
   for: 5m
   severity: critical
   summary: Usher's CA certificate expires soon.
   description: Renewal is overdue. Check the certs container's log.
 - alert: UsherCaBundleOutOfSync
-  expr: min by (resource, name) (usher_certs_ca_bundle_in_sync{ {{- $own }}}) == 0
+  expr: min by (resource, name) (usher_certs_ca_bundle_in_sync{ {{- $release }}}) == 0
   for: 5m
   severity: critical
   summary: A webhook configuration's caBundle lacks Usher's CA.
   description: API servers cannot call the webhook. Check the certs container's log.
 - alert: UsherRegistrationBroken
-  expr: max by (cause) (usher_certs_registration_broken{ {{- $own }}}) == 1
+  expr: max by (cause) (usher_certs_registration_broken{ {{- $release }}}) == 1
   for: 5m
   severity: critical
   summary: A webhook configuration of Usher does not work ({{ "{{" }} $labels.cause }}).
   description: Drains may ignore Usher, or start no responders. usher check and the certs container's log give the remedy.
 - alert: UsherCertificateAgentAbsent
-  expr: absent(usher_certs_not_after_timestamp_seconds{ {{- $own }},certificate="ca"})
+  expr: absent(usher_certs_not_after_timestamp_seconds{ {{- $release }},certificate="ca"})
   for: 15m
   severity: warning
   summary: Metrics of Usher's certificate agent are missing.
@@ -249,33 +247,33 @@ or increase({{ $counter }}[{{ $range }}])
 {{- if .values.controller.enabled }}
 - alert: UsherNoLeader
   expr: |-
-    (sum(usher_controller_lease_held{ {{- $own }}}) or vector(0)) == 0
+    (sum(usher_controller_lease_held{ {{- $release }}}) or vector(0)) == 0
   for: 2m
   severity: critical
   summary: The Usher controller has no leader.
   description: Evictions of pods with responders do not progress. Check /readyz of the controller container.
 - alert: UsherTwoLeaders
   # A ServiceMonitor and a PodMonitor each give a pod its own series.
-  expr: sum(max by (pod, instance) (usher_controller_lease_held{ {{- $own }}})) > 1
+  expr: sum(max by (pod, instance) (usher_controller_lease_held{ {{- $release }}})) > 1
   for: 2m
   severity: critical
   summary: More than one Usher controller reports being the leader.
   description: The Lease's holderIdentity names the real leader. Delete the other pod.
 - alert: UsherPaused
-  expr: max(usher_controller_paused{ {{- $own }}}) == 1
+  expr: max(usher_controller_paused{ {{- $release }}}) == 1
   for: 1h
   severity: warning
   summary: Usher has been paused for a long time.
   description: Drains of pods with responders are waiting. usher status shows the reason, and usher resume ends the pause.
 - alert: UsherWatchSilent
-  expr: max by (pod, resource) (usher_controller_watch_age_seconds{ {{- $own }}})
+  expr: max by (pod, resource) (usher_controller_watch_age_seconds{ {{- $release }}})
   above: 600
   severity: warning
   summary: The Usher controller can neither list nor watch a resource.
   description: The controller's cache may be stale.
 - alert: UsherWorkFails
   # Conflicts from concurrent writes are normal.
-  expr: sum by (work, kind) (increase(usher_controller_failures_total{ {{- $own }},kind!="Conflict"}[{{ $long }}]))
+  expr: sum by (work, kind) (increase(usher_controller_failures_total{ {{- $release }},kind!="Conflict"}[{{ $long }}]))
   above: 0
   for: 20m
   severity: warning
@@ -284,7 +282,7 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherQueueSlow
   expr: |-
     histogram_quantile(0.99, sum by (work, le) (
-      rate(usher_controller_queue_wait_seconds_bucket{ {{- $own }}}[{{ $long }}])
+      rate(usher_controller_queue_wait_seconds_bucket{ {{- $release }}}[{{ $long }}])
     ))
   above: 10
   for: 10m
@@ -296,7 +294,7 @@ or increase({{ $counter }}[{{ $range }}])
   # evictor waits for gatePatience. The metric omits wait policies.
   expr: |-
     max by (target_namespace, reason) (
-      usher_controller_oldest_active_eviction_seconds{ {{- $own }}
+      usher_controller_oldest_active_eviction_seconds{ {{- $release }}
         {{- with .values.metrics.prometheusRule.ignoredNamespaces }},target_namespace!~"{{ join "|" . }}"{{ end }}}
     )
   above: {{ add (mul (int .values.webhook.responseBudget) 1200) (max 1200 (include "usher.seconds" .values.controller.gatePatience | float64)) }}
@@ -306,7 +304,7 @@ or increase({{ $counter }}[{{ $range }}])
   description: Run usher status -n {{ "{{" }} $labels.target_namespace }} to see the cause.
 - alert: UsherObjectsPileUp
   # With 30,000 pods, the leader needs 185 MiB of its default 256Mi for twice as many objects.
-  expr: sum(max by (resource) (usher_controller_stored_objects{ {{- $own }},resource=~"evictions|evictionrequests"}))
+  expr: sum(max by (resource) (usher_controller_stored_objects{ {{- $release }},resource=~"evictions|evictionrequests"}))
   above: {{ max 20000 (div (mul 20000 (int64 $memoryLimit)) 268435456) }}
   for: 15m
   severity: warning
@@ -314,7 +312,7 @@ or increase({{ $counter }}[{{ $range }}])
   description: Every controller replica caches them. Check controller.requestTTL and controller.orphanTTL.
 {{- with $memoryLimit }}
 - alert: UsherControllerMemory
-  expr: max by (pod) (process_resident_memory_bytes{ {{- $own }},endpoint="control-health"})
+  expr: max by (pod) (process_resident_memory_bytes{ {{- $release }},endpoint="control-health"})
   above: {{ int64 (mulf (float64 .) 0.85) }}
   for: 10m
   severity: warning
@@ -323,7 +321,7 @@ or increase({{ $counter }}[{{ $range }}])
 {{- end }}
 {{- if .values.rbac.create }}
 - alert: UsherAdmissionPolicyMissing
-  expr: max by (policy) (usher_controller_admission_policy_missing{ {{- $own }}}) == 1
+  expr: max by (policy) (usher_controller_admission_policy_missing{ {{- $release }}}) == 1
   for: 5m
   severity: critical
   summary: The admission policy {{ "{{" }} $labels.policy }} does not limit Usher's permissions.
@@ -332,7 +330,7 @@ or increase({{ $counter }}[{{ $range }}])
 - alert: UsherPlannedWriteRefused
   expr: |-
     sum(
-      {{- include "usher.increase" (list (printf "usher_controller_planned_writes_refused_total{%s}" $own) $long) | nindent 6 }}
+      {{- include "usher.increase" (dict "counter" (printf "usher_controller_planned_writes_refused_total{%s}" $release) "range" $long) | nindent 6 }}
     )
   above: 0
   severity: warning
@@ -340,22 +338,22 @@ or increase({{ $counter }}[{{ $range }}])
   description: The write was not sent. This is a bug; report it with the controller container's log.
 {{- if .values.controller.nodeHealth.enabled }}
 - alert: UsherZoneDisrupted
-  expr: max by (region, zone) (usher_controller_node_health_zone_state{ {{- $own }},state!="normal"}) == 1
+  expr: max by (region, zone) (usher_controller_node_health_zone_state{ {{- $release }},state!="normal"}) == 1
   for: 5m
   severity: warning
   summary: Node-health evictions are slowed or stopped in a disrupted zone.
   description: Run usher nodes to see the zones and the planned evictions.
 - alert: UsherNodesWait
   expr: |-
-    max by (region, zone) (usher_controller_node_health_zone_queue_length{ {{- $own }}}) > 0
-      and on (region, zone) max by (region, zone) (usher_controller_node_health_zone_eviction_rate{ {{- $own }}}) == 0
+    max by (region, zone) (usher_controller_node_health_zone_queue_length{ {{- $release }}}) > 0
+      and on (region, zone) max by (region, zone) (usher_controller_node_health_zone_eviction_rate{ {{- $release }}}) == 0
   for: 10m
   severity: warning
   summary: Pods on failed nodes in zone {{ "{{" }} $labels.zone }} are not being evicted.
   description: Evictions stopped because too many nodes failed. Unless this is a network partition, evict the pods manually.
 - alert: UsherNodePodsStay
   # Allows for the lead time and one responder that died with its node (20 minutes), plus a margin.
-  expr: max(usher_controller_node_health_oldest_request_seconds{ {{- $own }}})
+  expr: max(usher_controller_node_health_oldest_request_seconds{ {{- $release }}})
   above: {{ add 1800 (include "usher.seconds" .values.controller.nodeHealth.lead | float64) }}
   for: 5m
   severity: warning
@@ -364,7 +362,7 @@ or increase({{ $counter }}[{{ $range }}])
 {{- end }}
 - alert: UsherClockWrong
   # While API servers disagree, the value alternates between right and wrong.
-  expr: max by (pod) (max_over_time(abs(usher_controller_clock_ahead_seconds{ {{- $own }}})[3m:1m]))
+  expr: max by (pod) (max_over_time(abs(usher_controller_clock_ahead_seconds{ {{- $release }}})[3m:1m]))
   above: 30
   for: 5m
   severity: warning

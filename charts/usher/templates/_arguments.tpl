@@ -31,6 +31,12 @@
 {{- $v := .Values -}}
 {{- $controllers := default list $v.webhook.controllers -}}
 {{- if $v.controller.enabled }}{{ $controllers = prepend $controllers (include "usher.controllerUser" .) }}{{ end -}}
+{{- $gateSecretFile := "" -}}
+{{- if include "usher.mountsGateSecret" . -}}
+{{- $gateSecretFile = "/gate/secret" -}}
+{{- else if include "usher.agentHasGateSecret" . -}}
+{{- $gateSecretFile = "/certs/gate-secret" -}}
+{{- end -}}
 - serve
 {{- include "usher.flags" (dict
   "tls-cert" "/certs/tls.crt"
@@ -42,7 +48,7 @@
   "mode" $v.mode
   "gate" (include "usher.gate" .)
   "gate-mutating" true
-  "gate-secret-file" (or (include "usher.gateSecretFile" .) nil)
+  "gate-secret-file" (or $gateSecretFile nil)
   "gate-slots" $v.controller.enabled
   "wait-limit" $v.controller.waitLimit
   "wait-probes" $v.controller.waitProbes
@@ -121,7 +127,7 @@
      serves it. */}}
 {{- define "usher.certsArguments" -}}
 {{- $v := .Values.certificates -}}
-{{- $isBeside := eq .Values.topology "sidecar" -}}
+{{- $isSidecar := eq .Values.topology "sidecar" -}}
 - certs
 - agent
 {{- include "usher.flags" (dict
@@ -129,8 +135,8 @@
   "service" (printf "%s/%s" .Release.Namespace (include "usher.fullname" .))
   "cluster-domain" $v.clusterDomain
   "name" (include "usher.extraNames" . | fromYamlArray)
-  "dir" (ternary "/certs" nil $isBeside)
-  "served" (ternary (printf "localhost:%d" (int .Values.webhook.port)) nil $isBeside)
+  "dir" (ternary "/certs" nil $isSidecar)
+  "served" (ternary (printf "localhost:%d" (int .Values.webhook.port)) nil $isSidecar)
   "ca-life" $v.own.caLife
   "leaf-life" $v.own.leafLife
   "wait" $v.own.wait

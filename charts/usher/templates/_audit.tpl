@@ -1,14 +1,14 @@
 {{/* How `audit` overrides other values. */}}
 
-{{/* The given mode of a guard, or at most "audit" in audit mode. Takes (list root mode). */}}
+{{/* The given mode of a guard, or at most "audit" in audit mode. Takes `root` and `mode`. */}}
 {{- define "usher.guardMode" -}}
-{{- ternary "audit" (last .) (and (first .).Values.audit (ne (last .) "off")) -}}
+{{- ternary "audit" .mode (and .root.Values.audit (ne .mode "off")) -}}
 {{- end -}}
 
 {{/* How each guard is enforced, as a YAML list of GUARD=MODE. */}}
 {{- define "usher.enforced" -}}
 {{- range $guard, $mode := .Values.enforce }}
-- {{ $guard }}={{ include "usher.guardMode" (list $ $mode) }}
+- {{ $guard }}={{ include "usher.guardMode" (dict "root" $ "mode" $mode) }}
 {{- end }}
 {{- end -}}
 
@@ -17,7 +17,7 @@
 {{- range $namespace, $modes := .Values.enforceIn }}
 {{- range $guard, $mode := $modes }}
 {{- if $mode }}
-- {{ $namespace }}/{{ $guard }}={{ include "usher.guardMode" (list $ $mode) }}
+- {{ $namespace }}/{{ $guard }}={{ include "usher.guardMode" (dict "root" $ "mode" $mode) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -28,7 +28,7 @@
 {{- ternary "warn" .Values.gate (and .Values.audit (eq .Values.gate "hold")) -}}
 {{- end -}}
 
-{{/* The given failurePolicy, or Ignore in audit mode. Takes (list root policy). */}}
+{{/* The given failurePolicy, or Ignore in audit mode. Takes `root` and `policy`. */}}
 {{- define "usher.failurePolicy" -}}
-{{- ternary "Ignore" (last .) (first .).Values.audit -}}
+{{- ternary "Ignore" .policy .root.Values.audit -}}
 {{- end -}}

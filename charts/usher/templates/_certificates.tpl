@@ -17,8 +17,3 @@
 {{- end -}}
 {{ toYaml (uniq $names) }}
 {{- end -}}
-
-{{/* Not empty if the context is an IP address, not a DNS name. */}}
-{{- define "usher.isAddress" -}}
-{{- if or (contains ":" .) (regexMatch "^[0-9.]+$" .) }}true{{ end -}}
-{{- end -}}

@@ -30,13 +30,13 @@ terminationGracePeriodSeconds is {{ int $v.terminationGracePeriodSeconds }}, so 
 {{- end }}
 {{- /* The schema cannot limit a duration that is a string. */}}
 {{- range list
-  (list "surge.timeout" $v.surge.timeout "1s" "15m")
-  (list "webhook.drainSeconds" $v.webhook.drainSeconds "0s" "10m")
-  (list "controller.waitLimit" $v.controller.waitLimit "0s" "365d")
+  (dict "name" "surge.timeout" "value" $v.surge.timeout "min" "1s" "max" "15m")
+  (dict "name" "webhook.drainSeconds" "value" $v.webhook.drainSeconds "min" "0s" "max" "10m")
+  (dict "name" "controller.waitLimit" "value" $v.controller.waitLimit "min" "0s" "max" "365d")
 }}
-{{- $seconds := include "usher.seconds" (index . 1) | float64 }}
-{{- if or (lt $seconds (include "usher.seconds" (index . 2) | float64)) (gt $seconds (include "usher.seconds" (last .) | float64)) }}
-{{ first . }} is {{ index . 1 }}. It must be between {{ index . 2 }} and {{ last . }}.
+{{- $seconds := include "usher.seconds" .value | float64 }}
+{{- if or (lt $seconds (include "usher.seconds" .min | float64)) (gt $seconds (include "usher.seconds" .max | float64)) }}
+{{ .name }} is {{ .value }}. It must be between {{ .min }} and {{ .max }}.
 {{- end }}
 {{- end }}
 {{- $patience := include "usher.seconds" $v.controller.gatePatience | float64 }}

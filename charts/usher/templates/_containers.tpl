@@ -7,15 +7,6 @@
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ default .Chart.AppVersion $image.tag }}{{ end -}}
 {{- end -}}
 
-{{/* Image pull Secrets as a YAML list. Parent charts may pass plain names. */}}
-{{- define "usher.pullSecrets" -}}
-{{- $secrets := default list .Values.image.pullSecrets -}}
-{{- range .Values.global.imagePullSecrets -}}
-{{- $secrets = append $secrets (ternary (dict "name" .) . (kindIs "string" .)) -}}
-{{- end -}}
-{{ toYaml (uniq $secrets) }}
-{{- end -}}
-
 {{/* The health port of each component, as a YAML list. */}}
 {{- define "usher.healthPorts" -}}
 {{- $v := .Values -}}
@@ -28,79 +19,103 @@
 {{- end }}
 {{- end -}}
 
-{{/* Fields shared by all containers. Takes (list root envVar...). */}}
+{{/* Fields shared by all containers. */}}
 {{- define "usher.anyContainer" -}}
-{{- $root := first . -}}
-image: {{ include "usher.image" $root | quote }}
-imagePullPolicy: {{ $root.Values.image.pullPolicy }}
-{{- with $root.Values.securityContext }}
+image: {{ include "usher.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- with .Values.securityContext }}
 securityContext:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with concat (rest .) (default list $root.Values.extraEnv) }}
-env:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
 {{/* Fields shared by the containers that run once: those of `helm test` and the reports.
-     Takes (list root resources). */}}
+     Takes `root` and `resources`. */}}
 {{- define "usher.jobContainer" -}}
-{{ include "usher.anyContainer" (list (first .)) }}
-{{ include "usher.jobProbes" . }}
-{{- with last . }}
+{{ include "usher.anyContainer" .root }}
+{{- with .root.Values.extraEnv }}
+env:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- /* The container listens on no port, and its pod has a deadline. */}}
+# These probes never start. They exist for admission policies that require them.
+{{- range list "readiness" "liveness" }}
+{{ . }}Probe:
+  tcpSocket: {port: 1}
+  initialDelaySeconds: {{ include "usher.never" . }}
+{{- end }}
+{{- with .resources }}
 resources:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
-{{/* Not empty if a component is a sidecar of the webhook. Takes (list root part). A stopped
-     container makes the whole pod unready, so `usher supervise` restarts sidecars in place. */}}
-{{- define "usher.isBeside" -}}
-{{- if and (eq (first .).Values.topology "sidecar") (ne (last .) "webhook") }}true{{ end -}}
-{{- end -}}
-
-{{/* The container of a component. Takes (list root part). */}}
+{{/* The container of a component. Takes `root` and `part`. */}}
 {{- define "usher.container" -}}
-{{- $root := first . -}}
-{{- $part := last . -}}
+{{- $root := .root -}}
+{{- $part := .part -}}
 {{- $v := $root.Values -}}
-{{- $own := get (dict "webhook" $v.webhook "controller" $v.controller "certs" $v.certificates.own) $part -}}
-{{- $isBeside := include "usher.isBeside" . -}}
+{{- $component := get (dict "webhook" $v.webhook "controller" $v.controller "certs" $v.certificates.own) $part -}}
+{{- $isWebhook := eq $part "webhook" -}}
+{{- $isSidecar := and (eq $v.topology "sidecar") (not $isWebhook) -}}
 {{- $health := dict -}}
 {{- range include "usher.healthPorts" $root | fromYamlArray }}{{ if eq .part $part }}{{ $health = . }}{{ end }}{{ end -}}
-{{- $env := list -}}
-{{- if eq $part "webhook" }}{{ $env = include "usher.gateSecretEnv" $root | fromYamlArray }}{{ end -}}
 name: {{ $part }}
-{{ include "usher.anyContainer" (prepend $env $root) }}
+{{ include "usher.anyContainer" $root }}
+{{- if or $isWebhook $v.extraEnv }}
+env:
+  {{- /* An apply does not remove a variable that another installer has set. So a chart without a
+       secret renders this one too, and unsets it with an optional key that does not exist. */}}
+  {{- if and $isWebhook (not (include "usher.userSetsGateVariable" $root)) }}
+  - name: USHER_GATE_SECRET
+    valueFrom:
+      secretKeyRef:
+        key: {{ if $v.registration.gate.secret }}secret{{ else }}unset{{ end }}
+        name: {{ include "usher.fullname" $root }}-gate
+        optional: {{ empty $v.registration.gate.secret }}
+  {{- end }}
+  {{- with $v.extraEnv }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- end }}
 args:
-  {{- if $isBeside }}
+  {{- /* A stopped container makes the whole pod unready, so `usher supervise` restarts sidecars in place. */}}
+  {{- if $isSidecar }}
   - supervise
   {{- include "usher.flags" (dict "health-port" $health.port) | nindent 2 }}
   {{- include "usher.logFlags" $root | nindent 2 }}
   {{- end }}
   {{- include (printf "usher.%sArguments" $part) $root | nindent 2 }}
   {{- include "usher.commonLabelsFlag" $root | nindent 2 }}
-  {{- with $own.extraArgs }}
+  {{- with $component.extraArgs }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
 ports:
-  {{- if eq $part "webhook" }}
-  - {name: https, containerPort: {{ int $own.port }}, protocol: TCP}
+  {{- if $isWebhook }}
+  - {name: https, containerPort: {{ int $component.port }}, protocol: TCP}
   {{- end }}
   - {name: {{ $health.name }}, containerPort: {{ $health.port }}, protocol: TCP}
-{{- include "usher.probes" (list $root $part $health.name) }}
-{{- with $own.resources }}
+{{- include "usher.probes" (dict "root" $root "part" $part "port" $health.name "isSidecar" $isSidecar) }}
+{{- with $component.resources }}
 resources:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- $mounts := default list $v.extraVolumeMounts -}}
-{{- if eq $part "webhook" }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs" "readOnly" true) }}{{ end -}}
-{{- if and (eq $part "certs") (eq $v.topology "sidecar") }}{{ $mounts = prepend $mounts (dict "name" "certs" "mountPath" "/certs") }}{{ end -}}
-{{- if and (eq $part "webhook") $v.webhook.clientCAConfigMap }}{{ $mounts = append $mounts (dict "name" "usher-client-ca" "mountPath" "/client-ca" "readOnly" true) }}{{ end -}}
-{{- if and (eq $part "webhook") (include "usher.mountsGateSecret" $root) }}{{ $mounts = append $mounts (dict "name" "usher-gate" "mountPath" "/gate" "readOnly" true) }}{{ end -}}
-{{- with $mounts }}
+{{- $writesCerts := and $isSidecar (eq $part "certs") }}
+{{- if or $isWebhook $writesCerts $v.extraVolumeMounts }}
 volumeMounts:
+  {{- if $isWebhook }}
+  - {mountPath: /certs, name: certs, readOnly: true}
+  {{- else if $writesCerts }}
+  - {mountPath: /certs, name: certs}
+  {{- end }}
+  {{- with $v.extraVolumeMounts }}
   {{- toYaml . | nindent 2 }}
+  {{- end }}
+  {{- if and $isWebhook $v.webhook.clientCAConfigMap }}
+  - {mountPath: /client-ca, name: usher-client-ca, readOnly: true}
+  {{- end }}
+  {{- if and $isWebhook (include "usher.mountsGateSecret" $root) }}
+  - {mountPath: /gate, name: usher-gate, readOnly: true}
+  {{- end }}
 {{- end }}
 {{- end -}}

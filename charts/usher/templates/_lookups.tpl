@@ -7,18 +7,14 @@
 {{- define "usher.gateSecret" -}}
 {{- if .Values.registration.gate.secret -}}
 {{- .Values.registration.gate.secret -}}
-{{- else if and (lookup "v1" "Namespace" "" "kube-system") (not (include "usher.agentKeepsGateSecret" .)) -}}
-{{- $installed := lookup "v1" "Secret" .Release.Namespace (printf "%s-gate" (include "usher.fullname" .)) -}}
+{{- else if lookup "v1" "Namespace" "" "kube-system" -}}
+{{- $name := printf "%s-gate" (include "usher.fullname" .) -}}
+{{- $configuration := lookup "admissionregistration.k8s.io/v1" "MutatingWebhookConfiguration" "" $name -}}
+{{- $isLeftToAgent := eq (dig "metadata" "annotations" "usher.dev/inject-gate-secret" "" $configuration) "true" -}}
+{{- if not (and $isLeftToAgent (include "usher.agentCanHaveGateSecret" .)) -}}
+{{- $installed := lookup "v1" "Secret" .Release.Namespace $name -}}
 {{- dig "data" "secret" "" $installed | b64dec | default (randAlphaNum 40 | lower) -}}
 {{- end -}}
-{{- end -}}
-
-{{/* Not empty if an earlier installer has left the gate secret to the certificate agent. */}}
-{{- define "usher.agentKeepsGateSecret" -}}
-{{- $name := printf "%s-gate" (include "usher.fullname" .) -}}
-{{- $installed := lookup "admissionregistration.k8s.io/v1" "MutatingWebhookConfiguration" "" $name -}}
-{{- if eq (dig "metadata" "annotations" "usher.dev/inject-gate-secret" "" $installed) "true" -}}
-{{- include "usher.agentCanHaveGateSecret" . -}}
 {{- end -}}
 {{- end -}}
 
@@ -46,27 +42,12 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The expressions that AKS has already added to a namespaceSelector, as a YAML list. AKS then
-     owns the field, and server-side apply accepts only the same value.
-     Takes (list root kind suffix). */}}
-{{- define "usher.aksExpressions" -}}
-{{- $name := print (include "usher.fullname" (first .)) (last .) -}}
-{{- $installed := lookup "admissionregistration.k8s.io/v1" (print (index . 1) "WebhookConfiguration") "" $name -}}
-{{- range dig "metadata" "managedFields" list $installed -}}
-{{- if eq .manager "admissionsenforcer" -}}
-{{- range (first $installed.webhooks).namespaceSelector.matchExpressions -}}
-{{- if has .key (list "control-plane" "kubernetes.azure.com/managedby") }}
-- {{ toJson . }}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* "true" if an installed configuration's namespaceSelector names kube-node-lease.
-     Takes (list root kind suffix). */}}
-{{- define "usher.excludesNodeLeases" -}}
-{{- $name := print (include "usher.fullname" (first .)) (last .) -}}
-{{- $installed := lookup "admissionregistration.k8s.io/v1" (print (index . 1) "WebhookConfiguration") "" $name -}}
-{{- if contains "kube-node-lease" (toJson (first $installed.webhooks).namespaceSelector) }}true{{ end -}}
+{{/* The namespaceSelector of an installed webhook configuration, if AKS has edited it. AKS then owns
+     the field, and server-side apply accepts only the same value. Takes `root`, `kind` and `suffix`. */}}
+{{- define "usher.selectorOwnedByAKS" -}}
+{{- $name := print (include "usher.fullname" .root) .suffix -}}
+{{- $installed := lookup "admissionregistration.k8s.io/v1" .kind "" $name -}}
+{{- $managers := list -}}
+{{- range dig "metadata" "managedFields" list $installed }}{{ $managers = append $managers .manager }}{{ end -}}
+{{- if has "admissionsenforcer" $managers }}{{ toYaml (first $installed.webhooks).namespaceSelector }}{{ end -}}
 {{- end -}}

@@ -22,13 +22,12 @@
 {{ toYaml $all }}
 {{- end -}}
 
-{{/* Pod selector of a workload. Takes (list root workload). The webhook's selector is the same
+{{/* Pod selector of a workload. Takes `root` and `suffix`. The webhook's selector is the same
      in both topologies, because a Deployment's selector is immutable. */}}
-{{- define "usher.selectorLabels" -}}
-{{- $root := first . -}}
-{{- $name := default $root.Chart.Name $root.Values.nameOverride | trunc 52 | trimSuffix "-" -}}
-app.kubernetes.io/name: {{ printf "%s%s" $name (last .).suffix | quote }}
-app.kubernetes.io/instance: {{ $root.Release.Name | quote }}
+{{- define "usher.workloadSelector" -}}
+{{- $name := default .root.Chart.Name .root.Values.nameOverride | trunc 52 | trimSuffix "-" -}}
+app.kubernetes.io/name: {{ printf "%s%s" $name .suffix | quote }}
+app.kubernetes.io/instance: {{ .root.Release.Name | quote }}
 {{- end -}}
 
 {{/* Selector for the pods of all workloads. */}}
@@ -52,10 +51,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- with $pairs }}{{ include "usher.flags" (dict "common-labels" (join "," .)) }}{{ end -}}
 {{- end -}}
 
-{{/* Object metadata. Takes a dict with `root` and, optionally, `suffix` or `name`, `labels`,
+{{/* Object metadata. Takes `root` and, optionally, `suffix` or `name`, `labels`,
      `annotations` and `clusterWide`. */}}
 {{- define "usher.metadata" -}}
-{{- $selector := include "usher.selectorLabels" (list .root (dict "suffix" "")) | fromYaml -}}
+{{- $selector := include "usher.workloadSelector" (dict "root" .root "suffix" "") | fromYaml -}}
 metadata:
   name: {{ default (printf "%s%s" (include "usher.fullname" .root) (default "" .suffix)) .name | quote }}
   {{- if not .clusterWide }}

@@ -1,12 +1,12 @@
 {{/* The egress rules that every pod of the chart needs. */}}
 {{- define "usher.commonEgress" -}}
-{{- $at := .Values.networkPolicy -}}
+{{- $settings := .Values.networkPolicy -}}
 # The API server.
 - ports:
-    {{- range $at.apiServerPorts }}
+    {{- range $settings.apiServerPorts }}
     - {port: {{ int . }}, protocol: TCP}
     {{- end }}
-  {{- with $at.apiServerTo }}
+  {{- with $settings.apiServerTo }}
   to:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -24,7 +24,7 @@
     - {port: {{ . }}, protocol: UDP}
     - {port: {{ . }}, protocol: TCP}
     {{- end }}
-{{- with $at.extraEgress }}
+{{- with $settings.extraEgress }}
 {{ toYaml . }}
 {{- end }}
 {{- end -}}

@@ -1,17 +1,21 @@
 {{/* Fields shared by the specs of all pods, including those of `helm test` and the reports.
-     Takes (list root serviceAccountName priorityClassName). */}}
+     Takes `root`, `account` and `priorityClassName`. */}}
 {{- define "usher.anyPod" -}}
-{{- $root := first . -}}
-{{- $v := $root.Values -}}
-serviceAccountName: {{ index . 1 | quote }}
+{{- $v := .root.Values -}}
+serviceAccountName: {{ .account | quote }}
 automountServiceAccountToken: true
 # A Service named usher would set USHER_PORT, which Usher reads as --port.
 enableServiceLinks: false
-{{- with include "usher.pullSecrets" $root | fromYamlArray }}
+{{- $pullSecrets := default list $v.image.pullSecrets }}
+{{- /* Parent charts may pass plain names. */}}
+{{- range $v.global.imagePullSecrets }}
+{{- $pullSecrets = append $pullSecrets (ternary (dict "name" .) . (kindIs "string" .)) }}
+{{- end }}
+{{- with uniq $pullSecrets }}
 imagePullSecrets:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with last . }}
+{{- with .priorityClassName }}
 priorityClassName: {{ . | quote }}
 {{- end }}
 {{- with $v.runtimeClassName }}
@@ -32,8 +36,8 @@ tolerations:
 {{- end -}}
 
 {{/* The same for the pods that run once. They get no system PriorityClass, with which they would
-     preempt protected pods on a full node. Takes (list root serviceAccountName). */}}
+     preempt protected pods on a full node. Takes `root` and `account`. */}}
 {{- define "usher.jobPod" -}}
-{{- $class := default "" (first .).Values.priorityClassName -}}
-{{- include "usher.anyPod" (append . (ternary "" $class (hasPrefix "system-" $class))) -}}
+{{- $class := default "" .root.Values.priorityClassName -}}
+{{- include "usher.anyPod" (dict "root" .root "account" .account "priorityClassName" (ternary "" $class (hasPrefix "system-" $class))) -}}
 {{- end -}}

@@ -1,4 +1,8 @@
-{{/* Shared parts of the webhook configurations. */}}
+{{/* Shared parts of the webhook configurations.
+
+     Each optional webhook needs its own configuration: the caBundle injector co-owns the list entry,
+     so an entry that Helm removes would remain with only its caBundle, which is invalid. Add a new
+     configuration to usher.validatingNames or usher.mutatingNames, or it gets no caBundle. */}}
 
 {{/* Not empty if policies register responders for pods. */}}
 {{- define "usher.registersResponders" -}}
@@ -16,46 +20,55 @@
 {{/* The ValidatingWebhookConfigurations, as a YAML list. */}}
 {{- define "usher.validatingNames" -}}
 {{- $name := include "usher.fullname" . -}}
-{{- $names := list $name (printf "%s-withdrawals" $name) (printf "%s-policies" $name) -}}
-{{- if .Values.registration.pods.enabled }}{{ $names = append $names (printf "%s-pods" $name) }}{{ end -}}
-{{- range include "usher.gateWebhooks" . | fromYamlArray -}}
-{{- if eq .kind "Validating" }}{{ $names = append $names (print $name .suffix) }}{{ end -}}
-{{- end -}}
-{{ toYaml $names }}
+- {{ toYaml $name }}
+- {{ $name }}-withdrawals
+- {{ $name }}-policies
+{{- if .Values.registration.pods.enabled }}
+- {{ $name }}-pods
+{{- end }}
+{{- if ne .Values.gate "off" }}
+- {{ $name }}-gate
+{{- end }}
+{{- if eq (include "usher.failClosedBy" .) "pod" }}
+- {{ $name }}-gate-closed-namespaces
+{{- end }}
+{{- if include "usher.failClosedBy" . }}
+- {{ $name }}-gate-closed
+{{- end }}
 {{- end -}}
 
 {{/* The MutatingWebhookConfigurations, as a YAML list. */}}
 {{- define "usher.mutatingNames" -}}
 {{- $name := include "usher.fullname" . -}}
-{{- $names := list -}}
-{{- if .Values.registration.mutating.enabled }}{{ $names = append $names $name }}{{ end -}}
-{{- if include "usher.registersResponders" . }}{{ $names = append $names (printf "%s-pods" $name) }}{{ end -}}
-{{- if .Values.registration.pods.enabled }}{{ $names = append $names (printf "%s-pod-updates" $name) }}{{ end -}}
-{{- range include "usher.gateWebhooks" . | fromYamlArray -}}
-{{- if eq .kind "Mutating" }}{{ $names = append $names (print $name .suffix) }}{{ end -}}
-{{- end -}}
-{{ toYaml $names }}
+{{- if .Values.registration.mutating.enabled -}}
+- {{ toYaml $name }}
+{{- end }}
+{{- if include "usher.registersResponders" . }}
+- {{ $name }}-pods
+{{- end }}
+{{- if .Values.registration.pods.enabled }}
+- {{ $name }}-pod-updates
+{{- end }}
+{{- if ne .Values.gate "off" }}
+- {{ $name }}-gate
+- {{ $name }}-gate-retry
+{{- end }}
 {{- end -}}
 
-{{/* Header of a webhook configuration. Takes (list root kind suffix annotations...). Each
-     optional webhook needs its own configuration: the caBundle injector co-owns the list entry, so
-     an entry that Helm removes would remain with only its caBundle, which is invalid. */}}
-{{- define "usher.configuration" -}}
-{{- $root := first . -}}
+{{/* Metadata of a webhook configuration. Takes `root` and, optionally, `suffix` and `annotations`. */}}
+{{- define "usher.webhookMetadata" -}}
 {{- /* Stops AKS from editing namespaceSelector, which would conflict with server-side apply. */ -}}
-{{- $annotations := mergeOverwrite (dict "admissions.enforcer/disabled" "true") (default dict $root.Values.registration.annotations) -}}
-{{- range slice . 3 }}{{ $annotations = merge $annotations . }}{{ end -}}
-{{- if eq $root.Values.certificates.source "cert-manager" -}}
+{{- $annotations := mergeOverwrite (dict "admissions.enforcer/disabled" "true") (default dict .root.Values.registration.annotations) -}}
+{{- $annotations = merge $annotations (default dict .annotations) -}}
+{{- if eq .root.Values.certificates.source "cert-manager" -}}
 {{- /* Read by cert-manager's CA injector. */ -}}
-{{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s" $root.Release.Namespace (include "usher.fullname" $root)) -}}
+{{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s" .root.Release.Namespace (include "usher.fullname" .root)) -}}
 {{- end -}}
-apiVersion: admissionregistration.k8s.io/v1
-kind: {{ index . 1 }}WebhookConfiguration
-{{ include "usher.metadata" (dict "root" $root "suffix" (index . 2) "annotations" $annotations "clusterWide" true) }}
+{{ include "usher.metadata" (dict "root" .root "suffix" .suffix "annotations" $annotations "clusterWide" true) }}
 {{- end -}}
 
-{{/* The clientConfig for `.path`, by Service or URL. It has a caBundle only if the user gave
-     one. */}}
+{{/* A clientConfig, by Service or URL. It has a caBundle only if the user gave one.
+     Takes `root` and `path`. */}}
 {{- define "usher.clientConfig" -}}
 {{- $v := .root.Values -}}
 {{- if $v.webhook.url -}}
@@ -71,20 +84,6 @@ service:
 {{- end }}
 {{- with $v.certificates.existingSecret.caBundle }}
 caBundle: {{ b64enc . }}
-{{- end }}
-{{- end -}}
-
-{{/* Fields shared by all webhooks. `.at` holds the webhook's values. */}}
-{{- define "usher.webhook" -}}
-admissionReviewVersions: [v1]
-sideEffects: {{ default "None" .sideEffects }}
-matchPolicy: Equivalent
-timeoutSeconds: {{ int .at.timeoutSeconds }}
-clientConfig:
-  {{- include "usher.clientConfig" . | nindent 2 }}
-{{- with .at.objectSelector }}
-objectSelector:
-  {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
@@ -124,41 +123,27 @@ each in oldObject.metadata.?ownerReferences.orValue([]))
 || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]))
 {{- end -}}
 
-{{/* Matches writes that add or change the responders of a pod or pod template, and Deployments
-     with a misplaced or mistyped surge label. Other writes, such as status updates, never reach
-     the webhook. */}}
-{{- define "usher.declaresResponders" -}}
-- name: declares-responders
-  expression: >-
-    [(request.operation == "CREATE" ? [object, dyn({})] : [object, oldObject]).map(o,
-    [optional.of(o), o.?template, o.?spec.?template, o.?spec.?jobTemplate.?spec.?template].map(pod,
-    [pod.?metadata.?annotations[?"usher.dev/eviction-responders"], pod.?spec.?evictionResponders]))
-    ].exists(declared, declared[0] != declared[1])
-    || (request.resource.resource == "deployments"
-    && object.metadata.?labels[?"usher.dev/surge"].hasValue()
-    && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue())
-    || (request.resource.resource == "deployments"
-    && !(object.spec.template.metadata.?labels[?"usher.dev/surge"].orValue("true") in ["true", "false"]))
-{{- end -}}
-
 {{/* Namespaces whose pods never wait for Usher, so that it cannot block its own recovery.
      kube-node-lease has no pods, but GKE flags webhooks that match it. */}}
 {{- define "usher.excludedNamespaces" -}}
 {{ toYaml (uniq (list "kube-system" "kube-node-lease" .Release.Namespace)) }}
 {{- end -}}
 
-{{/* A namespaceSelector without those namespaces. Takes (list root selector kind suffix), where
-     kind and suffix identify the webhook configuration. */}}
+{{/* The user's namespaceSelector without those namespaces. Takes `root`, `selector`, and the `kind`
+     and `suffix` of the webhook configuration. */}}
 {{- define "usher.podNamespaces" -}}
-{{- $excluded := include "usher.excludedNamespaces" (first .) | fromYamlArray -}}
-{{- $configuration := prepend (slice . 2) (first .) -}}
-{{- $aks := include "usher.aksExpressions" $configuration | fromYamlArray -}}
+{{- $excluded := include "usher.excludedNamespaces" .root | fromYamlArray -}}
+{{- $aksSelector := include "usher.selectorOwnedByAKS" (dict "root" .root "kind" .kind "suffix" .suffix) -}}
+{{- $addedByAKS := list -}}
+{{- range (fromYaml $aksSelector).matchExpressions -}}
+{{- if has .key (list "control-plane" "kubernetes.azure.com/managedby") }}{{ $addedByAKS = append $addedByAKS . }}{{ end -}}
+{{- end -}}
 {{- /* A selector that AKS owns must stay as it is, and older charts did not exclude this namespace. */ -}}
-{{- if and $aks (not (include "usher.excludesNodeLeases" $configuration)) -}}
+{{- if and $addedByAKS (not (contains "kube-node-lease" $aksSelector)) -}}
 {{- $excluded = without $excluded "kube-node-lease" -}}
 {{- end -}}
-{{- $own := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" $excluded -}}
-{{- $selector := deepCopy (default dict (index . 1)) -}}
-{{- $_ := set $selector "matchExpressions" (concat (list $own) (default list $selector.matchExpressions) $aks | uniq) -}}
+{{- $exclusion := dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" $excluded -}}
+{{- $selector := deepCopy (default dict .selector) -}}
+{{- $_ := set $selector "matchExpressions" (concat (list $exclusion) (default list $selector.matchExpressions) $addedByAKS | uniq) -}}
 {{ toYaml $selector }}
 {{- end -}}

@@ -85,7 +85,7 @@
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequests]
   verbs: [create, patch]
-{{- if ne (include "usher.accountOf" (list . "webhook")) (include "usher.accountOf" (list . "controller")) }}
+{{- if ne (include "usher.componentAccount" (dict "root" . "part" "webhook")) (include "usher.componentAccount" (dict "root" . "part" "controller")) }}
 # The gate's own writes go through the identity guards, which check these permissions.
 - apiGroups: [lifecycle.k8s.io]
   resources: [evictionrequesters]
@@ -219,23 +219,23 @@
 {{ include "usher.patchLimitRules" . }}
 {{- end -}}
 
-{{/* Rules for Usher's own webhook configurations. Takes (list root verbs). */}}
+{{/* Rules for Usher's own webhook configurations. Takes `root` and `verbs`. */}}
 {{- define "usher.configurationRules" -}}
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingwebhookconfigurations]
-  resourceNames: [{{ include "usher.validatingNames" (first .) | fromYamlArray | join ", " }}]
-  verbs: [{{ last . }}]
-{{- with include "usher.mutatingNames" (first .) | fromYamlArray }}
+  resourceNames: [{{ include "usher.validatingNames" .root | fromYamlArray | join ", " }}]
+  verbs: [{{ .verbs }}]
+{{- with include "usher.mutatingNames" .root | fromYamlArray }}
 - apiGroups: [admissionregistration.k8s.io]
   resources: [mutatingwebhookconfigurations]
   resourceNames: [{{ . | join ", " }}]
-  verbs: [{{ last $ }}]
+  verbs: [{{ $.verbs }}]
 {{- end }}
 {{- end -}}
 
 {{- define "usher.certsClusterRules" -}}
 # The agent injects caBundle. Without "create", it cannot restore a deleted configuration.
-{{ include "usher.configurationRules" (list . (ternary "get" "get, patch" .Values.rbac.onlyBundles)) }}
+{{ include "usher.configurationRules" (dict "root" . "verbs" (ternary "get" "get, patch" .Values.rbac.onlyBundles)) }}
 {{- if ne .Values.gate "off" }}
 # It tests the gate with a dry run for a pod that does not exist, in a namespace that is gated.
 - apiGroups: [""]
@@ -317,7 +317,7 @@
 - suffix: -only-bundles
   part: certs
   rules:
-    {{- include "usher.configurationRules" (list . "patch") | nindent 4 }}
+    {{- include "usher.configurationRules" (dict "root" . "verbs" "patch") | nindent 4 }}
 {{- end }}
 {{- if .Values.controller.annotateHeldNodes }}
 - suffix: -nodes
@@ -350,11 +350,4 @@
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
   resourceNames: [{{ $limited }}]
   verbs: [get]
-{{- end -}}
-
-{{/* Rules of all components of a workload. Takes (list root workload "Cluster"|"Namespaced"). */}}
-{{- define "usher.rules" -}}
-{{- range (index . 1).parts }}
-{{ include (printf "usher.%s%sRules" . (last $)) (first $) | trim }}
-{{- end }}
 {{- end -}}

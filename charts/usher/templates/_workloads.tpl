@@ -17,45 +17,37 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The ServiceAccount of a workload. Takes (list root workload). */}}
-{{- define "usher.serviceAccountName" -}}
-{{- $root := first . -}}
-{{- printf "%s%s" (default (include "usher.fullname" $root) $root.Values.serviceAccount.name) (last .).suffix -}}
+{{/* The ServiceAccount of a workload. Takes `root` and `suffix`. */}}
+{{- define "usher.workloadAccount" -}}
+{{- printf "%s%s" (default (include "usher.fullname" .root) .root.Values.serviceAccount.name) .suffix -}}
 {{- end -}}
 
-{{/* The ServiceAccount of a component. Takes (list root part). */}}
-{{- define "usher.accountOf" -}}
-{{- $root := first . -}}
-{{- $part := last . -}}
-{{- range include "usher.workloads" $root | fromYamlArray -}}
-{{- if has $part .parts }}{{ include "usher.serviceAccountName" (list $root .) }}{{ end -}}
+{{/* The ServiceAccount of a component. Takes `root` and `part`. */}}
+{{- define "usher.componentAccount" -}}
+{{- range include "usher.workloads" .root | fromYamlArray -}}
+{{- if has $.part .parts }}{{ include "usher.workloadAccount" (dict "root" $.root "suffix" .suffix) }}{{ end -}}
 {{- end -}}
-{{- end -}}
-
-{{/* The user name of a ServiceAccount. Takes (list root account). */}}
-{{- define "usher.user" -}}
-system:serviceaccount:{{ (first .).Release.Namespace }}:{{ last . }}
 {{- end -}}
 
 {{/* The controller's user name. */}}
 {{- define "usher.controllerUser" -}}
-{{- include "usher.user" (list . (include "usher.accountOf" (list . "controller"))) -}}
+system:serviceaccount:{{ .Release.Namespace }}:{{ include "usher.componentAccount" (dict "root" . "part" "controller") }}
 {{- end -}}
 
 {{/* The user names of all workloads, as a YAML list. */}}
 {{- define "usher.users" -}}
 {{- range include "usher.workloads" . | fromYamlArray }}
-- {{ include "usher.user" (list $ (include "usher.serviceAccountName" (list $ .))) | quote }}
+- {{ printf "system:serviceaccount:%s:%s" $.Release.Namespace (include "usher.workloadAccount" (dict "root" $ "suffix" .suffix)) | quote }}
 {{- end }}
 {{- end -}}
 
-{{/* The user's Deployment strategy, merged with the default. Takes (list values isWebhook).
+{{/* The user's Deployment strategy, merged with the default. Takes `root` and `isWebhook`.
      By default a new pod is ready before an old one stops. Host ports may leave no room for it, so
      there an old pod stops first, unless it is the only one. */}}
 {{- define "usher.strategy" -}}
-{{- $v := first . -}}
+{{- $v := .root.Values -}}
 {{- $given := default dict $v.strategy -}}
-{{- $stopsFirst := and (last .) (not (empty $v.hostNetwork)) (gt (int $v.replicas) 1) -}}
+{{- $stopsFirst := and .isWebhook (not (empty $v.hostNetwork)) (gt (int $v.replicas) 1) -}}
 {{- if eq (toString $given.type) "Recreate" -}}
 type: Recreate
 {{- else -}}
@@ -70,7 +62,7 @@ rollingUpdate: {{ ternary $given.rollingUpdate $merged $bothZero | toJson }}
 
 {{/* Not empty if a rollout may stop every webhook pod before a new one is ready. */}}
 {{- define "usher.rolloutStopsAllPods" -}}
-{{- $strategy := include "usher.strategy" (list .Values true) | fromYaml -}}
+{{- $strategy := include "usher.strategy" (dict "root" . "isWebhook" true) | fromYaml -}}
 {{- $replicas := int .Values.replicas -}}
 {{- $unavailable := toString (dig "rollingUpdate" "maxUnavailable" "25%" $strategy) -}}
 {{- $count := trimSuffix "%" $unavailable | int -}}
@@ -78,37 +70,4 @@ rollingUpdate: {{ ternary $given.rollingUpdate $merged $bothZero | toJson }}
 {{- /* Kubernetes stops one pod if it may not add any. */ -}}
 {{- if has (toString (dig "rollingUpdate" "maxSurge" "25%" $strategy)) (list "0" "0%") }}{{ $count = max $count 1 }}{{ end -}}
 {{- if or (eq $strategy.type "Recreate") (ge (int $count) $replicas) }}true{{ end -}}
-{{- end -}}
-
-{{/* The user's affinity, with a preference for separate nodes. Takes (list values selector).
-     The scheduler ignores all soft spread constraints on a node that lacks the key of one. */}}
-{{- define "usher.affinity" -}}
-{{- $v := first . -}}
-{{- $default := dict -}}
-{{- if $v.topologySpreadConstraints -}}
-{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (last . | fromYaml)) -}}
-{{- $preferred := list (dict "weight" 100 "podAffinityTerm" $term) -}}
-{{- $default = dict "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" $preferred) -}}
-{{- end -}}
-{{- range $kind, $rules := $v.affinity }}{{ $_ := set $default $kind $rules }}{{ end -}}
-{{ toYaml $default }}
-{{- end -}}
-
-{{/* The volume with the webhook's key pair and gate secret: written by the sidecar agent, or
-     mounted from the Secret without the CA key. */}}
-{{- define "usher.certsVolume" -}}
-name: certs
-{{- if and (eq .Values.certificates.source "own") (eq .Values.topology "sidecar") }}
-emptyDir: {medium: Memory, sizeLimit: 1Mi}
-{{- else }}
-secret:
-  secretName: {{ include "usher.secretName" . | quote }}
-  defaultMode: 0440
-  items:
-    - {key: tls.crt, path: tls.crt}
-    - {key: tls.key, path: tls.key}
-    {{- if include "usher.agentHasGateSecret" . }}
-    - {key: gate-secret, path: gate-secret}
-    {{- end }}
-{{- end }}
 {{- end -}}

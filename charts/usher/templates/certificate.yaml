@@ -1,14 +1,15 @@
 {{- include "usher.resolveValues" . -}}
 {{- if eq .Values.certificates.source "cert-manager" }}
 {{- $name := include "usher.fullname" . }}
-{{- $at := .Values.certificates.certManager }}
+{{- $settings := .Values.certificates.certManager }}
 {{- $local := printf "%s.%s" $name .Release.Namespace }}
 {{- $hosts := list $name $local (printf "%s.svc" $local) (printf "%s.svc.%s" $local .Values.certificates.clusterDomain) }}
 {{- $addresses := list }}
 {{- range include "usher.extraNames" . | fromYamlArray }}
-{{- if include "usher.isAddress" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
+{{- $isAddress := or (contains ":" .) (regexMatch "^[0-9.]+$" .) }}
+{{- if $isAddress }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
 {{- end }}
-{{- if not $at.issuerRef }}
+{{- if not $settings.issuerRef }}
 apiVersion: cert-manager.io/v1
 kind: Issuer
 {{ include "usher.metadata" (dict "root" . "suffix" "-self-signed") }}
@@ -55,10 +56,10 @@ spec:
   ipAddresses:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  duration: {{ $at.duration }}
-  renewBefore: {{ $at.renewBefore }}
+  duration: {{ $settings.duration }}
+  renewBefore: {{ $settings.renewBefore }}
   usages: [server auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   issuerRef:
-    {{- toYaml (default (dict "group" "cert-manager.io" "kind" "Issuer" "name" (printf "%s-ca" $name)) $at.issuerRef) | nindent 4 }}
+    {{- toYaml (default (dict "group" "cert-manager.io" "kind" "Issuer" "name" (printf "%s-ca" $name)) $settings.issuerRef) | nindent 4 }}
 {{- end }}

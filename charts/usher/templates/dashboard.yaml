@@ -1,9 +1,9 @@
 {{- include "usher.resolveValues" . -}}
-{{- $at := .Values.metrics.dashboard }}
-{{- if $at.enabled }}
+{{- $settings := .Values.metrics.dashboard }}
+{{- if $settings.enabled }}
 apiVersion: v1
 kind: ConfigMap
-{{ include "usher.metadata" (dict "root" . "suffix" "-dashboard" "labels" $at.labels "annotations" $at.annotations) }}
+{{ include "usher.metadata" (dict "root" . "suffix" "-dashboard" "labels" $settings.labels "annotations" $settings.annotations) }}
 data:
   usher.json: |
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}

@@ -3,7 +3,8 @@
 {{- $isOwn := eq $v.certificates.source "own" }}
 {{- $isSidecar := eq $v.topology "sidecar" }}
 {{- range $workload := include "usher.workloads" . | fromYamlArray }}
-{{- $selector := include "usher.selectorLabels" (list $ .) }}
+{{- $selector := include "usher.workloadSelector" (dict "root" $ "suffix" .suffix) }}
+{{- $account := include "usher.workloadAccount" (dict "root" $ "suffix" .suffix) }}
 {{- $isWebhook := has "webhook" .parts }}
 ---
 apiVersion: apps/v1
@@ -15,7 +16,7 @@ spec:
   {{- end }}
   revisionHistoryLimit: {{ int $v.revisionHistoryLimit }}
   strategy:
-    {{- include "usher.strategy" (list $v $isWebhook) | fromYaml | toYaml | nindent 4 }}
+    {{- include "usher.strategy" (dict "root" $ "isWebhook" $isWebhook) | fromYaml | toYaml | nindent 4 }}
   selector:
     matchLabels:
       {{- $selector | nindent 6 }}
@@ -35,7 +36,7 @@ spec:
         checksum/gate-secret: {{ sha256sum $v.registration.gate.secret | quote }}
         {{- end }}
     spec:
-      {{- include "usher.anyPod" (list $ (include "usher.serviceAccountName" (list $ .)) $v.priorityClassName) | nindent 6 }}
+      {{- include "usher.anyPod" (dict "root" $ "account" $account "priorityClassName" $v.priorityClassName) | nindent 6 }}
       terminationGracePeriodSeconds: {{ int $v.terminationGracePeriodSeconds }}
       {{- if and $isWebhook $v.hostNetwork }}
       hostNetwork: true
@@ -47,23 +48,47 @@ spec:
       initContainers:
         # A native sidecar. The other containers start once it has a certificate.
         - restartPolicy: Always
-          {{- include "usher.container" (list $ "certs") | nindent 10 }}
+          {{- include "usher.container" (dict "root" $ "part" "certs") | nindent 10 }}
       {{- end }}
       containers:
         {{- range ternary (without .parts "certs") .parts $isSidecar }}
-        - {{ include "usher.container" (list $ .) | nindent 10 | trim }}
+        - {{ include "usher.container" (dict "root" $ "part" .) | nindent 10 | trim }}
         {{- end }}
-      {{- $volumes := default list $v.extraVolumes }}
-      {{- if $isWebhook }}{{ $volumes = prepend $volumes (include "usher.certsVolume" $ | fromYaml) }}{{ end }}
-      {{- if and $isWebhook $v.webhook.clientCAConfigMap }}
-      {{- $volumes = append $volumes (dict "name" "usher-client-ca" "configMap" (dict "name" $v.webhook.clientCAConfigMap)) }}
-      {{- end }}
-      {{- if and $isWebhook (include "usher.mountsGateSecret" $) }}
-      {{- $volumes = append $volumes (include "usher.gateSecretVolume" $ | fromYaml) }}
-      {{- end }}
-      {{- with $volumes }}
+      {{- if or $isWebhook $v.extraVolumes }}
       volumes:
+        {{- if $isWebhook }}
+        # The key pair and the gate secret: from the sidecar agent, or the Secret without its CA key.
+        {{- if and $isSidecar $isOwn }}
+        - emptyDir: {medium: Memory, sizeLimit: 1Mi}
+          name: certs
+        {{- else }}
+        - name: certs
+          secret:
+            secretName: {{ include "usher.secretName" $ | quote }}
+            defaultMode: 288 # 0440
+            items:
+              - {key: tls.crt, path: tls.crt}
+              - {key: tls.key, path: tls.key}
+              {{- if include "usher.agentHasGateSecret" $ }}
+              - {key: gate-secret, path: gate-secret}
+              {{- end }}
+        {{- end }}
+        {{- end }}
+        {{- with $v.extraVolumes }}
         {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if and $isWebhook $v.webhook.clientCAConfigMap }}
+        - name: usher-client-ca
+          configMap:
+            name: {{ $v.webhook.clientCAConfigMap | quote }}
+        {{- end }}
+        {{- if and $isWebhook (include "usher.mountsGateSecret" $) }}
+        - name: usher-gate
+          secret:
+            secretName: {{ include "usher.fullname" $ }}-gate
+            # An installer that takes over may delete the Secret, and its apply keeps the volume.
+            optional: true
+        {{- end }}
       {{- end }}
       {{- with $v.topologySpreadConstraints }}
       topologySpreadConstraints:
@@ -71,8 +96,21 @@ spec:
         - {{ toYaml (merge (dict) . (dict "labelSelector" (dict "matchLabels" ($selector | fromYaml)))) | nindent 10 | trim }}
         {{- end }}
       {{- end }}
-      {{- with include "usher.affinity" (list $v $selector) | fromYaml }}
+      {{- if or $v.affinity $v.topologySpreadConstraints }}
       affinity:
+        {{- with $v.affinity }}
         {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if and $v.topologySpreadConstraints (not (hasKey (default dict $v.affinity) "podAntiAffinity")) }}
+        # The scheduler ignores all soft spread constraints on a node that lacks the key of one.
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    {{- $selector | fromYaml | toYaml | nindent 20 }}
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+        {{- end }}
       {{- end }}
 {{- end }}

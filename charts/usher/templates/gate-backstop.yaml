@@ -14,9 +14,10 @@ spec:
   matchConstraints:
     matchPolicy: Equivalent
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . .Values.registration.gate.namespaceSelector "Mutating" "-gate") | nindent 6 }}
+      {{- include "usher.podNamespaces" (dict "root" . "selector" .Values.registration.gate.namespaceSelector "kind" "MutatingWebhookConfiguration" "suffix" "-gate") | nindent 6 }}
     objectSelector:
-      {{- include "usher.notAdmitted" . | nindent 6 }}
+      matchExpressions:
+        - {key: usher.dev/admitted, operator: DoesNotExist}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -30,7 +31,10 @@ spec:
         && params.?status.?phase.orValue("") in ["Waiting", "Responding"]
         && object.?deleteOptions.?preconditions.?uid.orValue(params.spec.pod.uid) == params.spec.pod.uid
         && params.metadata.?annotations[?"usher.dev/release"].orValue("") != "true"
-    {{- with include "usher.gateConditions" (list . "usher.notByBreakGlass") | trim }}
+    {{- with .Values.registration.gate.matchConditions }}
+    {{- include "usher.gateConditions" . | trim | nindent 4 }}
+    {{- end }}
+    {{- with include "usher.notByBreakGlass" . | trim }}
     {{- . | nindent 4 }}
     {{- end }}
   validations:

@@ -12,7 +12,7 @@ spec:
   paramKind: {apiVersion: v1, kind: Pod}
   matchConstraints:
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $gate.namespaceSelector "Validating" "-gate-closed") | nindent 6 }}
+      {{- include "usher.podNamespaces" (dict "root" . "selector" $gate.namespaceSelector "kind" "ValidatingWebhookConfiguration" "suffix" "-gate-closed") | nindent 6 }}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]

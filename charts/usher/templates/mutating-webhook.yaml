@@ -1,14 +1,25 @@
 {{- include "usher.resolveValues" . -}}
-{{- $at := .Values.registration.mutating }}
+{{- $mutating := .Values.registration.mutating }}
 {{- $pods := .Values.registration.pods }}
-{{- if $at.enabled }}
-{{ include "usher.configuration" (list . "Mutating" "") }}
+{{- if $mutating.enabled }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" .) }}
 webhooks:
   - name: mutate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" $at "path" "/mutate") | nindent 4 }}
-    failurePolicy: {{ include "usher.failurePolicy" (list . $at.failurePolicy) }}
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $mutating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/mutate") | nindent 6 }}
+    failurePolicy: {{ include "usher.failurePolicy" (dict "root" . "policy" $mutating.failurePolicy) }}
     reinvocationPolicy: IfNeeded
-    {{- with $at.namespaceSelector }}
+    {{- with $mutating.objectSelector }}
+    objectSelector:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
+    {{- with $mutating.namespaceSelector }}
     namespaceSelector:
       {{- toYaml . | nindent 6 }}
     {{- end }}
@@ -21,7 +32,7 @@ webhooks:
         expression: >-
           request.resource.resource != "evictionrequests" || request.operation != "UPDATE"
           || object.?spec.?target.?pod.?uid.orValue("") == ""
-      {{- with $at.matchConditions }}
+      {{- with $mutating.matchConditions }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
     rules:
@@ -38,14 +49,25 @@ webhooks:
 {{- end }}
 {{- if include "usher.registersResponders" . }}
 ---
-{{ include "usher.configuration" (list . "Mutating" "-pods") }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" . "suffix" "-pods") }}
 webhooks:
   - name: pods.mutate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" (merge (dict "timeoutSeconds" $at.timeoutSeconds) $pods) "path" "/mutate") | nindent 4 }}
-    failurePolicy: {{ include "usher.failurePolicy" (list . $pods.failurePolicy) }}
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $mutating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/mutate") | nindent 6 }}
+    failurePolicy: {{ include "usher.failurePolicy" (dict "root" . "policy" $pods.failurePolicy) }}
     reinvocationPolicy: IfNeeded
+    {{- with $pods.objectSelector }}
+    objectSelector:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Mutating" "-pods") | nindent 6 }}
+      {{- include "usher.podNamespaces" (dict "root" . "selector" $pods.namespaceSelector "kind" "MutatingWebhookConfiguration" "suffix" "-pods") | nindent 6 }}
     {{- with $pods.matchConditions }}
     matchConditions:
       {{- toYaml . | nindent 6 }}
@@ -62,14 +84,25 @@ webhooks:
 # Keeps the responders that policies added when a pod's manifest is applied again. Also undoes a
 # ServiceAccount's change to a pod's responders, because a denial would stop an operator.
 # Always fails open: pods.validate.usher.dev decides those writes next.
-{{ include "usher.configuration" (list . "Mutating" "-pod-updates") }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" . "suffix" "-pod-updates") }}
 webhooks:
   - name: pod-updates.mutate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" (merge (dict "timeoutSeconds" $at.timeoutSeconds) $pods) "path" "/mutate" "sideEffects" "NoneOnDryRun") | nindent 4 }}
+    admissionReviewVersions: [v1]
+    sideEffects: NoneOnDryRun
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $mutating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/mutate") | nindent 6 }}
     failurePolicy: Ignore
     reinvocationPolicy: IfNeeded
+    {{- with $pods.objectSelector }}
+    objectSelector:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Mutating" "-pod-updates") | nindent 6 }}
+      {{- include "usher.podNamespaces" (dict "root" . "selector" $pods.namespaceSelector "kind" "MutatingWebhookConfiguration" "suffix" "-pod-updates") | nindent 6 }}
     matchConditions:
       # The API server discards the spec of a status update.
       # It matches every user. Renaming it would leave the old condition after a change of installer.

@@ -1,6 +1,6 @@
 {{- include "usher.resolveValues" . -}}
 {{- if .Values.networkPolicy.enabled }}
-{{- $at := .Values.networkPolicy }}
+{{- $settings := .Values.networkPolicy }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 {{ include "usher.metadata" (dict "root" .) }}
@@ -15,7 +15,7 @@ spec:
         - {port: {{ int .Values.webhook.port }}, protocol: TCP}
         # After a change of webhook.port, old pods still serve on the old number.
         - {port: https, protocol: TCP}
-      {{- with $at.webhookFrom }}
+      {{- with $settings.webhookFrom }}
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -24,7 +24,7 @@ spec:
         {{- range include "usher.healthPorts" . | fromYamlArray }}
         - {port: {{ .port }}, protocol: TCP}
         {{- end }}
-      {{- with $at.metricsFrom }}
+      {{- with $settings.metricsFrom }}
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}

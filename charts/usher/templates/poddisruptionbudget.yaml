@@ -12,7 +12,7 @@ spec:
   unhealthyPodEvictionPolicy: {{ $.Values.podDisruptionBudget.unhealthyPodEvictionPolicy }}
   selector:
     matchLabels:
-      {{- include "usher.selectorLabels" (list $ .) | nindent 6 }}
+      {{- include "usher.workloadSelector" (dict "root" $ "suffix" .suffix) | nindent 6 }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -2,15 +2,20 @@
 {{- if .Values.rbac.create }}
 {{- $roles := list }}
 {{- range $workload := include "usher.workloads" . | fromYamlArray }}
-{{- $account := include "usher.serviceAccountName" (list $ $workload) }}
+{{- $account := include "usher.workloadAccount" (dict "root" $ "suffix" $workload.suffix) }}
 {{- range $scope, $kind := dict "Cluster" "ClusterRole" "Namespaced" "Role" }}
-{{- with include "usher.rules" (list $ $workload $scope) | trim }}
+{{- /* _rights.tpl has the rules of each component, such as usher.webhookClusterRules. */}}
+{{- $rules := list }}
+{{- range $part := $workload.parts }}
+{{- $rules = append $rules (include (printf "usher.%s%sRules" $part $scope) $ | trim) }}
+{{- end }}
+{{- with join "\n" $rules | trim }}
 {{- $roles = append $roles (dict "kind" $kind "suffix" $workload.suffix "account" $account "rules" .) }}
 {{- end }}
 {{- end }}
 {{- end }}
 {{- range include "usher.limitedPatches" . | fromYamlArray }}
-{{- $account := include "usher.accountOf" (list $ .part) }}
+{{- $account := include "usher.componentAccount" (dict "root" $ "part" .part) }}
 {{- $roles = append $roles (dict "kind" "ClusterRole" "suffix" .suffix "account" $account "rules" (toYaml .rules)) }}
 {{- end }}
 {{- range $roles }}

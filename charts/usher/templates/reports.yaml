@@ -27,10 +27,10 @@ spec:
           {{- end }}
         spec:
           restartPolicy: Never
-          {{- include "usher.jobPod" (list . $name) | nindent 10 }}
+          {{- include "usher.jobPod" (dict "root" . "account" $name) | nindent 10 }}
           containers:
             - name: audit
-              {{- include "usher.jobContainer" (list . .Values.reports.resources) | nindent 14 }}
+              {{- include "usher.jobContainer" (dict "root" . "resources" .Values.reports.resources) | nindent 14 }}
               args:
                 - audit
                 - --report

@@ -12,7 +12,7 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   selector:
-    {{- include "usher.selectorLabels" (list . (dict "suffix" "")) | nindent 4 }}
+    {{- include "usher.workloadSelector" (dict "root" . "suffix" "") | nindent 4 }}
   ports:
     - name: https
       port: {{ int .Values.service.port }}

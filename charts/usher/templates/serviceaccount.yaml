@@ -4,7 +4,7 @@
 ---
 apiVersion: v1
 kind: ServiceAccount
-{{ include "usher.metadata" (dict "root" $ "name" (include "usher.serviceAccountName" (list $ .)) "annotations" $.Values.serviceAccount.annotations) }}
+{{ include "usher.metadata" (dict "root" $ "name" (include "usher.workloadAccount" (dict "root" $ "suffix" .suffix)) "annotations" $.Values.serviceAccount.annotations) }}
 # Pods that need the token mount it explicitly.
 automountServiceAccountToken: false
 {{- end }}

@@ -1,13 +1,24 @@
 {{- include "usher.resolveValues" . -}}
-{{- $at := .Values.registration.validating }}
+{{- $validating := .Values.registration.validating }}
 {{- $withdrawals := .Values.registration.withdrawals }}
 {{- $pods := .Values.registration.pods }}
-{{ include "usher.configuration" (list . "Validating" "") }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" .) }}
 webhooks:
   - name: validate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" $at "path" "/validate") | nindent 4 }}
-    failurePolicy: {{ include "usher.failurePolicy" (list . $at.failurePolicy) }}
-    {{- with $at.namespaceSelector }}
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $validating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/validate") | nindent 6 }}
+    failurePolicy: {{ include "usher.failurePolicy" (dict "root" . "policy" $validating.failurePolicy) }}
+    {{- with $validating.objectSelector }}
+    objectSelector:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
+    {{- with $validating.namespaceSelector }}
     namespaceSelector:
       {{- toYaml . | nindent 6 }}
     {{- end }}
@@ -21,7 +32,7 @@ webhooks:
         expression: >-
           request.resource.resource != "evictionrequests" || request.operation != "UPDATE" ||
           !{{ include "usher.withdraws" . | nindent 10 | trim }}
-      {{- with $at.matchConditions }}
+      {{- with $validating.matchConditions }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
     rules:
@@ -42,10 +53,17 @@ webhooks:
         scope: Namespaced
 ---
 # Fails open, so that policies can be applied before Usher is ready.
-{{ include "usher.configuration" (list . "Validating" "-policies") }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" . "suffix" "-policies") }}
 webhooks:
   - name: policies.validate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" (dict "timeoutSeconds" $at.timeoutSeconds) "path" "/validate") | nindent 4 }}
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $validating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/validate") | nindent 6 }}
     failurePolicy: Ignore
     {{- with include "usher.notByController" . | trim }}
     matchConditions:
@@ -64,12 +82,23 @@ webhooks:
         scope: Cluster
 ---
 # Has its own failurePolicy, so that evictions can be withdrawn while Usher is unavailable.
-{{ include "usher.configuration" (list . "Validating" "-withdrawals") }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" . "suffix" "-withdrawals") }}
 webhooks:
   - name: withdrawals.validate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" $at "path" "/validate") | nindent 4 }}
-    failurePolicy: {{ include "usher.failurePolicy" (list . $withdrawals.failurePolicy) }}
-    {{- with $at.namespaceSelector }}
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $validating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/validate") | nindent 6 }}
+    failurePolicy: {{ include "usher.failurePolicy" (dict "root" . "policy" $withdrawals.failurePolicy) }}
+    {{- with $validating.objectSelector }}
+    objectSelector:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
+    {{- with $validating.namespaceSelector }}
     namespaceSelector:
       {{- toYaml . | nindent 6 }}
     {{- end }}
@@ -82,7 +111,7 @@ webhooks:
         expression: >-
           request.operation == "DELETE" ||
           {{ include "usher.withdraws" . | nindent 10 | trim }}
-      {{- with $at.matchConditions }}
+      {{- with $validating.matchConditions }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
     rules:
@@ -93,15 +122,39 @@ webhooks:
         scope: Namespaced
 {{- if $pods.enabled }}
 ---
-{{ include "usher.configuration" (list . "Validating" "-pods") }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+{{ include "usher.webhookMetadata" (dict "root" . "suffix" "-pods") }}
 webhooks:
   - name: pods.validate.usher.dev
-    {{- include "usher.webhook" (dict "root" . "at" (merge (dict "timeoutSeconds" $at.timeoutSeconds) $pods) "path" "/validate") | nindent 4 }}
-    failurePolicy: {{ include "usher.failurePolicy" (list . $pods.failurePolicy) }}
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    matchPolicy: Equivalent
+    timeoutSeconds: {{ int $validating.timeoutSeconds }}
+    clientConfig:
+      {{- include "usher.clientConfig" (dict "root" . "path" "/validate") | nindent 6 }}
+    failurePolicy: {{ include "usher.failurePolicy" (dict "root" . "policy" $pods.failurePolicy) }}
+    {{- with $pods.objectSelector }}
+    objectSelector:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
     namespaceSelector:
-      {{- include "usher.podNamespaces" (list . $pods.namespaceSelector "Validating" "-pods") | nindent 6 }}
+      {{- include "usher.podNamespaces" (dict "root" . "selector" $pods.namespaceSelector "kind" "ValidatingWebhookConfiguration" "suffix" "-pods") | nindent 6 }}
     matchConditions:
-      {{- include "usher.declaresResponders" . | nindent 6 }}
+      # Matches writes that add or change the responders of a pod or pod template, and Deployments
+      # with a misplaced or mistyped surge label. Other writes, such as status updates, never reach
+      # the webhook.
+      - name: declares-responders
+        expression: >-
+          [(request.operation == "CREATE" ? [object, dyn({})] : [object, oldObject]).map(o,
+          [optional.of(o), o.?template, o.?spec.?template, o.?spec.?jobTemplate.?spec.?template].map(pod,
+          [pod.?metadata.?annotations[?"usher.dev/eviction-responders"], pod.?spec.?evictionResponders]))
+          ].exists(declared, declared[0] != declared[1])
+          || (request.resource.resource == "deployments"
+          && object.metadata.?labels[?"usher.dev/surge"].hasValue()
+          && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue())
+          || (request.resource.resource == "deployments"
+          && !(object.spec.template.metadata.?labels[?"usher.dev/surge"].orValue("true") in ["true", "false"]))
       {{- with $pods.matchConditions }}
       {{- toYaml . | nindent 6 }}
       {{- end }}

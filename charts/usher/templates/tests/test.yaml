@@ -1,9 +1,9 @@
 {{- include "usher.resolveValues" . -}}
 # Sends dry runs through the API server, to see that it can call Usher.
-{{ include "usher.testPod" (list . "-test") }}
+{{ include "usher.testPod" (dict "root" . "suffix" "-test") }}
   containers:
     - name: probe
-      {{- include "usher.jobContainer" (list . .Values.webhook.resources) | nindent 6 }}
+      {{- include "usher.jobContainer" (dict "root" . "resources" .Values.webhook.resources) | nindent 6 }}
       args:
         - probe
         {{- include "usher.flags" (dict "namespace" .Release.Namespace) | nindent 8 }}
