@@ -139,6 +139,13 @@ async def test_usual_step_is_a_cause_only_after_a_minute(scene, cause):
     assert await scene.cause_after(1) == f"web-2: {cause}"
 
 
+async def test_crashing_container_keeps_a_cause_while_it_runs_again(scene):
+    scene.status = container(running={})
+    scene.status["containerStatuses"][-1]["restartCount"] = 1
+    assert await scene.cause_after(0) == "web-2: container app has restarted, and is not ready"
+    assert not scene.event_lists
+
+
 async def test_error_without_a_message_gets_the_last_warning_after_a_minute(scene):
     scene.status, scene.warnings = container(terminated={"reason": "OOMKilled"}), ["new"]
     error = "web-2: container app has exited (OOMKilled)"

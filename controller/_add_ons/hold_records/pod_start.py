@@ -27,6 +27,7 @@ class _ContainerState(ApiType):
 class _ContainerStatus(ApiType):
     name: str = ""
     ready: bool = False
+    restart_count: int = 0
     state: _ContainerState = _ContainerState()
 
 
@@ -69,19 +70,22 @@ def _open_steps(status: _PodStatus) -> Iterator[StartStep]:
         yield StartStep(message=status.message, is_error=True)
     for container in status.init_container_statuses:
         if not container.ready:
-            yield _container_step(f"init container {container.name}", container.state)
+            yield _container_step(f"init container {container.name}", container)
     for container in status.container_statuses:
         if not container.ready:
-            yield _container_step(f"container {container.name}", container.state)
+            yield _container_step(f"container {container.name}", container)
     for condition in status.conditions:
         if condition.status == ConditionStatus.FALSE and condition.message:
             yield StartStep(message=condition.message, is_error=condition.type == _SCHEDULED)
 
 
-def _container_step(name: str, state: _ContainerState) -> StartStep:
+def _container_step(name: str, container: _ContainerStatus) -> StartStep:
+    state = container.state
     if ended := state.terminated:
         return StartStep(f"{name} has exited ({ended.reason})", ended.message, is_error=True)
     if waiting := state.waiting:
         is_error = waiting.reason not in STARTING_REASONS
         return StartStep(waiting.reason, waiting.message, is_error=is_error)
+    if container.restart_count:
+        return StartStep(f"{name} has restarted, and is not ready", is_error=True)
     return StartStep(f"{name} is running, but not ready")

@@ -38,7 +38,6 @@ from rules.policy._selector_text import format_selector
 
 DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 """The annotation that orders a ReplicaSet's scale-down (core/v1, ``PodDeletionCost``)."""
-"""The waiting reasons of a container that is starting normally."""
 _STALLED_REASON: Final = "ProgressDeadlineExceeded"
 """The reason of the Progressing condition when a rollout has stalled."""
 _UNOBSERVED: Final = "it has just been changed"
