@@ -49,6 +49,20 @@ def test_second_release_is_refused_with_the_names_of_the_first(installer, has_ur
         assert len(cluster.call("GET", "/apis/apps/v1/deployments")["items"]) == 1
 
 
+def test_upgrade_is_refused_beside_another_release_but_not_for_a_changed_label(tmp_path):
+    with ControlPlane(Mode.CRD_1_34, hardened=True, extra_arguments=NO_DIALING) as plane:
+        cluster = Cluster(plane, tmp_path)
+        helm_4(cluster, {})
+        label = ("validatingwebhookconfiguration", RELEASE, "app.kubernetes.io/instance=platform")
+        assert plane.kubectl("label", "--overwrite", *label).returncode == 0
+        upgrade = ("upgrade", RELEASE, str(CHART), "--reuse-values", "--dry-run=server", *_TAKEOVER)
+        assert cluster.helm(*upgrade).status == 0
+        cluster.helm("install", _FLUX_NAME, str(CHART_CB082FC9), *_TAKEOVER, *flags({}))
+        errors = cluster.helm(*upgrade, check=False).errors
+        assert "#usher-is-installed-twice" in errors
+        assert "releaseName" not in errors  # Flux would uninstall a renamed release
+
+
 def _problems(cluster):
     kubeconfig = f"--kubeconfig={cluster.plane.kubeconfig()}"
     command = (*usher_command(), "check", "-o", "json", kubeconfig)
