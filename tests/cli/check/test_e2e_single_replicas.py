@@ -110,7 +110,8 @@ def build(cluster, case):
         return build_room(cluster, case)
     pool = Pool(cluster)
     team = {"team": pool.namespace}
-    pool.policy("web", wait={"atMost": "45s", "keepAvailable": True})
+    if "replicas" not in case:  # keepAvailable can hold several pods before surge gets its turn
+        pool.policy("web", wait={"atMost": "45s", "keepAvailable": True})
     pool.add_node("a", age="old", **team)
     pod = case.get("affinity", {}) | case.get("spread", {})
     pod |= {"nodeSelector": team, "tolerations": [pool.taint]}
@@ -123,6 +124,7 @@ def build(cluster, case):
     template = {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod}
     spec = {
         "selector": {"matchLabels": labels},
+        "replicas": case.get("replicas", 1),
         "strategy": case.get("strategy"),
         "template": template,
     }
@@ -239,6 +241,7 @@ OBSTACLES = {
     ObstacleReason.ROLLOUT: [{"stuck rollout": True, "annotations": LISTS_SURGE}],
     ObstacleReason.AUTOSCALER_OWNER: [{"autoscaler": OWNED_AUTOSCALER}],
     ObstacleReason.VOLUME: [{"volume": each} for each in ({}, NFS, {"mode": "ReadWriteOncePod"})],
+    ObstacleReason.SHARED_VOLUME: [{"volume": NFS, "replicas": 2, "annotations": LISTS_SURGE}],
     ObstacleReason.QUOTA: [{"quota": {"hard": {"pods": "1"}}}],
     ObstacleReason.PLACEMENT: [{"affinity": apart("web", ZONE)}],
     ObstacleReason.OWNER: [{"owner": "tolerates"}],
@@ -252,7 +255,7 @@ def build_with_obstacle(cluster, case):
     pool = build(cluster, case)
     path = pool.path("deployments", "web")
     if case["pdb"]:
-        pool.budget("web", minAvailable=1)
+        pool.budget("web", minAvailable=case.get("replicas", 1))
     if "paused" in case:
         pool.call("PATCH", path, {"spec": {"paused": True}})
         pool.wait_for_workload("web")
@@ -268,11 +271,12 @@ def build_with_obstacle(cluster, case):
     return pool
 
 
-def starts_second_pod(pool, folder):
-    """Drain the old node. Return whether two pods had a node before either was told to stop."""
+def starts_extra_pod(pool, case, folder):
+    """Drain the old node. Return whether an extra pod had a node before any was told to stop."""
+    replicas = case.get("replicas", 1)
 
     def is_decided():
-        return drain.has_ended() or drain.count("will retry") >= DENIALS
+        return drain.has_ended() or drain.count("will retry") >= DENIALS * replicas
 
     with watching_pods(pool, folder / f"{pool.namespace}.json") as versions:
         drain = KubectlDrain(pool.node(0), folder)
@@ -282,7 +286,7 @@ def starts_second_pod(pool, folder):
     for pod in versions():
         metadata = pod["metadata"]
         running[metadata["uid"]] = "nodeName" in pod["spec"] and "deletionTimestamp" not in metadata
-        if sum(running.values()) > 1:
+        if sum(running.values()) > replicas:
             return True
     return False
 
@@ -305,8 +309,13 @@ def test_surge_starts_a_pod_only_where_the_check_did_not_rule_it_out(usher, tmp_
         eventually(lambda: usher("check", *kubeconfig).exit_code == 0, "Usher is ready")
         pools = list(threads.map(partial(build_with_obstacle, cluster), cases))
         report = json.loads(usher("check", "-l", "age=old", "-o", "json", *kubeconfig).stdout)
-        results = list(threads.map(partial(starts_second_pod, folder=tmp_path), pools))
-    announced = {subject.partition("/")[0] for subject in report["verdict"]["runsTwice"]}
+        results = list(threads.map(partial(starts_extra_pod, folder=tmp_path), pools, cases))
+    # The verdict names only single replicas. Those that share a claim get a note.
+    doubts = [each for each in report["notes"] if "may be unable to mount" in each["message"]]
+    shared = {subject for each in doubts for subject in each["subjects"]}
+    assert shared.isdisjoint(report["verdict"]["hangs"])
+    announced = {each.partition("/")[0] for each in (*report["verdict"]["runsTwice"], *shared)}
     started = list(compress(cases, results))
     assert started == list(compress(cases, (pool.namespace in announced for pool in pools)))
-    assert started == [case for case in cases if case["obstacle"] in (None, ObstacleReason.OWNER)]
+    passable = (None, ObstacleReason.OWNER, ObstacleReason.SHARED_VOLUME)
+    assert started == [case for case in cases if case["obstacle"] in passable]
