@@ -196,7 +196,7 @@ e2e: binaries ## All end-to-end and slow tests (E2E_PROCESSES=2 uses less memory
 	$(E2E) -m "e2e or slow"
 
 test-autoscalers: binaries ## The real Karpenter and VPA updater; Linux only, not part of CI
-	$(BIN)/python -m tools.controlplane build vpa-updater karpenter
+	$(GO_BUILD) vpa-updater karpenter
 	@mkdir -p build
 	unshare --map-root-user --net sh -c 'ip link set lo up && "$$@"' - \
 		$(BIN)/pytest --timeout=3600 --basetemp build/autoscalers tests/gate/optional_autoscalers.py \
