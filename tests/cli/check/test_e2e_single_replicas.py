@@ -110,7 +110,8 @@ def build(cluster, case):
         return build_room(cluster, case)
     pool = Pool(cluster)
     team = {"team": pool.namespace}
-    if "replicas" not in case:  # keepAvailable can hold several pods before surge gets its turn
+    # The new node runs no pod, so keepAvailable would hold replicas with a volume as tied.
+    if "replicas" not in case:
         pool.policy("web", wait={"atMost": "45s", "keepAvailable": True})
     pool.add_node("a", age="old", **team)
     pod = case.get("affinity", {}) | case.get("spread", {})
