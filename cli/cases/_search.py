@@ -46,9 +46,10 @@ def _has_cases(part: Manifest | UnreadableDocument) -> bool:
     if not isinstance(part, Manifest) or not isinstance(part.value, dict):
         return False
     places = [each for each in (part.value, part.value.get("spec")) if isinstance(each, dict)]
-    return "cases" in part.value or any(
-        is_case_list(value) for place in places for value in place.values()
-    )
+    if any("cases" in place for place in places):
+        return True
+    values = (value for place in places for value in place.values())
+    return is_case_list(places) or any(map(is_case_list, values))
 
 
 def _is_sample(source: Source, parts: Sequence[Manifest | UnreadableDocument]) -> bool:

@@ -76,6 +76,9 @@ def test_directory_may_have_samples_beside_its_cases(usher):
         "{apiVersion: v1, kind: Test, spec: {cases: [{name: a, object: pod.yaml}]}}",
         "{apiVersion: usher.dev/v1alpha1, kind: Test, tests: [{name: a}]}",
         "{kind: Test, tests: [{name: a, objects: [pod.yaml]}]}",
+        "{apiVersion: v1, kind: Test, name: a, object: pod.yaml}",
+        "{apiVersion: v1, kind: TestList, items: [{name: a, object: pod.yaml}]}",
+        "{apiVersion: usher.io/v1, kind: Test, spec: {cases: [{name: a, file: pod.yaml}]}}",
         "# cases:",
     ],
 )
