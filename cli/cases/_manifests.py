@@ -26,7 +26,7 @@ def load_with_sources(given: Any, folder: Path, *, nulls: bool) -> Iterator[Sour
     """Also yield each manifest's file. Raises InputError."""
     if not isinstance(given, str):
         value = given if nulls else load(json.dumps(given).encode())
-        yield None, Manifest(Document(1, value, lambda: SourcePosition(1, 1)), value, ())
+        yield None, Manifest(Document(1, value, lambda: _inline_position(given)), value, ())
         return
     for source in find_sources([str(folder / given)]):
         for part in read_manifest_file(source, nulls=nulls):
@@ -34,3 +34,9 @@ def load_with_sources(given: Any, folder: Path, *, nulls: bool) -> Iterator[Sour
                 (finding,) = report_unreadable(part).findings
                 raise InputError(f"{source.name}:{finding.line}: {finding.text}")
             yield source, part
+
+
+def _inline_position(given: Any) -> SourcePosition:
+    """As in a file, a field keeps its position even if it is null."""
+    fields = given if isinstance(given, dict) else ()
+    return SourcePosition(1, 1, {name: SourcePosition(1, 1) for name in fields})

@@ -170,6 +170,15 @@ def test_stranger_may_leave_the_status_out_but_may_not_empty_it(usher):
         assert "[controller-fields]" in run.stdout, document
 
 
+@pytest.mark.parametrize("status", [{}, None])
+def test_inline_object_empties_the_status_as_a_file_does(usher, status):
+    old = read_example(FAMILIES / "valid.yaml")
+    case = {"name": "empty", "object": old | {"status": status}, "old": old}
+    write("cases.yaml", {"now": NOW, "cases": [case | {"stored": True, "user": "jane"}]})
+    run = usher("test", "cases.yaml")
+    assert (run.exit_code, "fixed-target-responders" in run.stdout) == (1, True)
+
+
 def test_wrong_states_get_only_the_reason_that_fits_the_old_object(usher):
     old = FAMILIES / "valid.yaml"
     canceled = old.read_text("utf-8").replace("state: Active", "state: Canceled")
