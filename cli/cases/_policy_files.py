@@ -17,6 +17,8 @@ from cli.validation._policies.matching import (
 )
 from cli.validation._repository.boundary import repository_of
 from cli.validation._repository.documents import validate_as_applied
+from cli.validation._repository.files import is_in_chart_templates
+from cli.validation._repository.kustomizations import Reader
 from cli.validation._repository.tree import kustomization_file
 from cli.validation.admission import ValidationSettings, report_malformed
 from cli.validation.findings import DocumentReport, Severity
@@ -88,9 +90,7 @@ def _warn_if_omitted(policy: Deployed) -> Deployed:
     """Warn if nothing deploys a policy that has a kustomization beside or above it."""
     if policy.path is None or policy.target is not None:
         return policy
-    root = repository_of(policy.path.parent) or policy.path.parent
-    folders = (each for each in policy.path.parents if each.is_relative_to(root))
-    nearest = next(filter(None, map(kustomization_file, folders)), None)
+    nearest = _omitting_kustomization(policy.path)
     if nearest is None:
         return policy
     file, resources = os.path.relpath(policy.path), f"the resources of {os.path.relpath(nearest)}"
@@ -99,6 +99,21 @@ def _warn_if_omitted(policy: Deployed) -> Deployed:
         warning=f"{name} protects nothing, because no build has {file}; check {resources}",
         how_to_deploy=f"add {file} to a build, for example to {resources}",
     )
+
+
+def _omitting_kustomization(path: Path) -> Path | None:
+    """Return the nearest kustomization of a file that is in no known build.
+
+    Return None if the search for builds could have missed what deploys the file.
+    """
+    if is_in_chart_templates(path):
+        return None
+    if root := repository_of(path.parent):
+        folders = (each for each in path.parents if each.is_relative_to(root))
+        return next(filter(None, map(kustomization_file, folders)), None)
+    # Outside a repository, the builds that use a Component are unknown.
+    beside = kustomization_file(path.parent)
+    return beside if beside and path not in Reader().read(beside).resources else None
 
 
 def _read_policy(policy: Deployed, place: str, settings: ValidationSettings) -> list[Definition]:

@@ -60,10 +60,13 @@ def parsable_manifests(name: str, text: str) -> Iterator[Manifest]:
     return (part for part in read_manifests(name, text.encode()) if isinstance(part, Manifest))
 
 
-def is_chart_template(path: Path) -> bool:
-    """Whether a file is in a chart's ``templates`` and must be rendered first."""
-    in_chart = any(
+def is_in_chart_templates(path: Path) -> bool:
+    return any(
         folder.name == "templates" and (folder.parent / "Chart.yaml").is_file()
         for folder in path.parents
     )
-    return in_chart and "{{" in (read_text(path) or "")
+
+
+def is_chart_template(path: Path) -> bool:
+    """Whether a file is in a chart's ``templates`` and must be rendered first."""
+    return is_in_chart_templates(path) and "{{" in (read_text(path) or "")

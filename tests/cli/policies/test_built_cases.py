@@ -204,6 +204,29 @@ def test_omitted_cluster_policy_does_not_protect_what_flux_deploys_as_written(us
     assert "add rules/policy.yaml to a build" in faults(usher, policies="rules")[-1]
 
 
+def test_policy_in_the_templates_of_a_chart_is_not_omitted(usher):
+    kustomization("base", workload())
+    kustomization(".", resources=["base"])
+    write("chart/Chart.yaml", {"apiVersion": "v2", "name": "rules", "version": "1.0.0"})
+    file = in_file("chart/templates/policy.yaml", policy(WEB))
+    assert remarks(usher, policies=file) == ([], [])
+    assert faults(usher, policies=file, selectedBy=[])
+
+
+def test_policy_of_a_component_is_omitted_only_if_its_users_can_be_searched(usher, monkeypatch):
+    kustomization("base", workload())
+    write("rules/kustomization.yaml", COMPONENT | {"resources": ["listed.yaml"]})
+    write("rules/listed.yaml", policy(WEB))
+    write("rules/unlisted.yaml", policy(WEB))
+    assert "is not deployed" in faults(usher, policies="rules/listed.yaml")[-1]
+
+    kustomization("base", workload(), components=["../rules"])
+    Path("tests").mkdir()
+    monkeypatch.chdir("tests")  # Without Git, the repository is the current directory.
+    assert remarks(usher, "../base/all.yaml", "../rules/listed.yaml") == ([], [])
+    assert "is not deployed" in faults(usher, "../base/all.yaml", "../rules/unlisted.yaml")[-1]
+
+
 def test_omitted_policy_for_other_pods_is_no_remedy(usher):
     write("base/policy.yaml", policy(labeled(app="db"), namespace=""))
     kustomization("base", DEPLOYMENT, namespace="shop")
