@@ -22,12 +22,20 @@ _FLUX_NAME = f"{NAMESPACE}-{RELEASE}"
 _TAKEOVER = ("--take-ownership", "--force-conflicts")
 
 
+def relabeling_kustomize(cluster, values):
+    """Overwrite the instance label, as a kustomization's ``labels`` can."""
+    kustomize(cluster, values)
+    label = ("validatingwebhookconfiguration", RELEASE, "app.kubernetes.io/instance=platform")
+    cluster.plane.kubectl("label", "--overwrite", *label, check=True)
+
+
 @pytest.mark.parametrize(
     ("installer", "has_url"),
     [
         pytest.param(helm_4, False, id="helm"),
         pytest.param(helm_4, True, id="url", marks=pytest.mark.exhaustive),
         pytest.param(kustomize, False, id="kustomize", marks=pytest.mark.exhaustive),
+        pytest.param(relabeling_kustomize, False, id="relabeled", marks=pytest.mark.exhaustive),
     ],
 )
 def test_second_release_is_refused_with_the_names_of_the_first(installer, has_url, tmp_path):

@@ -32,15 +32,22 @@
 {{- define "usher.refuseSecondRelease" -}}
 {{- range $installed := (lookup "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "" "").items -}}
 {{- range $webhook := $installed.webhooks -}}
-{{- $instance := dig "metadata" "labels" "app.kubernetes.io/instance" $.Release.Name $installed -}}
-{{- $name := dig "metadata" "annotations" "meta.helm.sh/release-name" $instance $installed -}}
+{{- if eq $webhook.name "validate.usher.dev" -}}
 {{- $helmNamespace := dig "metadata" "annotations" "meta.helm.sh/release-namespace" "" $installed -}}
 {{- $namespace := $helmNamespace | default (dig "clientConfig" "service" "namespace" $.Release.Namespace $webhook) -}}
-{{- if and (eq $webhook.name "validate.usher.dev") (or (ne $name $.Release.Name) (ne $namespace $.Release.Namespace)) -}}
+{{- $name := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $installed -}}
+{{- if not $name -}}
+{{- /* Other installers may overwrite the instance label, so the Service's selector comes first. */ -}}
+{{- $service := lookup "v1" "Service" $namespace $installed.metadata.name -}}
+{{- $label := dig "metadata" "labels" "app.kubernetes.io/instance" $.Release.Name $installed -}}
+{{- $name = dig "spec" "selector" "app.kubernetes.io/instance" $label $service -}}
+{{- end -}}
+{{- if or (ne $name $.Release.Name) (ne $namespace $.Release.Namespace) -}}
 {{- if $.Release.IsUpgrade -}}
 {{- fail (printf "Usher is also installed as the release %q in the namespace %q, and a cluster can have only one. See docs/troubleshooting.md#usher-is-installed-twice." $name $namespace) -}}
 {{- end -}}
 {{- fail (printf "Usher is already installed as the release %[1]q in the namespace %[2]q, and a cluster can have only one. To take it over, use that name and namespace, and keep its values. In Flux, set releaseName: %[1]s, targetNamespace: %[2]s and storageNamespace: %[2]s. See docs/other-installations.md#change-the-installer." $name $namespace) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
