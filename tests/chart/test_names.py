@@ -55,6 +55,26 @@ def test_alias_that_cannot_work_fails_with_the_remedy(tmp_path, release, alias, 
     assert remedy in run.stderr
 
 
+def test_pod_in_extra_objects_can_pull_the_image():
+    manifest = """
+apiVersion: v1
+kind: Pod
+metadata:
+  name: extra
+spec:
+  imagePullSecrets:
+    {{- include "usher.pullSecrets" . | nindent 4 }}
+  containers:
+    - name: check
+      image: {{ include "usher.image" . }}
+"""
+    chart = render({"image": {"pullSecrets": [{"name": "mirror"}]}, "extraObjects": [manifest]})
+    extra = chart.one("Pod", "extra")["spec"]
+    own = chart.one("Deployment")["spec"]["template"]["spec"]
+    assert extra["imagePullSecrets"] == own["imagePullSecrets"] == [{"name": "mirror"}]
+    assert extra["containers"][0]["image"] == own["containers"][0]["image"]
+
+
 def test_extra_objects_can_call_the_released_helpers_for_names_and_labels():
     manifest = """
 apiVersion: v1

@@ -7,6 +7,16 @@
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ default .Chart.AppVersion $image.tag }}{{ end -}}
 {{- end -}}
 
+{{/* The names of the image pull Secrets, as a YAML list. Parent charts may pass plain names.
+     A pod in extraObjects needs this together with usher.image. */}}
+{{- define "usher.pullSecrets" -}}
+{{- $secrets := default list .Values.image.pullSecrets -}}
+{{- range .Values.global.imagePullSecrets -}}
+{{- $secrets = append $secrets (ternary (dict "name" .) . (kindIs "string" .)) -}}
+{{- end -}}
+{{ toYaml (uniq $secrets) }}
+{{- end -}}
+
 {{/* The health port of each component, as a YAML list. */}}
 {{- define "usher.healthPorts" -}}
 {{- $v := .Values -}}

@@ -6,12 +6,7 @@ serviceAccountName: {{ .account | quote }}
 automountServiceAccountToken: true
 # A Service named usher would set USHER_PORT, which Usher reads as --port.
 enableServiceLinks: false
-{{- $pullSecrets := default list $v.image.pullSecrets }}
-{{- /* Parent charts may pass plain names. */}}
-{{- range $v.global.imagePullSecrets }}
-{{- $pullSecrets = append $pullSecrets (ternary (dict "name" .) . (kindIs "string" .)) }}
-{{- end }}
-{{- with uniq $pullSecrets }}
+{{- with include "usher.pullSecrets" .root | fromYamlArray }}
 imagePullSecrets:
   {{- toYaml . | nindent 2 }}
 {{- end }}
