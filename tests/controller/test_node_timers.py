@@ -160,6 +160,13 @@ def test_taint_without_a_toleration_ends_the_timer_at_once():
     assert watcher.requested() == 100
 
 
+def test_health_taint_without_a_toleration_ends_the_timer_at_once():
+    watcher = watching({MAINTENANCE: 600})
+    watcher.see_node(0, {MAINTENANCE: 0})
+    watcher.see_node(100, {MAINTENANCE: 0, UNREACHABLE: 100}, "Unknown", since=100)
+    assert watcher.requested() == 100
+
+
 def test_timer_outlasts_the_taint_that_started_it():
     watcher = watching({MAINTENANCE: 600, REPAIR: 60})
     watcher.see_node(0, {MAINTENANCE: 0})

@@ -103,7 +103,8 @@ class NodePod:
     stays: bool = False
     """Whether node health never evicts the pod; see :func:`_is_exempt_from_eviction`."""
     tolerances: tuple[CompactToleration, ...] = ()
-    """The pod's tolerations of all other NoExecute taints."""
+    """The pod's tolerations of all other NoExecute taints. Those of 0 seconds for the two above are
+    here too, because Kubernetes tells them from a missing toleration."""
     has_responders: bool = False
     arrival: datetime | None = None
     """When the pod got its node."""
@@ -113,6 +114,9 @@ class NodePod:
         """Extract a pod's node and tolerations. ``mode`` says where its responders are listed."""
         is_exempt = _is_exempt_from_eviction(pod)
         tolerations = _compact_tolerations(pod.spec.tolerations)
+        others = (
+            each for each in tolerations if each.key not in HEALTH_TAINTS or each.grace == _NO_DELAY
+        )
         return cls(
             Key(pod.metadata.namespace, pod.metadata.name),
             pod.metadata.uid,
@@ -120,9 +124,7 @@ class NodePod:
             None if is_exempt else tolerated_duration(tolerations, Health.NOT_READY.taint),
             None if is_exempt else tolerated_duration(tolerations, Health.UNREACHABLE.taint),
             is_exempt,
-            _intern_tolerations(
-                tuple(each for each in tolerations if each.key not in HEALTH_TAINTS)
-            ),
+            _intern_tolerations(tuple(others)),
             _has_responders(pod, mode),
             _arrival(pod),
         )

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from controller._add_ons.node_health.planning.pods import GRACE, NodePod, tolerated_duration
-from controller._add_ons.node_health.planning.zones import CustomTaint, Node
+from controller._add_ons.node_health.planning.zones import Node
 from rules._text.times import add_duration
 
 
@@ -25,7 +25,7 @@ class _Period(NamedTuple):
 
     start: datetime
     duration: timedelta
-    is_tolerated: bool = True
+    is_tolerated: bool
 
 
 def deletion_time(pod: NodePod, node: Node, timer: datetime | None) -> datetime | None:
@@ -61,12 +61,14 @@ def _limited_periods(pod: NodePod, node: Node | None) -> Iterator[_Period]:
         return
     duration = GRACE[node.health](pod)
     if duration is not None and node.since is not None and not node.awaits_taint:
-        yield _Period(pod.tolerates_since(node.since), duration)
+        is_tolerated = bool(duration) or _has_toleration(pod, node.health.taint)
+        yield _Period(pod.tolerates_since(node.since), duration, is_tolerated)
     for taint in node.taints:
         duration = tolerated_duration(pod.tolerances, taint.key, taint.value)
         if duration is not None and taint.since is not None:
-            yield _Period(pod.tolerates_since(taint.since), duration, _is_tolerated(taint, pod))
+            is_tolerated = _has_toleration(pod, taint.key, taint.value)
+            yield _Period(pod.tolerates_since(taint.since), duration, is_tolerated)
 
 
-def _is_tolerated(taint: CustomTaint, pod: NodePod) -> bool:
-    return any(each.matches(taint.key, taint.value) for each in pod.tolerances)
+def _has_toleration(pod: NodePod, key: str, value: str = "") -> bool:
+    return any(each.matches(key, value) for each in pod.tolerances)
