@@ -91,13 +91,14 @@ def with_workloads(
         # Pods that share a claim on one node do not show that a second node can mount it.
         nodes = {pod.spec.node_name for pod in replicas if pod.is_ready}
         unproven = doubtful if len(nodes) > 1 else claims.values()
+        # The controller may know the access modes that this user cannot read.
+        known = [claim for claim in unproven if claim.access_modes]
         if any(pod.is_ready for pod in replicas):
             facts[key] = found.surge_facts()._replace(
                 owner=owner_of(found.metadata),
                 autoscaler=autoscaler.metadata if autoscaler else ObjectMeta(),
-                # The controller may know the access modes that this user cannot read.
-                claims=[claim for claim in doubtful if claim.access_modes],
-                shared_claims=[claim for claim in unproven if claim not in doubtful],
+                claims=[claim for claim in known if claim in doubtful],
+                shared_claims=[claim for claim in known if claim not in doubtful],
                 must_try=bool(selecting_pdbs(closed, own[0].pdb_check_input)),
             )
             summary = summarize_deployment(found, replicas, autoscaler, context.now)

@@ -242,6 +242,13 @@ def test_surge_may_hang_on_a_claim_that_only_one_node_has_mounted(second_node, m
     assert any("unable to mount" in each.message for each in report.notes) == may_hang
 
 
+def test_shared_claim_with_unknown_access_modes_is_not_blamed():
+    pods = [pod(WEB, number, SURGE_RESPONDER, spec=claim("data")) for number in range(2)]
+    report = build_report(cluster(*pods, pdb(WEB, 2, 2)))
+    assert not report.verdict.may_hang
+    assert not any("unable to mount" in each.message for each in report.notes)
+
+
 @pytest.mark.parametrize(("second_node", "is_advised"), [("node-1", False), ("node-2", True)])
 def test_third_replica_is_advised_only_if_two_nodes_mount_the_claim(second_node, is_advised):
     pods = (pod(WEB, spec=claim("data")), pod(WEB, 1, node=second_node, spec=claim("data")))
