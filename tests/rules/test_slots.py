@@ -231,3 +231,11 @@ def test_pod_without_responders_is_blocked_if_a_surging_pod_needs_the_pdbs_last_
 def test_last_healthy_pod_is_blocked_while_its_pdb_lists_another_disrupted_pod(disrupted):
     blocker = find_blocker(pod("a"), [], [budget(1, 0, disruptedPods=disrupted)])
     assert (blocker is not None) is bool(disrupted)
+
+
+def test_obstacle_to_surge_blocks_only_a_pod_that_needs_surge_to_get_past_its_pdb():
+    candidate = pod("db-0", responders=(DB, SURGE_RESPONDER), has_all_replicas=True)
+    blocker = find_blocker(candidate, (), [budget(5, 5)], surge_obstacle="it is paused")
+    assert blocker.message.endswith("allows no disruption, and surge cannot help: it is paused")
+    for passable in (budget(5, 4), budget(5, 5, opt_in="true")):
+        assert find_blocker(candidate, (), [passable], surge_obstacle="it is paused") is None

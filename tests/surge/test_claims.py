@@ -9,7 +9,11 @@ from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.report.building import build_report
 from cluster.failures import Forbidden, ServerFailure
 from cluster.key import Key
-from cluster.resources import DISRUPTION_BUDGETS, PODS
+from cluster.resources import DEPLOYMENTS, DISRUPTION_BUDGETS, PODS
+from controller._add_ons.gate_requests._surge_outlook import SurgeOutlook, SurgeOutlookReader
+from controller._add_ons.surge._claims import doubtful_claims
+from controller._add_ons.surge.deployments import ReplicaPod
+from rules.decode import decode_model
 from tests.builders.realistic_cluster import claim
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 from tests.surge.planner_scenes import REFUSED, converge, surging
@@ -183,3 +187,47 @@ def test_pod_that_a_responder_took_out_of_service_is_handed_over():
     world.ask("web-1")
     assert converge(world).given_up["web-1"].message == ONE_NODE
     assert world.made == 1
+
+
+STARTED, LATER = "2026-07-01T12:00:00Z", "2026-07-01T13:00:00Z"
+
+
+def replica(ready, since=LATER, responder="acme.io/drain", state="running"):
+    spec = claim("data") | {"evictionResponders": [{"name": responder, "priority": 9000}]}
+    status = {
+        "startTime": STARTED,
+        "conditions": [{"type": "Ready", "status": ready, "lastTransitionTime": since}],
+        "containerStatuses": [{"state": {state: {}}}],
+    }
+    return decode_model(ReplicaPod, {"spec": spec, "status": status})
+
+
+@pytest.mark.parametrize(
+    ("changes", "doubtful"),
+    [
+        pytest.param({}, [], id="out of service"),
+        pytest.param({"since": STARTED}, ["data"], id="never ready"),
+        pytest.param({"state": "waiting"}, ["data"], id="crashing"),
+        pytest.param({"responder": "wait.usher.dev/policy"}, ["data"], id="harmless responder"),
+    ],
+)
+def test_pod_that_its_responder_made_unready_still_shares_the_claim(changes, doubtful):
+    pods = [replica("True"), replica("False", **changes)]
+    assert doubtful_claims(pods, replicas=2) == doubtful
+    assert doubtful_claims(pods, replicas=1) == ["data"]
+
+
+@pytest.mark.parametrize(
+    ("modes", "failure", "outlook"),
+    [
+        (MANY, None, SurgeOutlook(1)),
+        (ONCE, None, SurgeOutlook(1, ONE_NODE)),
+        (None, None, SurgeOutlook(1, UNREADABLE)),
+        (MANY, ServerFailure("leader changed"), SurgeOutlook(replicas=None)),
+    ],
+)
+async def test_queue_relies_on_surge_only_after_it_has_read_the_claim(modes, failure, outlook):
+    world = WorldWithClaim(modes, has_pdb=True)
+    world.claim_failure = failure
+    world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["spec"]["template"] = {"spec": world.spec}
+    assert await SurgeOutlookReader(world).read(NAMESPACE, "Deployment/web") == outlook

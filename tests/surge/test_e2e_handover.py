@@ -4,6 +4,7 @@ The scenarios run at the same time, each in its own namespace. Their timeout is 
 wait, so none of them can end by it.
 """
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -11,11 +12,13 @@ import pytest
 
 from controller._add_ons.surge.deployments import DELETION_COST
 from controller._add_ons.surge.registration import NAME
+from rules.api import RESPONDERS_ANNOTATION
 from tests.controller.program import reasons, states
 from tests.e2e.api import MERGE_PATCH
+from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.metrics_server import autoscale, report_memory, serve_metrics
-from tests.gate.scene import controlled, gated
+from tests.gate.scene import FIRST, controlled, gated
 from tests.gate.tools import ClusterAutoscaler, KubectlDrain, UsherDrain
 from tests.surge.bed import VALUES
 from tests.surge.handover_scene import GAVE_UP, UNSCHEDULED, Scene
@@ -119,7 +122,8 @@ def host_port(scene):
     scene.expect_handover(eviction, "didn't have free ports", 2)
 
 
-def start_on_claim(scene, mode):
+def create_claim(scene, mode):
+    """Return the part of a pod's spec that uses the claim."""
     spec = {"accessModes": [mode], "storageClassName": ""}
     source = {"capacity": {"storage": "1Gi"}, "nfs": {"server": "nfs.invalid", "path": "/"}}
     source["claimRef"] = {"namespace": scene.namespace, "name": "data"}
@@ -128,7 +132,11 @@ def start_on_claim(scene, mode):
     metadata = {"name": "data", "annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
     spec |= {"volumeName": scene.namespace, "resources": {"requests": {"storage": "1Gi"}}}
     scene.call("POST", scene.path("persistentvolumeclaims"), {"metadata": metadata, "spec": spec})
-    scene.start(pod={"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]})
+    return {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]}
+
+
+def start_on_claim(scene, mode):
+    scene.start(pod=create_claim(scene, mode))
     scene.open()
 
 
@@ -151,6 +159,44 @@ def volume_under_pdb(scene, *, tool):
     scene.set_pdb(minAvailable=0)
     drain.wait()
     assert scene.get("deployments", "web")["metadata"]["generation"] == 1
+
+
+def start_with_earlier_responder(scene, mode, replicas=1, **spec):
+    """The responder makes the pod unready, and only surge can get it past the PDB."""
+    template = scene.template(**create_claim(scene, mode))
+    responders = [{"name": FIRST, "priority": 9000}, {"name": NAME, "priority": 1000}]
+    template["metadata"]["annotations"][RESPONDERS_ANNOTATION] = json.dumps(responders)
+    scene.deploy(replicas=replicas, template=template, **spec)
+    for pod in scene.on(scene.name):  # the fake kubelet starts a pod and makes it ready at once
+        scene.patch(scene.path("pods", pod, "status"), {"status": {"startTime": ago(hours=1)}})
+    scene.open()
+    scene.protect(least=replicas)
+
+
+def respond_until_drained(scene, drain):
+    def has_ended():
+        scene.respond()
+        return drain.has_ended()
+
+    eventually(has_ended, "the drain ends")
+    drain.wait()
+
+
+def earlier_responder(scene, *, mode, replicas):
+    start_with_earlier_responder(scene, mode, replicas)
+    respond_until_drained(scene, KubectlDrain(scene, scene.folder))
+    scene.wait_until_settled(replicas)
+    assert GAVE_UP not in str(scene.list("evictions"))
+
+
+def earlier_responder_waits(scene, *, mode, cause, **spec):
+    start_with_earlier_responder(scene, mode, **spec)
+    drain = KubectlDrain(scene, scene.folder)
+    message = f"PodDisruptionBudget web allows no disruption, and surge cannot help: {cause}"
+    eventually(partial(drain.count, message), "the drain names the cause")
+    assert scene.list("evictions") == []
+    scene.call("DELETE", scene.path("poddisruptionbudgets", "web"))
+    respond_until_drained(scene, drain)
 
 
 def pod_security(scene):
@@ -392,6 +438,17 @@ SCENARIOS = {
     "volume-under-pdb-kubectl": partial(volume_under_pdb, tool=KubectlDrain),
     "volume-under-pdb-usher": partial(volume_under_pdb, tool=UsherDrain),
     "volume-control": partial(volume, mode="ReadWriteMany"),
+    "responder-control": partial(earlier_responder, mode="ReadWriteMany", replicas=1),
+    "responder-shared-claim": partial(earlier_responder, mode="ReadWriteOnce", replicas=2),
+    "responder-own-claim": partial(
+        earlier_responder_waits, mode="ReadWriteOnce", cause="PersistentVolumeClaim data"
+    ),
+    "responder-recreate": partial(
+        earlier_responder_waits,
+        mode="ReadWriteMany",
+        cause="Deployment web has the strategy Recreate",
+        strategy={"type": "Recreate"},
+    ),
     "pod-security": pod_security,
     "scaling-denied": scaling_denied,
     "unready-pod": partial(unready_pod, has_pdb=False),

@@ -18,6 +18,7 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
+from controller._add_ons.claims import ClaimReader
 from controller._add_ons.keep_available.ties import TiedPods
 from controller._add_ons.surge import reconciler
 from controller._add_ons.surge._autoscaler_owner import read_autoscaler_owner
@@ -44,7 +45,7 @@ OPTIONAL_READS = {
     "tie": lambda world: TiedPods(world, NodeReader(world), Store()).read(
         SimpleNamespace(uid=POD.name, key=POD)
     ),
-    "claim": lambda world: Reader(world, has_autoscalers=False)._read_claim(POD),
+    "claim": lambda world: ClaimReader(world).read(POD),
     "topology": lambda world: Reader(world, has_autoscalers=False)._get_node("node-1"),
     "node pool": lambda world: Leader(world).reconciler._karpenter._is_on_karpenter_node(ON_NODE),
     "policy": lambda world: SurgePolicyManager(world, "surge", None).reconcile_policy(),

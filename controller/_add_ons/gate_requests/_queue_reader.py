@@ -16,7 +16,7 @@ from cluster._reads import get_or_none
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import PODS
-from controller._add_ons.desired_replicas import read_replicas
+from controller._add_ons.gate_requests._surge_outlook import SurgeOutlook, SurgeOutlookReader
 from controller._add_ons.gate_requests.queue_inputs import (
     PdbStatusCorrector,
     cached_target_pod,
@@ -62,10 +62,17 @@ class FreshFacts(NamedTuple):
     """By name. A state is unknown if Usher may not read the node."""
 
 
+class QueueFacts(NamedTuple):
+    state: QueueSnapshot
+    surge_obstacles: Mapping[str, str]
+    """By workload, why surge cannot replace its pods."""
+
+
 class QueueReader:
     def __init__(self, core: AddOnContext, pdbs: PdbStatusCorrector) -> None:
         self._core = core
         self._pdbs = pdbs
+        self._outlooks = SurgeOutlookReader(core.cluster)
         self._waits: TTLCache[str, WaitDecision] = TTLCache(
             _MAX_CACHED_WAITS, _WAIT_CACHE_SECONDS, monotonic
         )
@@ -89,9 +96,9 @@ class QueueReader:
         requests: Sequence[EvictionRequest],
         unconfirmed: AbstractSet[Key],
         fresh: FreshFacts | None = None,
-    ) -> QueueSnapshot:
+    ) -> QueueFacts:
         """Describe the pods of ``requests``. Those of ``unconfirmed`` may have been granted."""
-        nodes, replicas = await self._read_uncached(namespace, requests)
+        nodes, outlooks = await self._read_uncached(namespace, requests)
         if fresh:
             nodes |= fresh.nodes
         drained = {each.metadata.name for each in requests if await self._is_drained(each, nodes)}
@@ -113,14 +120,15 @@ class QueueReader:
             or (each.finished_time and not each.pod.pod.is_ready)
         ]
         budgets = self._pdbs.pdbs_for_pods(namespace, undecided, now, fresh.pdbs if fresh else None)
-        held = self._with_ways_to_unblock(namespace, held, budgets or (), replicas)
+        held = self._with_ways_to_unblock(namespace, held, budgets or (), outlooks)
         counted = {each.metadata.name for each in requests if wants_eviction(each)}
-        return QueueSnapshot(held, self._requested(namespace, counted, unconfirmed, now), budgets)
+        state = QueueSnapshot(held, self._requested(namespace, counted, unconfirmed, now), budgets)
+        return QueueFacts(state, {name: each.obstacle for name, each in outlooks.items()})
 
     async def _read_uncached(
         self, namespace: str, requests: Sequence[EvictionRequest]
-    ) -> tuple[dict[str, NodeState], dict[str, int | None]]:
-        """Return the state of each node, and the replicas of each workload that may surge."""
+    ) -> tuple[dict[str, NodeState], dict[str, SurgeOutlook]]:
+        """Return the state of each node, and the outlook of each workload that may surge."""
         now = self._core.cluster.time.now()
         nodes, workloads = set(), set()
         for request in requests:
@@ -132,8 +140,7 @@ class QueueReader:
             if is_queued(request) and pod.needs_slot and SURGE_RESPONDER in pod.responders:
                 workloads.add(pod.workload)
         states = {node: await self._read_node(node) for node in nodes if node}
-        cluster = self._core.cluster
-        return states, {each: await read_replicas(cluster, namespace, each) for each in workloads}
+        return states, {each: await self._outlooks.read(namespace, each) for each in workloads}
 
     async def _check_wait(
         self, request: EvictionRequest, checked: dict[str, WaitDecision]
@@ -201,7 +208,7 @@ class QueueReader:
         namespace: str,
         held: list[GatedPod],
         budgets: Sequence[DisruptionBudget],
-        replicas: Mapping[str, int | None],
+        outlooks: Mapping[str, SurgeOutlook],
     ) -> list[GatedPod]:
         """Add the facts that decide whether a pod's responders can unblock a PDB that allows 0."""
         closed = [each for each in budgets if each.status.disruptions_allowed <= 0]
@@ -214,7 +221,7 @@ class QueueReader:
             if not pod.needs_slot or not (guards := pdbs_for_pod(pod.pod, closed)):
                 return pod
             ready = sum(is_healthy(each) for owner, each in pods if owner == pod.workload)
-            wanted = replicas.get(pod.workload)
+            wanted = outlooks.get(pod.workload, SurgeOutlook()).replicas
             # Counting is slow, and a PDB with several healthy pods has no primary.
             is_alone = guards[0].status.current_healthy <= 1
             return pod._replace(

@@ -153,14 +153,22 @@ def dequeue_request(request: EvictionRequest) -> GateRequestUpdate:
 
 
 def plan_queue_updates(
-    state: QueueSnapshot, now: datetime, patience: timedelta, *, line: SurgeLine = NO_LINE
+    state: QueueSnapshot,
+    now: datetime,
+    patience: timedelta,
+    *,
+    line: SurgeLine = NO_LINE,
+    surge_obstacles: Mapping[str, str] | None = None,
 ) -> Iterator[GateRequestUpdate]:
     """Yield the updates that start, block or drop gate requests, at most one per request.
 
     A request leaves the queue after ``patience`` without a call; zero means never. The slot limits
-    hold even if only some updates are applied.
+    hold even if only some updates are applied. ``surge_obstacles`` says, by workload, why surge
+    cannot replace its pods.
     """
-    queue = _EvictionSlotAllocator(state, now, patience or LONGEST_SILENCE, line)
+    queue = _EvictionSlotAllocator(
+        state, now, patience or LONGEST_SILENCE, line, surge_obstacles or {}
+    )
     updates: dict[str, GateRequestUpdate] = {}
     for held in sorted(state.held, key=queue.sort_key):
         planned: list[GateRequestUpdate] = []
@@ -187,7 +195,12 @@ class _EvictionSlotAllocator:
     """Decides for each queued pod of a namespace, in order, whether its eviction may start."""
 
     def __init__(
-        self, state: QueueSnapshot, now: datetime, patience: timedelta, line: SurgeLine
+        self,
+        state: QueueSnapshot,
+        now: datetime,
+        patience: timedelta,
+        line: SurgeLine,
+        surge_obstacles: Mapping[str, str],
     ) -> None:
         active = [
             each
@@ -204,6 +217,7 @@ class _EvictionSlotAllocator:
         self._started = {**state.requested, **{each.pod.name: each.pod for each in active}}
         self._offered: dict[str, EvictionCandidate] = {}
         self._line = line
+        self._surge_obstacles = surge_obstacles
         self._surging_nodes: set[str] = set()
         """The nodes on which this pass starts a surge."""
         self._offers_by_node: Counter[str] = Counter()
@@ -274,7 +288,9 @@ class _EvictionSlotAllocator:
             return EvictionBlocker(
                 "Usher's controller cannot list PodDisruptionBudgets; see its log"
             )
-        return find_blocker(pod, (*self._started.values(), *reserved), self._pdbs or ())
+        started = (*self._started.values(), *reserved)
+        obstacle = self._surge_obstacles.get(pod.workload, "")
+        return find_blocker(pod, started, self._pdbs or (), surge_obstacle=obstacle)
 
     def _backoff(self, held: GatedPod) -> EvictionBlocker | None:
         refused = time_from_annotation(held.request, REFUSAL_TIME_ANNOTATION)

@@ -164,10 +164,12 @@ class GateQueueReconciler:
     async def _plan(
         self, namespace: str, requests: Sequence[EvictionRequest], fresh: FreshFacts | None = None
     ) -> _Plan:
-        state = await self._reader.read(namespace, requests, self._unconfirmed, fresh)
+        state, obstacles = await self._reader.read(namespace, requests, self._unconfirmed, fresh)
         now = self._core.cluster.time.now()
         line = self._surges.line(state, self._granted_requests(), self._blocked_requests())
-        updates = plan_queue_updates(state, now, self._idle_timeout, line=line)
+        updates = plan_queue_updates(
+            state, now, self._idle_timeout, line=line, surge_obstacles=obstacles
+        )
         return _Plan(state, line, list(updates))
 
     def _granted_requests(self) -> Iterator[EvictionRequest]:

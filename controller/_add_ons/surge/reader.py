@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 import structlog
-from cachetools import LRUCache, TTLCache
+from cachetools import LRUCache
 
 from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none, list_decoded
@@ -20,8 +20,8 @@ from cluster.resources import (
     DISRUPTION_BUDGETS,
     PODS,
     REPLICA_SETS,
-    Resource,
 )
+from controller._add_ons.claims import ClaimReader
 from controller._add_ons.surge import model
 from controller._add_ons.surge._claims import doubtful_claims
 from controller._add_ons.surge._pdbs import PdbMargin, desired_healthy
@@ -37,7 +37,7 @@ from controller._add_ons.surge.deployments import (
 )
 from controller._add_ons.surge.model import FailureReason, ReplacementProblem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
-from rules._drain.disruption.surge import Claim, is_exclusive
+from rules._drain.disruption.surge import Claim, describe_unreadable_claim, is_exclusive
 from rules._drain.disruption.tolerations import Toleration
 from rules._drain.hold.node import TOLERATE_ALL, NodeState
 from rules._text.times import ZERO
@@ -49,7 +49,6 @@ _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 10.0
 _AUTOSCALER_LIST_TIME: Final = timedelta(seconds=2)
 """For how long one list shows which Deployments of a namespace have no autoscaler."""
-_CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 _REVISION: Final = "deployment.kubernetes.io/revision"
 
 _log = structlog.get_logger()
@@ -87,7 +86,7 @@ class Reader:
         self._has_autoscalers = has_autoscalers
         self._nodes = nodes or NodeReader(cluster)
         self._has_warned = False
-        self._claims: TTLCache[Key, Claim] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
+        self._claims = ClaimReader(cluster)
         self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
         """The controller of each ReplicaSet, by the ReplicaSet's UID."""
         self._autoscaled: LRUCache[str, _AutoscalerTargets] = LRUCache(_CACHE_SIZE)
@@ -236,26 +235,9 @@ class Reader:
     ) -> Claim | None:
         """Return a claim of the pods that a second pod must not mount."""
         for name in doubtful_claims(pods, replicas):
-            if is_exclusive(claim := await self._read_claim(Key(namespace, name))):
+            if is_exclusive(claim := await self._claims.read(Key(namespace, name))):
                 return claim
         return None
-
-    async def _read_claim(self, key: Key) -> Claim:
-        """Return the claim, which has no access modes if it does not exist or may not be read."""
-        claim = self._claims.get(key)
-        if claim is None:
-            found: Document = {}
-            try:
-                found = await get_or_none(self._cluster, _CLAIMS, key) or {}
-            except Forbidden as failure:
-                if not is_refusal_final(failure):
-                    raise
-                _log.warning("cannot check a volume's access modes", error=failure.explanation)
-            # The status has the modes of the bound volume, which may exceed the requested ones.
-            modes = found.get("status", {}).get("accessModes")
-            modes = modes or found.get("spec", {}).get("accessModes")
-            claim = self._claims[key] = Claim(key.name, modes or ())
-        return claim
 
     async def _spread_constraints(
         self, pods: Sequence[ReplicaPod]
@@ -329,5 +311,4 @@ class Reader:
 def _unreadable_claim_problem(claim: Claim) -> ReplacementProblem | None:
     if claim.access_modes:
         return None
-    message = f"PersistentVolumeClaim {claim.name} is missing, or Usher may not read it"
-    return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+    return ReplacementProblem(FailureReason.UNSCHEDULABLE, describe_unreadable_claim(claim.name))

@@ -120,14 +120,17 @@ def find_blocker(
     candidate: EvictionCandidate,
     started: Iterable[EvictionCandidate],
     budgets: Iterable[DisruptionBudget],
+    *,
+    surge_obstacle: str = "",
 ) -> EvictionBlocker | None:
     """Return why the responders of ``candidate`` must wait, or None if they may start.
 
     ``started`` are the other pods that still exist and have an active EvictionRequest.
+    ``surge_obstacle`` says why surge cannot replace the candidate, if that is known.
     """
     if pdbs := pdbs_for_pod(candidate.pod, budgets):
         others = tuple(started)
-        blocker = _pdb_blocker(candidate, others, pdbs)
+        blocker = _pdb_blocker(candidate, others, pdbs, surge_obstacle)
         # A primary needs its standby in service, and its own PDB does not select the standby.
         return blocker or (_workload_blocker(candidate, others) if candidate.is_primary else None)
     if candidate.is_node_draining or candidate.pod.is_deleted:
@@ -152,6 +155,7 @@ def _pdb_blocker(
     candidate: EvictionCandidate,
     started: Iterable[EvictionCandidate],
     pdbs: Sequence[DisruptionBudget],
+    surge_obstacle: str,
 ) -> EvictionBlocker | None:
     names = ", ".join(each.metadata.name for each in pdbs)
     if len(pdbs) > 1:
@@ -165,7 +169,7 @@ def _pdb_blocker(
         for each in started
         if (each.needs_slot or is_healthy(each.pod)) and pdb_selects_pod(budget, each.pod)
     ]
-    reason = _pdb_objection(candidate, holders, budget)
+    reason = _pdb_objection(candidate, holders, budget, surge_obstacle)
     if not reason:
         return None
     # No counts in the message: it is stored, and each change would cost a write per queued pod.
@@ -174,7 +178,10 @@ def _pdb_blocker(
 
 
 def _pdb_objection(
-    candidate: EvictionCandidate, holders: Sequence[EvictionCandidate], budget: DisruptionBudget
+    candidate: EvictionCandidate,
+    holders: Sequence[EvictionCandidate],
+    budget: DisruptionBudget,
+    surge_obstacle: str,
 ) -> str:
     """Return why ``budget`` has no slot for ``candidate``, or "" if it has one."""
     status = budget.status
@@ -195,7 +202,8 @@ def _pdb_objection(
     if not is_first or status.disrupted_pods or taken >= status.disruptions_allowed > 0:
         return _USED_UP
     # The last healthy pod gets one attempt, because its responders may leave it ready.
-    return "" if status.disruptions_allowed > 0 else _closed_pdb_objection(candidate, budget)
+    is_open = status.disruptions_allowed > 0
+    return "" if is_open else _closed_pdb_objection(candidate, budget, surge_obstacle)
 
 
 def _describe_refusal(budget: DisruptionBudget, pod: PodForPdbCheck) -> str:
@@ -204,17 +212,21 @@ def _describe_refusal(budget: DisruptionBudget, pod: PodForPdbCheck) -> str:
     return "refused to evict the pod once it was unready, and needs more healthy pods"
 
 
-def _closed_pdb_objection(candidate: EvictionCandidate, budget: DisruptionBudget) -> str:
+def _closed_pdb_objection(
+    candidate: EvictionCandidate, budget: DisruptionBudget, surge_obstacle: str
+) -> str:
     """Return "" if the pod's responders can unblock a PDB that allows 0, or else why not."""
     status = budget.status
     if candidate.is_primary:
         return ""
     if status.current_healthy < max(status.expected_pods, 1):
         return _USED_UP
-    can_surge = SURGE_RESPONDER in candidate.responders and candidate.has_all_replicas
-    if can_surge and status.current_healthy >= status.desired_healthy:
-        return ""
     if budget.metadata.annotations.responders_unblock == "true":
+        return ""
+    relies_on_surge = SURGE_RESPONDER in candidate.responders and candidate.has_all_replicas
+    if relies_on_surge and surge_obstacle:
+        return f"allows no disruption, and surge cannot help: {surge_obstacle}"
+    if relies_on_surge and status.current_healthy >= status.desired_healthy:
         return ""
     return (
         "allows no disruption; change it, add a replica if the pod can run twice, or annotate the "

@@ -84,7 +84,9 @@ def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
                 f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
             )
     for claim in facts.claims:
-        if is_exclusive(claim):
+        if not claim.access_modes:
+            yield SurgeObstacle(ObstacleReason.VOLUME, describe_unreadable_claim(claim.name))
+        elif is_exclusive(claim):
             yield SurgeObstacle(ObstacleReason.VOLUME, describe_exclusive_claim(claim.name))
     for claim in filter(is_exclusive, facts.shared_claims):
         message = f"a second node may be unable to mount PersistentVolumeClaim {claim.name}"
@@ -115,6 +117,10 @@ def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
 
 def describe_exclusive_claim(name: str) -> str:
     return f"PersistentVolumeClaim {name} cannot be mounted on a second node"
+
+
+def describe_unreadable_claim(name: str) -> str:
+    return f"PersistentVolumeClaim {name} is missing, or Usher may not read it"
 
 
 def is_exclusive(claim: Claim) -> bool:
