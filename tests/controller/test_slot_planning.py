@@ -1,9 +1,11 @@
 """Who gets, is offered and loses a slot."""
 
 from datetime import timedelta
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
 from controller._add_ons.gate_requests._surge_line import MAX_OFFERS, NO_LINE, SurgeLine
 from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
 from controller._add_ons.gate_requests.queue_planning import (
@@ -17,7 +19,7 @@ from rules._lifecycle.request_metadata import GATE_REQUESTER
 from rules._text.times import format_time
 from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.policies import SURGE_RESPONDER
-from tests.builders.slot_candidates import budget, pod
+from tests.builders.slot_candidates import DB, budget, pod
 from tests.fakes.api_store import START
 
 BEHIND_A = "pod a of StatefulSet/db is being evicted first"
@@ -206,3 +208,14 @@ def test_pod_whose_caller_retried_after_losing_a_slot_does_not_lose_it_again():
 def test_record_of_a_lost_slot_is_cleared_when_a_later_drain_queues_the_pod(seconds, is_removed):
     (changes,) = annotation_changes(held("a", queued=0, preemption_time=ago(seconds)))
     assert ("usher.dev/preemption-time" in changes) is is_removed
+
+
+@pytest.mark.parametrize(("obstacle", "resets"), [("", 1), ("it is paused", 0)])
+async def test_clock_keeps_running_in_the_line_if_surge_cannot_get_past_the_pdb(obstacle, resets):
+    candidate = pod("a", responders=(DB, SURGE_RESPONDER), has_all_replicas=True)
+    state = QueueSnapshot([held("a", queued=5)._replace(pod=candidate)], {}, [budget(5, 5)])
+    line = NO_LINE._replace(waiting={"a"})
+    core = Mock()
+    core.waits.holds.update = AsyncMock()
+    await SurgeLimiter(core).reset_clocks(state, line, [], {candidate.workload: obstacle})
+    assert core.waits.holds.update.await_count == resets

@@ -1,7 +1,7 @@
 """Reads who is in the line of ``_surge_line.py``, and resets their clocks."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from functools import partial
 
 from controller._add_ons.gate_requests._surge_line import NO_LINE, SurgeLine, without_time_in_line
@@ -63,15 +63,22 @@ class SurgeLimiter:
         return SurgeLine(waiting, running, frozenset(pod.value.health.node for pod in pods))
 
     async def reset_clocks(
-        self, state: QueueSnapshot, line: SurgeLine, updates: Collection[GateRequestUpdate]
+        self,
+        state: QueueSnapshot,
+        line: SurgeLine,
+        updates: Collection[GateRequestUpdate],
+        surge_obstacles: Mapping[str, str],
     ) -> None:
         """Keep the wait for other surges or a call out of ``atMost``. Raises ClusterFailure."""
         holds, now = self._core.waits.holds, self._core.cluster.time.now()
         granted = {e.request.metadata.name for e in updates if e.action is QueueAction.GRANT}
         for each in state.held:
             metadata, pdbs = each.request.metadata, state.budgets or ()
+            obstacle = surge_obstacles.get(each.pod.workload, "")
             # A PDB can refuse a slot forever, so that wait does count.
-            is_in_line = metadata.name in line.waiting and not find_blocker(each.pod, (), pdbs)
+            is_in_line = metadata.name in line.waiting and not find_blocker(
+                each.pod, (), pdbs, surge_obstacle=obstacle
+            )
             is_offered = each.has_annotation(OFFER_ANNOTATION)
             if not (is_in_line or (is_offered and not pdbs_for_pod(each.pod.pod, pdbs))):
                 continue

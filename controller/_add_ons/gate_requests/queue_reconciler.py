@@ -3,7 +3,7 @@
 Only the leader does this, so the limits hold with any number of webhook replicas.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
@@ -59,6 +59,7 @@ class _Plan(NamedTuple):
     state: QueueSnapshot
     line: SurgeLine
     updates: list[GateRequestUpdate]
+    surge_obstacles: Mapping[str, str]
 
 
 class GateQueueReconciler:
@@ -121,7 +122,7 @@ class GateQueueReconciler:
         if not known:
             return None
         requests = [each for each in known if not is_done(each)]
-        state, line, updates = await self._plan_with_fresh_grants(namespace, requests)
+        state, line, updates, obstacles = await self._plan_with_fresh_grants(namespace, requests)
         # Nothing has been awaited since the plan, so no other namespace has taken the same node.
         for update in updates:
             if update.action is QueueAction.GRANT and self._is_current(update.request):
@@ -133,7 +134,7 @@ class GateQueueReconciler:
             if is_done(each) or (is_queued(each) and caches.pods.was_deleted(target_uid(each)))
         )
         failures = [failure for each in updates if (failure := await self._patch_request(each))]
-        await self._surges.reset_clocks(state, line, updates)
+        await self._surges.reset_clocks(state, line, updates, obstacles)
         if failures:
             raise failures[0]
         # An active request without recent calls can only be requeued, which takes a PDB.
@@ -170,7 +171,7 @@ class GateQueueReconciler:
         updates = plan_queue_updates(
             state, now, self._idle_timeout, line=line, surge_obstacles=obstacles
         )
-        return _Plan(state, line, list(updates))
+        return _Plan(state, line, list(updates), obstacles)
 
     def _granted_requests(self) -> Iterator[EvictionRequest]:
         for namespace, requests in self._requests.items():
