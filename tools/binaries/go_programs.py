@@ -172,7 +172,6 @@ _ALL = (
         module=TESTS,
         sources=("bench/gowebhook", "oracle/reference"),
         first_build_seconds=55,
-        is_for_tests=False,
     ),
     Binary(
         name="kube-apiserver-1.38",
