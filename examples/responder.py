@@ -26,6 +26,8 @@ MAX_WORDS: Final = 1000
 """How many bytes from the end of the command's output go into a message."""
 STOP_SECONDS: Final = 10.0
 """Time between SIGTERM and SIGKILL. Keep it below the responder pod's grace period."""
+_KILL_SECONDS: Final = 5.0
+"""Time to wait after SIGKILL, which misses a child that has left the process group."""
 LONGEST_PAUSE: Final = 60.0
 """Maximum seconds between attempts."""
 
@@ -88,14 +90,19 @@ async def _pod_ip(turn: Turn) -> str:
 async def stop(process: asyncio.subprocess.Process) -> None:
     """Stop the command's process group with SIGTERM, then SIGKILL."""
     try:
-        with suppress(ProcessLookupError, TimeoutError):
-            os.killpg(process.pid, signal.SIGTERM)
-            async with asyncio.timeout(STOP_SECONDS):
-                await process.wait()
+        await _signal_and_wait(process, signal.SIGTERM, STOP_SECONDS)
     finally:
-        with suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        await process.wait()
+        await _signal_and_wait(process, signal.SIGKILL, _KILL_SECONDS)
+
+
+async def _signal_and_wait(
+    process: asyncio.subprocess.Process, number: int, seconds: float
+) -> None:
+    with suppress(ProcessLookupError):
+        os.killpg(process.pid, number)
+    with suppress(TimeoutError):
+        # Unlike wait(), this also waits for the children that share the command's output.
+        await asyncio.wait_for(process.communicate(), seconds)
 
 
 def _settings() -> argparse.Namespace:

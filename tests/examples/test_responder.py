@@ -2,6 +2,7 @@
 
 import argparse
 import asyncio
+import os
 import runpy
 import shlex
 import sys
@@ -17,6 +18,8 @@ from usher_responder.testing import FakeEviction, FakeEvictions
 
 from examples import responder
 from tests.examples.responding import NAME, PROGRAM, documents
+
+_BEGIN_AND_WAIT = "echo begun; while :; do sleep 0.1; done"
 
 
 def _example(drain: str, *, patience: float = 600, hand_over: bool = False) -> Responder:
@@ -66,20 +69,33 @@ async def test_command_is_not_run_once_the_timeout_of_the_patience_flag_has_pass
     assert not (tmp_path / "run").exists()
 
 
-async def test_a_command_that_does_not_stop_is_killed(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr(responder, "STOP_SECONDS", 0.2)
-    begun = tmp_path / "begun"
-    script = f"trap '' TERM; touch {shlex.quote(str(begun))}; while :; do sleep 0.1; done"
-    deaf = shlex.join(["sh", "-c", script])
-    task = asyncio.create_task(_run_turn(_example(deaf)))
-    while not begun.exists():  # noqa: ASYNC110 - a file has no event
+async def _cancel_once_begun(script: str, folder: Path) -> None:
+    """Run ``script`` in ``folder``, and end the turn once it has printed "begun"."""
+    example = _example(shlex.join(["sh", "-c", f"cd {shlex.quote(str(folder))}; {script}"]))
+    evictions = FakeEvictions()
+    eviction = evictions.add(example)
+    task = asyncio.create_task(evictions.take_turn(example, eviction))
+    while "begun" not in eviction.messages:  # noqa: ASYNC110 - a message has no event
         await asyncio.sleep(0.01)
     task.cancel()
     with suppress(asyncio.CancelledError):
         await task
     assert task.cancelled()
+
+
+async def test_a_command_that_does_not_stop_is_killed(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(responder, "STOP_SECONDS", 0.2)
+    await _cancel_once_begun(f"trap '' TERM; echo $$ > pid; {_BEGIN_AND_WAIT}", tmp_path)
+    with pytest.raises(ProcessLookupError):
+        os.kill(int((tmp_path / "pid").read_text()), 0)
+
+
+async def test_child_of_a_stopped_command_has_time_to_clean_up(tmp_path: Path) -> None:
+    child = f"trap 'sleep 0.2; touch clean; exit' TERM; {_BEGIN_AND_WAIT}"
+    await _cancel_once_begun(f"({child}) & wait", tmp_path)
+    assert (tmp_path / "clean").exists()
 
 
 @pytest.mark.parametrize(
