@@ -207,7 +207,7 @@ test-database: setup ## Drains of the real CloudNativePG on real kubelets; needs
 	$(ON_local) --database $(BIN)/pytest --verbose --capture=no tests/nodes/optional_database.py
 
 test-kubernetes-1-38: binaries ## Kubernetes 1.38 with and without its eviction controllers; not part of CI
-	$(BIN)/python -m tools.controlplane build kube-apiserver-1.38 kube-controller-manager-1.38 oracle-1.38
+	$(GO_BUILD) kube-apiserver-1.38 kube-controller-manager-1.38 oracle-1.38
 	USHER_TEST_ORACLE=oracle-1.38 $(BIN)/pytest tests/oracle tests/differential tests/vectors/test_admission.py
 	$(BIN)/pytest --verbose --timeout=3600 tests/upstream/optional_1_38.py
 
