@@ -23,6 +23,7 @@ RELEASES = (
     "6dac9bea",
     "cb082fc9",
     "18b351e7",
+    "1cfe26c3",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

@@ -16,7 +16,7 @@ from tests.fewer import count
 ROOT = Path(__file__).parents[2]
 LAST_TWO = RELEASES[-2:]
 _COMPARED = LAST_TWO[-count(2, in_ci=1) :]
-_VERSIONS = {"cb082fc9": "0.10", "18b351e7": "0.11"}
+_VERSIONS = {"18b351e7": "0.11", "1cfe26c3": "0.12"}
 
 # Each command runs in a fork, so that a release is imported only once.
 _RUNNER = """

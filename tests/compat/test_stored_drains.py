@@ -67,6 +67,7 @@ SNAPSHOTS = (
     Snapshot.load("6dac9bea/holds.jsonl"),
     Snapshot.load("cb082fc9/holds.jsonl"),
     Snapshot.load("18b351e7/holds.jsonl"),
+    Snapshot.load("1cfe26c3/holds.jsonl"),
 )
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 

@@ -22,6 +22,7 @@ CHART_29065D37: Final = _FOLDER / "29065d37.tgz"
 CHART_6DAC9BEA: Final = _FOLDER / "6dac9bea.tgz"
 CHART_CB082FC9: Final = _FOLDER / "cb082fc9.tgz"
 CHART_18B351E7: Final = _FOLDER / "18b351e7.tgz"
+CHART_1CFE26C3: Final = _FOLDER / "1cfe26c3.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -36,5 +37,6 @@ RELEASED: Final = (
     CHART_6DAC9BEA,
     CHART_CB082FC9,
     CHART_18B351E7,
+    CHART_1CFE26C3,
 )
 """Oldest first."""
