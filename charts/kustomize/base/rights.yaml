@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,7 +20,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - authorization.k8s.io
@@ -310,7 +310,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - admissionregistration.k8s.io
@@ -344,7 +344,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -374,7 +374,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - ''
@@ -570,7 +570,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - ''
@@ -739,7 +739,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -765,7 +765,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - usher.dev
@@ -789,7 +789,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -814,7 +814,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -843,7 +843,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -861,7 +861,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -880,7 +880,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -964,7 +964,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

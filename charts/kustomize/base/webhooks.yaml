@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -100,7 +100,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -153,7 +153,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -203,7 +203,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -251,7 +251,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -321,7 +321,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -371,7 +371,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -421,7 +421,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -509,7 +509,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -552,7 +552,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -602,7 +602,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -633,7 +633,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -647,7 +647,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   policyName: usher-gate
   validationActions:
@@ -664,7 +664,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.12.0
+    app.kubernetes.io/version: 0.13.0
 spec:
   policyName: usher-holds
   validationActions:
