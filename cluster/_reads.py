@@ -15,7 +15,7 @@ _ModelT = TypeVar("_ModelT", bound=ApiType)
 
 
 async def get_or_none(
-    cluster: Cluster, resource: Resource, key: Key, **options: bool
+    cluster: Cluster, resource: Resource, key: Key, **options: Any
 ) -> Document | None:
     """Like :meth:`Cluster.get`, but return None if the object does not exist."""
     try:

@@ -166,9 +166,11 @@ class Cluster(Transport):
         finally:
             response.close()
 
-    async def get(self, resource: Resource, key: Key, *, is_cache_enough: bool = False) -> Document:
+    async def get(
+        self, resource: Resource, key: Key, *, is_cache_enough: bool = False, subresource: str = ""
+    ) -> Document:
         """Get one object. ``is_cache_enough`` allows a read from the API server's watch cache."""
-        call = RequestAttributes("get", resource, key.namespace)
+        call = RequestAttributes("get", resource, key.namespace, subresource)
         return await self._request_json("GET", call, key.name, _watch_cache_params(is_cache_enough))
 
     async def ask_time(self) -> None:

@@ -339,7 +339,6 @@ ALIASES |= {
 ALIASES |= {
     "controller._autoscaler": "controller._add_ons.cluster_autoscaler",
     "controller._availability": "controller._add_ons.keep_available",
-    "controller._deployments": "controller._add_ons.desired_replicas",
     "controller._hold": "controller._add_ons.hold_records",
     "controller._newly_ready": "controller._add_ons.hold_records.newly_ready",
     "controller.gate": "controller._add_ons.gate_requests",

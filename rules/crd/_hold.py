@@ -52,7 +52,7 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
         "can return only to its node waits for the other pods there.",
         "turnTime": "When the workload could last spare this pod. A turn lasts 10 seconds.",
         "size": "The workload's pods at that turn. After the eviction, the pod counts as "
-        "unavailable until there are this many again.",
+        "unavailable until there are this many again, or as many as their owner wants.",
         "problem": "Why the pod has no turn. While this is set, turnTime allows no eviction.",
         "ready": "The workload's ready pods at that turn, or else the most during this wait. "
         "After a turn, the pod's place stays taken until there are this many again.",

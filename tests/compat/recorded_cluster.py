@@ -56,7 +56,10 @@ class WorldWithVolumes(HoldWorld):
     def __init__(self, chance):
         super().__init__(chance)
         for resource in ("persistentvolumeclaims", "persistentvolumes", "events"):
-            self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
+            self.serve(resource)
+
+    def serve(self, resource):
+        self._known[resource], self._events[resource], self.store.stored[resource] = {}, [], {}
 
 
 class RecordedCluster:

@@ -128,6 +128,19 @@ async def test_pods_wait_for_a_replacement_until_their_stored_time_limit_after_a
         assert [await drain.admits(pod) for pod in drain.pods] == [True, True]
 
 
+@since_format_10
+@in_virtual_time
+async def test_stored_place_is_freed_after_an_upgrade_if_the_workload_was_scaled_down(snapshot):
+    async with taken_over(snapshot, "missing") as drain:
+        (gone,) = drain.recorded.keys() - drain.pods
+        kind, name = drain.recorded[gone]["workload"]["name"].lower().split("/")
+        drain.world.serve(f"{kind}s")
+        drain.world.put(f"{kind}s", name, spec={"replicas": len(drain.pods)})
+        await asyncio.sleep(2 * RETRY_SECONDS)
+        assert sorted([await drain.admits(pod) for pod in drain.pods]) == [False, True]
+        assert not drain.world.hold_status(drain.uids[gone])["workload"].get("size")
+
+
 @every_format
 @in_virtual_time
 async def test_one_held_pod_is_admitted_after_an_upgrade_once_the_replacement_is_ready(snapshot):

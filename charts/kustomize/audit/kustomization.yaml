@@ -191,6 +191,14 @@ patches:
       - list
       - watch
     - apiGroups:
+      - apps
+      resources:
+      - deployments/scale
+      - replicasets/scale
+      - statefulsets/scale
+      verbs:
+      - get
+    - apiGroups:
       - ''
       resources:
       - persistentvolumeclaims

@@ -607,7 +607,7 @@ spec:
                     type: integer
                   size:
                     description: The workload's pods at that turn. After the eviction, the pod counts as unavailable until
-                      there are this many again.
+                      there are this many again, or as many as their owner wants.
                     format: int32
                     type: integer
                   turnTime:

@@ -211,6 +211,14 @@ rules:
   - list
   - watch
 - apiGroups:
+  - apps
+  resources:
+  - deployments/scale
+  - replicasets/scale
+  - statefulsets/scale
+  verbs:
+  - get
+- apiGroups:
   - ''
   resources:
   - persistentvolumeclaims

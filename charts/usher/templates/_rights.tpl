@@ -148,6 +148,10 @@
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list, watch]
+# keepAvailable keeps a place only for a pod that its owner still wants.
+- apiGroups: [apps]
+  resources: [deployments/scale, replicasets/scale, statefulsets/scale]
+  verbs: [get]
 # A pod on a local volume goes last, and surge cannot replace one on a ReadWriteOnce volume.
 - apiGroups: [""]
   resources: [persistentvolumeclaims, persistentvolumes]

@@ -91,11 +91,10 @@ def predict_protection(
 def predict_free_places(workload: Key, context: PreflightContext) -> int:
     """Count the pods that a workload can spare when the drain begins.
 
-    The extra pods of a rollout take no place, but Usher may read ``replicas`` only with surge.
+    The extra pods of a rollout take no place.
     """
     if workload not in context.workload_sizes:
         return free_places(_SEVERAL, _SEVERAL)
     size = context.workload_sizes[workload]
-    if context.settings.has_surge:
-        size = min(size, context.desired_replicas.get(workload) or size)
+    size = min(size, context.desired_replicas.get(workload) or size)
     return free_places(size, context.ready_counts.get(workload, 0))

@@ -14,10 +14,10 @@ from cluster._responses.missing_permissions import retry_until_decided
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from controller._add_ons.desired_replicas import read_replicas
 from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
 from controller._add_ons.keep_available.causes import find_causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
+from controller._add_ons.keep_available.owner_sizes import OwnerSizes, PodCount
 from controller._add_ons.keep_available.plan import (
     Applicant,
     Replica,
@@ -50,7 +50,11 @@ from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.routing import WorkItem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.virtual_clusters import host_owner_of
-from rules._drain.disruption.workload_protection import Protection, opts_out_of_surge
+from rules._drain.disruption.workload_protection import (
+    Protection,
+    opts_out_of_surge,
+    replaces_early,
+)
 from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
 from rules._drain.hold.phases import HoldInputs
 from rules._drain.hold.record import LAPSE_TIME, EvictionHold, is_recent
@@ -95,6 +99,7 @@ class AvailabilityAddOn(AddOn):
         self._neighbors = Neighbors(core, self._tied)
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
+        self._sizes = OwnerSizes(core.cluster)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -110,6 +115,7 @@ class AvailabilityAddOn(AddOn):
         self._turns.clear()
         self._neighbors.clear()
         self._shared_pdbs.clear()
+        self._sizes.clear()
         self._index.follow(())
 
     def on_pod_event(self, document: Encoded) -> None:
@@ -177,11 +183,16 @@ class AvailabilityAddOn(AddOn):
         key = item.key
         inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
         self._index.follow(self._records)
-        causes = await find_causes(self._core.waits, self._index, key, self._holds_of(key))
-        desired = await self._read_unready_pods(key) if inputs else None
+        desired = None
+        if inputs:
+            await self._read_unready_pods(key)
+            desired = await self._sizes.follow(key, self._count_pods(key))
+        waits, holds = self._core.waits, self._holds_of(key)
+        causes = await find_causes(waits, self._index, self._sizes, key, holds)
         if not self._holds_of(key):
             self._turns.pop(key, None)
             self._shared_pdbs.forget(key)
+            self._sizes.forget(key)
             self._records.pop(key, None)
             self._index.follow(self._records)
             return None
@@ -280,21 +291,21 @@ class AvailabilityAddOn(AddOn):
         pdbs = cached.pdbs
         if any(pdbs_for_pod(pod_for_pdb_check(pod), pdbs) for pod in cached.replicas):
             pdbs = await read_pdbs(self._core.cluster, key.namespace)
+        desired = None if cached.desired is None else await self._sizes.read(key)
         listed = await read_workload_pods(self._core, key, cached.replicas)
         replicas = [pod for pod in listed if is_replica(pod.entry)]
         details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
         doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
         entries = [pod.entry for pod in replicas]
-        return cached._replace(replicas=entries, pdbs=pdbs, doubtful=doubtful)
+        return cached._replace(replicas=entries, pdbs=pdbs, desired=desired, doubtful=doubtful)
 
     def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
         """Describe a workload from ``facts``, which may be newer than the cache."""
         pods, cached = {pod.uid: pod for pod in facts.replicas}, self._index.replicas(key)
         replicas = [self._replica(pod, facts.doubtful) for pod in pods.values()]
         own = [hold for hold in holds if hold.status.workload.name == key.name]
-        sizes = [hold.status.workload.size for hold in own if hold.metadata.name not in pods]
         lost = self._lost_before_upgrade(key, pods)
-        sizes.append(len(pods) + lost.without_replacement)
+        sizes = [_recorded_size(key, holds, pods), len(pods) + lost.without_replacement]
         ready_before = _ready_before_turns(own, replicas)
         if lost.without_ready_replacement:
             ready = sum(each.is_available for each in replicas) + lost.without_ready_replacement
@@ -302,10 +313,14 @@ class AvailabilityAddOn(AddOn):
         opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
         unseen = {each.uid for each in replicas if each.is_available}
         unseen -= {pod.uid for pod in cached if pod.value.health.is_ready}
+        recent = len(cached) + self._index.missing(key)
+        expected = max(recent, self._sizes.unrecorded_size(key), *sizes)
+        if facts.desired is not None:
+            expected = min(expected, facts.desired)
         return Workload(
             key.name,
             replicas,
-            size=max(len(pods), len(cached) + self._index.missing(key), *sizes),
+            size=max(len(pods), expected),
             has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
             has_newly_ready_pod=bool(unseen) or self._index.has_newly_ready_pod(key),
             ready_before=ready_before,
@@ -318,17 +333,21 @@ class AvailabilityAddOn(AddOn):
         evicted = (hold for hold in holds if hold.metadata.name not in pods)
         return count_lost_pods(key, evicted, self._core.view.pods)
 
-    async def _read_unready_pods(self, key: Key) -> int | None:
-        """Read since when each is unready. In a rollout, return the desired replicas if known."""
+    def _count_pods(self, key: Key) -> PodCount:
         pods = self._index.replicas(key)
-        unready = [pod for pod in pods if not pod.value.health.is_ready]
-        if len(pods) - len(unready) <= 1:  # the last ready pod gets no turn anyway
-            return None
-        for pod in unready:
+        is_rolling_out = replaces_early(key.name) and len(set(map(template_of, pods))) > 1
+        return PodCount(
+            existing=len(pods),
+            recorded=_recorded_size(key, self._holds_of(key), {pod.uid for pod in pods}),
+            recent=len(pods) + self._index.missing(key),
+            has_terminating_pod=any(pod.value.health.is_deleted for pod in pods),
+            may_have_extra_pods=is_rolling_out and bool(_unready_pods_that_delay_turns(pods)),
+        )
+
+    async def _read_unready_pods(self, key: Key) -> None:
+        """Read since when each is unready."""
+        for pod in _unready_pods_that_delay_turns(self._index.replicas(key)):
             await self._unready.read(pod)
-        if unready and self._has_surge and len(set(map(template_of, pods))) > 1:
-            return await read_replicas(self._core.cluster, *key)
-        return None
 
     async def _with_last_place(
         self, held: HeldPod, answer: WorkloadAnswer, neighbors: WorkloadNeighbors
@@ -356,7 +375,7 @@ class AvailabilityAddOn(AddOn):
                 await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
             elif not replicas:
                 await self._holds.update(hold, record_replacement)
-            elif replicas >= before.size:
+            elif replicas >= min(before.size, workload.size):
                 is_ready = available >= min(before.ready, workload.size)
                 await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
 
@@ -445,6 +464,18 @@ class AvailabilityAddOn(AddOn):
         if goes_last or (answer.problem and has_new_problem and not is_surged):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+
+
+def _recorded_size(workload: Key, holds: list[EvictionHold], replicas: Collection[str]) -> int:
+    """Return the largest size at the turn of a pod that is no longer among these UIDs."""
+    answers = (hold.status.workload for hold in holds if hold.metadata.name not in replicas)
+    return max((each.size for each in answers if each.name == workload.name), default=0)
+
+
+def _unready_pods_that_delay_turns(pods: Sequence[CachedPod]) -> list[CachedPod]:
+    """The last ready pod gets no turn anyway."""
+    unready = [pod for pod in pods if not pod.value.health.is_ready]
+    return unready if len(pods) - len(unready) > 1 else []
 
 
 def _ready_before_turns(holds: list[EvictionHold], replicas: list[Replica]) -> int:

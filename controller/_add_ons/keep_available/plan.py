@@ -62,13 +62,18 @@ class Workload(NamedTuple):
     name: str
     replicas: Collection[Replica]
     size: int
-    """Its replicas, and the pods that have left without a replacement so far."""
+    """Its replicas, and the pods that have left and whose replacement is still to come."""
     has_surge: bool
     has_newly_ready_pod: bool = False
     ready_before: int = 0
     """Its ready pods before the evictions from which it has not recovered."""
     desired: int | None = None
-    """Its ``spec.replicas``, if that was read."""
+    """Its owner's ``spec.replicas``, if that was read."""
+
+    @property
+    def wanted_size(self) -> int:
+        """Its size without extra pods. Those of a workload that is scaled to zero take turns."""
+        return self.size if self.desired is None else min(self.size, max(self.desired, 1))
 
     @property
     def available(self) -> frozenset[str]:
@@ -180,7 +185,7 @@ def _hand_out_turns(
         else:
             turn.take(pod.name, pod.uid, now)
             # A surge and a rollout add pods, so the workload will not return to its present size.
-            size = 0 if pod.lists_surge or has_extra_pods else workload.size
+            size = 0 if pod.lists_surge or has_extra_pods else workload.wanted_size
             answer = answer._replace(has_turn=True, size=size, ready=ready)
         changed[pod.uid] = answer
     return changed
@@ -217,7 +222,7 @@ def _places_for_turns(workload: Workload, applicants: Collection[Applicant], now
     stuck, broken = _stuck_pods(workload, waiting, now), _broken_pods(workload, waiting, now)
 
     size = workload.size - min(len(stuck), unavailable - emptied)
-    size = min(size, workload.desired or size)
+    size = min(size, workload.wanted_size)
     places = free_places(size, available)
     has_lost_no_pod = _has_lost_no_pod(workload, waiting, now)
     if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):

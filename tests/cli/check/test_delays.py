@@ -5,7 +5,7 @@ import pytest
 from cli._cluster.leadership import Leadership
 from cli._forecast.report.building import build_report
 from tests.builders.forecast_objects import deployment
-from tests.cli.check.scenes.outages import unready
+from tests.cli.check.scenes.outages import unready, with_settings
 from tools.generate.check_scene import cluster, node, pdb, pod, policy
 from tools.generate.status_scene import LEASE
 
@@ -58,6 +58,13 @@ def test_unready_pod_takes_the_free_place_unless_it_is_an_extra_pod_of_a_rollout
     *ready, last = replicas(1, 2, 3)
     assert outcomes(*ready, unready(last), **deployment(replicas=3)) == ["held"]
     assert outcomes(*ready, unready(last), **deployment(replicas=2)) == ["evicted"]
+
+
+def test_extra_pod_of_a_rollout_takes_no_place_without_surge_either():
+    *ready, last = replicas(1, 2, 3)
+    state = cluster(*NODES, *KEPT, *ready, unready(last), **deployment(replicas=2))
+    (workload,) = build_report(with_settings(state, has_surge=False)).workloads
+    assert workload.outcome == "evicted"
 
 
 def test_pods_that_are_left_to_their_pdb_are_not_held():

@@ -1,6 +1,5 @@
 """``usher check`` names the workloads that will have no ready pod, and what would save each."""
 
-from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -13,13 +12,18 @@ from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment
 from tests.cli.check.printing import printed
-from tests.cli.check.scenes.outages import DB, DNS, KEEP, NODES, WEB, pair, remedies, unready
+from tests.cli.check.scenes.outages import (
+    DB,
+    DNS,
+    KEEP,
+    NODES,
+    WEB,
+    pair,
+    remedies,
+    unready,
+    with_settings,
+)
 from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
-
-
-def with_settings(state, **changes):
-    settings = state.context.settings._replace(**changes)
-    return replace(state, context=replace(state.context, settings=settings))
 
 
 @pytest.mark.parametrize(

@@ -212,7 +212,7 @@ spec:
                     type: integer
                     format: int32
                     description: The workload's pods at that turn. After the eviction, the pod counts
-                      as unavailable until there are this many again.
+                      as unavailable until there are this many again, or as many as their owner wants.
                   problem:
                     type: string
                     description: Why the pod has no turn. While this is set, turnTime allows no eviction.

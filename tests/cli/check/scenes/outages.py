@@ -1,5 +1,7 @@
 """A pool of two nodes and a spare one, and the remedies for the outages of its drain."""
 
+from dataclasses import replace
+
 from msgspec import structs
 
 from cli._forecast.report.as_json import report_json
@@ -22,3 +24,8 @@ def unready(ready):
 
 def remedies(state, nodes=POOL):
     return [each["remedy"] for each in report_json(build_report(state, nodes))["outages"]]
+
+
+def with_settings(state, **changes):
+    settings = state.context.settings._replace(**changes)
+    return replace(state, context=replace(state.context, settings=settings))

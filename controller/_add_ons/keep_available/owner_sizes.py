@@ -1,0 +1,154 @@
+"""Asks a workload's owner how many pods it wants, while pods seem to be missing or extra.
+
+Usher may only get the ``scale`` subresource, so it has to poll. A pod that is replaced in the usual
+time causes no read. An answer only lowers the number of pods that Usher expects: a scale-up that
+a quota denies would otherwise stall the drain.
+"""
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from time import monotonic
+from typing import Final, NamedTuple
+
+import structlog
+
+from cluster._responses.missing_permissions import is_refusal_final
+from cluster.client import Cluster
+from cluster.failures import ClusterFailure, NotFound
+from cluster.key import Key
+from cluster.resources import DEPLOYMENTS, REPLICA_SETS, Resource
+
+_OWNERS: Final = {
+    "Deployment": DEPLOYMENTS,
+    "ReplicaSet": REPLICA_SETS,
+    "StatefulSet": Resource("apps", "v1", "statefulsets"),
+}
+_POLL_SECONDS: Final = 40.0
+"""Longer than a default grace period, and short enough to give a turn within a minute."""
+_RETRY_SECONDS: Final = 10.0
+_UNEXPLAINED_SECONDS: Final = 15.0
+"""An operator usually replaces a pod sooner."""
+
+_log = structlog.get_logger()
+
+
+class _Mismatch(Enum):
+    """Why a workload's pods may not be the ones that its owner wants."""
+
+    ROLLOUT = auto()
+    MISSING = auto()
+    TERMINATING = auto()
+
+
+_FIRST_READ_SECONDS: Final = {
+    _Mismatch.ROLLOUT: 0.0,
+    _Mismatch.MISSING: 3.0,
+    _Mismatch.TERMINATING: _POLL_SECONDS,
+}
+
+
+class PodCount(NamedTuple):
+    """What the pod cache and the records say about a workload's size."""
+
+    existing: int
+    recorded: int
+    """The largest size in the records of its evicted pods."""
+    recent: int
+    """Its pods, and those that were deleted a moment ago."""
+    has_terminating_pod: bool
+    """Only an owner that replaces a pod after its end counts such a pod."""
+    may_have_extra_pods: bool
+    """Whether a rollout has unready pods."""
+
+
+@dataclass
+class _Inquiry:
+    """What Usher has asked and learned since a workload's pods last matched its size."""
+
+    mismatch: _Mismatch
+    since: float
+    next_read: float
+    desired: int | None = None
+    """None before the first read, and after a failed one."""
+    unrecorded_size: int = 0
+    """The size before a pod left without a turn, which no record has."""
+
+
+class OwnerSizes:
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._inquiries: dict[Key, _Inquiry] = {}
+
+    async def follow(self, workload: Key, count: PodCount) -> int | None:
+        """Ask the owner if that is due. Return its last answer, if Usher expects more pods."""
+        expected = max(count.recorded, count.recent, self.unrecorded_size(workload))
+        if (mismatch := _find_mismatch(count, expected)) is None:
+            self.forget(workload)
+            return None
+        inquiry = self._note_mismatch(workload, mismatch)
+        if count.recent > max(count.recorded, count.existing) and _resource_of(workload):
+            inquiry.unrecorded_size = max(inquiry.unrecorded_size, count.recent)
+        if monotonic() >= inquiry.next_read:
+            await self.read(workload)
+        if inquiry.desired is None or inquiry.desired >= expected:
+            return None
+        inquiry.unrecorded_size = min(inquiry.unrecorded_size, inquiry.desired)
+        return inquiry.desired
+
+    async def read(self, workload: Key) -> int | None:
+        """Ask the owner of a followed workload now. Return None if it does not answer."""
+        inquiry, resource = self._inquiries.get(workload), _resource_of(workload)
+        if inquiry is None or resource is None:
+            return None
+        inquiry.desired, inquiry.next_read = None, monotonic() + _POLL_SECONDS
+        key = Key(workload.namespace, workload.name.partition("/")[2])
+        try:
+            scale = await self._cluster.get(resource, key, subresource="scale")
+        except ClusterFailure as failure:
+            _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
+            # NotFound is no answer either: an orphaned ReplicaSet still replaces its pods.
+            if isinstance(failure, NotFound) or is_refusal_final(failure):
+                inquiry.unrecorded_size = 0
+            else:
+                inquiry.next_read = monotonic() + _RETRY_SECONDS
+            return None
+        inquiry.desired = int(scale.get("spec", {}).get("replicas", 0))  # zero is omitted
+        return inquiry.desired
+
+    def unrecorded_size(self, workload: Key) -> int:
+        """A pod that has left without a turn counts as missing until the owner says otherwise."""
+        inquiry = self._inquiries.get(workload)
+        return inquiry.unrecorded_size if inquiry else 0
+
+    def may_be_scaled_down(self, workload: Key) -> bool:
+        """Whether a pod has been missing for a while, and its owner cannot be asked."""
+        inquiry = self._inquiries.get(workload)
+        if inquiry is None or inquiry.mismatch is not _Mismatch.MISSING:
+            return False
+        return inquiry.desired is None and monotonic() - inquiry.since >= _UNEXPLAINED_SECONDS
+
+    def forget(self, workload: Key) -> None:
+        self._inquiries.pop(workload, None)
+
+    def clear(self) -> None:
+        self._inquiries.clear()
+
+    def _note_mismatch(self, workload: Key, mismatch: _Mismatch) -> _Inquiry:
+        now = monotonic()
+        first_read = now + _FIRST_READ_SECONDS[mismatch]
+        inquiry = self._inquiries.setdefault(workload, _Inquiry(mismatch, now, first_read))
+        if inquiry.mismatch is not mismatch:
+            inquiry.mismatch, inquiry.since, inquiry.next_read = mismatch, now, first_read
+        return inquiry
+
+
+def _find_mismatch(count: PodCount, expected: int) -> _Mismatch | None:
+    if expected > count.existing:
+        return _Mismatch.MISSING
+    if count.may_have_extra_pods:
+        return _Mismatch.ROLLOUT
+    return _Mismatch.TERMINATING if count.has_terminating_pod else None
+
+
+def _resource_of(workload: Key) -> Resource | None:
+    return _OWNERS.get(workload.name.partition("/")[0])
