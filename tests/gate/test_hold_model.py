@@ -2,7 +2,7 @@
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
-eighth for each theme about turns.
+eighth for each theme about turns. A half has owners that change their workloads.
 """
 
 import math
@@ -17,6 +17,7 @@ from controller._add_ons.gate_requests._surge_line import NO_LINE
 from controller._add_ons.keep_available import add_on as availability_add_on
 from controller._add_ons.keep_available import plan as availability_plan
 from controller._add_ons.keep_available import ties, workload_pass
+from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
 from controller._add_ons.surge import plan as surge_plan
 from controller._add_ons.surge._karpenter import marker
@@ -35,7 +36,9 @@ from tests.gate.model import (
     availability_downtime,
     availability_judges,
     availability_model,
+    availability_owner_schedules,
     availability_schedules,
+    availability_sizes,
     clock_model,
     clock_schedules,
     node_model,
@@ -52,6 +55,8 @@ NODE_SEEDS = range(math.ceil(SCHEDULES * 2 / 3 / node_schedules.PER_CLUSTER))
 AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / availability_schedules.PER_CLUSTER))
 SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER))
 TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / availability_schedules.PER_CLUSTER))
+OWNER_SEEDS = range(math.ceil(SCHEDULES / 2 / availability_schedules.PER_CLUSTER))
+OWNERS = availability_owner_schedules.THEME
 
 
 def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
@@ -124,6 +129,23 @@ def test_replacement_that_becomes_ready_at_the_time_limit_is_kept():
 def test_turns_hold_under_late_caches_passing_pdbs_and_local_volumes(seed, theme):
     result = availability_model.run(seed, theme=theme)
     assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", OWNER_SEEDS)
+def test_whole_workload_spares_a_pod_whatever_its_owner_does(seed):
+    result = availability_model.run(seed, theme=OWNERS)
+    assert not result.violations, result.report()
+
+
+def test_model_check_fails_if_no_owner_is_asked_for_its_size(monkeypatch):
+    monkeypatch.setattr(OwnerSizes, "follow", AsyncMock(return_value=None))
+    assert availability_model_reports(availability_sizes.STALLED, OWNERS, OWNER_SEEDS)
+
+
+def test_model_check_fails_if_every_missing_pod_counts_as_scaled_away(monkeypatch):
+    monkeypatch.setattr(OwnerSizes, "follow", AsyncMock(return_value=0))
+    monkeypatch.setattr(OwnerSizes, "read", AsyncMock(return_value=0))
+    assert availability_model_reports(availability_judges.EARLY, OWNERS, OWNER_SEEDS)
 
 
 def test_model_check_fails_if_a_turn_rests_on_the_pod_cache(monkeypatch):

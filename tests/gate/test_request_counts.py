@@ -147,6 +147,26 @@ def test_healthy_replacements_cause_no_list_of_events(kind, replicas, at_most):
     assert "controller list events" not in {each.kind for each in requests}
 
 
+def reads_of_the_size(kind, replicas, **options):
+    requests = drain(WorkloadSpec("web", kind, (NODE,) * replicas, LONG_LIMIT, **options))
+    return sum(each.kind == f"controller get {kind.lower()}s/scale" for each in requests)
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_pods_that_are_replaced_at_once_cause_no_read_of_their_workloads_size(kind):
+    assert reads_of_the_size(kind, 4, startup=40, grace=30) == 0
+
+
+@pytest.mark.parametrize("replicas", [4, 8])
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_late_replacement_causes_at_most_one_read_of_the_size(kind, replicas):
+    assert 0 < reads_of_the_size(kind, replicas, recreation=8, grace=30) <= replicas
+
+
+def test_size_is_read_less_than_twice_a_minute_while_a_replacement_is_denied():
+    assert reads_of_the_size("Deployment", 2, recreation=600) < 2 * 11
+
+
 def controller_requests(kinds):
     """The gate's reads follow the retries, and the model's two workers make a full node slow."""
     return sum(count for kind, count in kinds.items() if kind.startswith("controller"))

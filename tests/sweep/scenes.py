@@ -151,6 +151,9 @@ _COMBINED_SCENES = {
         not_before={SEALED: NEVER},
         has_surge=True,
     ),
+    "late-replacement": replace(
+        MAIN_SCENES["turn"], workloads=(_workload("db", 2, recreation=_HOLD_SECONDS),)
+    ),
     "usher-drain-slots": replace(MAIN_SCENES["responder"], act=_usher_drain),
     "usher-drain-turn": replace(MAIN_SCENES["turn"], act=_usher_drain),
     "usher-drain-surge": replace(MAIN_SCENES["surge"], act=_usher_drain),

@@ -50,6 +50,8 @@ class Server:
         return self.storage.lookup(request.resource, request.namespace, request.name)
 
     def _get(self, request):
+        if request.verb == "get" and request.subresource == "scale":
+            return self.storage.read_scale(request.resource, request.name)
         if (document := self._lookup(request)) is None:
             raise not_found(request)
         return document

@@ -5,7 +5,7 @@ from datetime import timedelta
 from functools import partial
 
 from cluster.client import Page
-from cluster.failures import Conflict, Forbidden, Rejected
+from cluster.failures import Conflict, Forbidden, NotFound, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
 from rules._text.times import format_time
 from tests.builders import served_objects
@@ -13,7 +13,7 @@ from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, NodeLink, instant
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS
-from tests.gate.model.availability_schedules import NEVER, Ban
+from tests.gate.model.availability_schedules import NEVER, Ban, Moment
 
 RESPONDER_SECONDS = 20
 _CLAIMS, _VOLUMES = "persistentvolumeclaims", "persistentvolumes"
@@ -71,7 +71,8 @@ class ClusterApi(HoldWorld):
                 self._publish_pod(pod, self.uid_of(pod))
         for each in self.cluster.workloads.values():
             pods = each.active_pods, each.ready_pods(now)
-            if self._has_changed(each, each.replicas, pods, each.spec.max_unavailable(now)):
+            spec = each.exists, each.replicas, each.revision, each.spec.max_unavailable(now)
+            if self._has_changed(each, spec, pods):
                 self._publish_workload(each)
 
     def _has_changed(self, subject, *state):
@@ -120,16 +121,44 @@ class ClusterApi(HoldWorld):
             with self.change(BUDGETS, name) as store:
                 store.stored[BUDGETS].pop(name, None)
         if workload.spec.kind == "Deployment":
-            self.put(DEPLOYMENTS.name, name, **_deployment_parts(workload))
-            for replica_set in (f"{name}-{_OLD}", f"{name}-{_NEW}"):
-                metadata = {"uid": f"replicasets-{replica_set}", **_owned_by("Deployment", name)}
-                self.put(REPLICA_SETS.name, replica_set, metadata=metadata)
+            self._publish_deployment(workload)
+
+    def _publish_deployment(self, workload):
+        name, incarnation = workload.spec.name, workload.incarnation
+        if not workload.exists:
+            with self.change(DEPLOYMENTS.name, name) as store:
+                store.stored[DEPLOYMENTS.name].pop(name, None)
+            return
+        uid = _uid("Deployment", name, incarnation)
+        metadata = {"name": name, "namespace": served_objects.NAMESPACE, "uid": uid}
+        self.put(DEPLOYMENTS.name, name, metadata=metadata, **_deployment_parts(workload))
+        for template in (_NEW, *map(_template_hash, range(workload.revision + 1))):
+            replica_set = f"{name}-{template}"
+            metadata = {"uid": _uid("ReplicaSet", replica_set, incarnation)}
+            metadata |= _owned_by("Deployment", name, incarnation)
+            self.put(REPLICA_SETS.name, replica_set, metadata=metadata)
+
+    def read_scale(self, resource, name):
+        if not self.cluster.scene.may_read_scale:
+            raise Forbidden("forbidden", permission=f"get {resource}/scale")
+        workload = self.cluster.workloads[name]
+        if not workload.exists:
+            raise NotFound(f"{resource} {name} not found")
+        return {"spec": {"replicas": workload.replicas} if workload.replicas else {}}
 
     def write_hold(self, document):
         stored = self.store.stored[HOLDS].get(document["metadata"]["name"])
         created = stored["metadata"]["creationTimestamp"] if stored else _timestamp(self.seconds)
         metadata = document["metadata"] | {"creationTimestamp": created}
-        return super().write_hold(document | {"metadata": metadata})
+        written = super().write_hold(document | {"metadata": metadata})
+        if (turn := _turn_time(written)) and turn != _turn_time(stored or {}):
+            self._note_turn(self._pods[metadata["name"]])
+        return written
+
+    def _note_turn(self, pod):
+        pod.workload.turns.append(self.seconds)
+        if pod.calls:  # the gate answers a first call as soon as the pod has its turn
+            self.cluster.announce(Moment.TURN, pod.workload, pod)
 
     def scale(self, name, document):
         version = self.find(DEPLOYMENTS.name, name)["metadata"]["resourceVersion"]
@@ -139,6 +168,9 @@ class ClusterApi(HoldWorld):
         ban = workload.spec.ban
         if ban is Ban.SCALING or (ban is Ban.SCALE_DOWN and replicas < workload.replicas):
             raise Rejected(_denial(ban))
+        if replicas > workload.replicas:
+            workload.surged_to.add(replicas)
+            self.cluster.announce(Moment.SURGE, workload)
         self.cluster.scale(workload, replicas)
         return document
 
@@ -190,7 +222,13 @@ class ClusterApi(HoldWorld):
 
 
 class SurgeLink(NodeLink):
-    """Also serves the calls that surge makes."""
+    """Also serves the calls that surge makes, and the sizes of workloads."""
+
+    async def get(self, resource, key, *, subresource="", **options):
+        if subresource == "scale":
+            read = partial(self._world.read_scale, resource.name, key.name)
+            return await self._call(read, self._world.read_seconds)
+        return await super().get(resource, key, **options)
 
     async def pages(self, resource, namespace="", selector=""):
         async for page in super().pages(resource, namespace):
@@ -252,8 +290,20 @@ def _selector(app):
     return {"selector": {"matchLabels": {"app": app}}}
 
 
-def _owned_by(kind, name):
-    owner = {"kind": kind, "name": name, "uid": f"{kind.lower()}s-{name}", "controller": True}
+def _turn_time(hold):
+    return hold.get("status", {}).get("workload", {}).get("turnTime")
+
+
+def _template_hash(revision):
+    return f"restart{revision}" if revision else _OLD
+
+
+def _uid(kind, name, incarnation):
+    return f"{kind.lower()}s-{name}" + "-again" * incarnation
+
+
+def _owned_by(kind, name, incarnation):
+    owner = {"kind": kind, "name": name, "uid": _uid(kind, name, incarnation), "controller": True}
     return {"ownerReferences": [owner]}
 
 
@@ -274,11 +324,14 @@ def _pod_document(pod, now, kubelet_ahead):
     metadata["labels"] = {"app": spec.name, "busy": str(now < pod.busy_until).lower()}
     if spec.shares_pdb:
         metadata["labels"] |= _SHARED
+    template = _NEW if pod.is_extra else _template_hash(pod.revision)
     if spec.kind == "Deployment":
-        template = metadata["labels"]["pod-template-hash"] = _NEW if pod.is_extra else _OLD
-        metadata |= _owned_by("ReplicaSet", f"{spec.name}-{template}")
+        metadata["labels"]["pod-template-hash"] = template
+        metadata |= _owned_by("ReplicaSet", f"{spec.name}-{template}", pod.incarnation)
     else:
-        metadata |= _owned_by(spec.kind, spec.name)
+        metadata |= _owned_by(spec.kind, spec.name, pod.incarnation)
+    if spec.kind == "StatefulSet":
+        metadata["labels"]["controller-revision-hash"] = template
     if pod.deleted < NEVER:
         metadata["deletionTimestamp"] = _timestamp(pod.gone)
         metadata["deletionGracePeriodSeconds"] = spec.grace
@@ -315,7 +368,8 @@ def _pod_status(pod, kubelet_ahead):
 
 def _deployment_parts(workload):
     spec, pods = workload.spec, workload.active_pods
-    status = {"replicas": len(pods), "updatedReplicas": len(pods)}
+    updated = sum(pod.revision == workload.revision for pod in pods)
+    status = {"replicas": len(pods), "updatedReplicas": updated}
     if any(pod.is_extra for pod in workload.pods):
         status["updatedReplicas"] = sum(pod.is_extra for pod in pods)
     if spec.stuck_nodes:

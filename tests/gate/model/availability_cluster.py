@@ -7,8 +7,17 @@ import asyncio
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
-from tests.gate.model.availability_history import LONG_AGO, Node, Pod, Span, Workload
-from tests.gate.model.availability_schedules import NEVER, SPARE, Ban
+from tests.gate.model.availability_history import (
+    LONG_AGO,
+    Node,
+    Pod,
+    Span,
+    Spans,
+    Workload,
+    deletion_rank,
+)
+from tests.gate.model.availability_owners import owner_of
+from tests.gate.model.availability_schedules import NEVER, SPARE, Ban, Moment
 
 _TIMER_MARGIN = 1e-6
 """The event loop may run a timer a rounding error early."""
@@ -22,9 +31,13 @@ class Cluster:
         self.workloads, self.pods, self.timeline = {}, [], []
         self.nodes_launched = 0
         self.on_change = lambda: None
+        self.has_evicted = asyncio.Event()
+        self.leaderless = Spans()
         self._loop = asyncio.get_running_loop()
+        self._owners = {}
         for spec in scene.workloads:
             self._deploy(spec)
+        self.at(BEGIN, self.announce, Moment.ANY_TIME)
         self.reconcile()
 
     @property
@@ -33,6 +46,12 @@ class Cluster:
 
     def log(self, subject, what):
         self.timeline.append(f"{self.seconds:.1f} {subject.name}: {what}")
+
+    def announce(self, moment, workload=None, pod=None):
+        """Tell the owner of ``workload`` that its moment has come, or else every owner."""
+        for each, owner in self._owners.items():
+            if workload in (None, each):
+                owner.notice(moment, pod)
 
     def cordon(self, node, *, is_cordoned):
         if node.cordons.record(self.seconds, is_true=is_cordoned):
@@ -72,6 +91,8 @@ class Cluster:
             return False
         pod.is_evicted = True
         self.delete(pod, "evicted")
+        self.has_evicted.set()
+        self.announce(Moment.GRACE, pod.workload)
         return True
 
     def delete(self, pod, why):
@@ -81,19 +102,23 @@ class Cluster:
         pod.deleted = self.seconds
         pod.gone = pod.deleted + (spec.grace if pod.node else 0) + 0.01
         self.log(pod, why)
-        self._at(pod.gone, self.reconcile)
-        if spec.is_service:
+        self.at(pod.gone, self.reconcile)
+        if spec.is_service and not spec.changes:
             noticed = pod.gone if spec.kind == "StatefulSet" else pod.deleted
-            self._at(noticed + spec.recreation, self._replace, pod.workload, pod.place)
+            self.at(noticed + spec.recreation, self._replace, pod.workload, pod.place)
         self.reconcile()
 
     def scale(self, workload, replicas):
         self.log(workload.spec, f"scaled to {replicas}")
+        if workload in self._owners:
+            workload.replicas = replicas
+            self.reconcile()
+            return
         for _ in range(workload.replicas, replicas):
-            self._at(self.seconds + workload.spec.recreation, self._replace, workload, 0)
+            self.at(self.seconds + workload.spec.recreation, self._replace, workload, 0)
         workload.replicas = replicas
         pods = [pod for pod in workload.active_pods if not pod.is_extra]
-        for pod in sorted(pods, key=_deletion_rank, reverse=True)[replicas:]:
+        for pod in sorted(pods, key=deletion_rank, reverse=True)[replicas:]:
             if workload.spec.ban is not Ban.DELETION:
                 self.delete(pod, "deleted by the scale-down")
         self.reconcile()
@@ -109,21 +134,26 @@ class Cluster:
             is_down = workload.spec.is_service and not workload.ready_pods(self.seconds)
             if workload.outages.record(self.seconds, is_true=is_down):
                 self.log(workload.spec, "DOWN" if is_down else "UP")
+            workload.record_size(self.seconds)
+        for owner in self._owners.values():
+            owner.wake()
         self.on_change()
 
-    def _at(self, time, action, *arguments):
+    def at(self, time, action, *arguments):
         if time < NEVER:
             self._loop.call_at(time + _TIMER_MARGIN, action, *arguments)
 
     def _deploy(self, spec):
-        workload = Workload(spec, spec.size, self.workloads.get(spec.needs))
+        workload = Workload(spec, spec.size, self.workloads.get(spec.needs), wanted=spec.size)
         self.workloads[spec.name] = workload
-        self._at(BEGIN + spec.rollout_after, self._replace, workload, spec.size)
+        if spec.changes:
+            self._owners[workload] = owner_of(self, workload)
+        self.at(BEGIN + spec.rollout_after, self._replace, workload, spec.size)
         if pdb := spec.passing_pdb:
-            self._at(BEGIN + pdb.created, self._note_pdb, spec, "PDB created")
-            self._at(BEGIN + pdb.deleted, self._note_pdb, spec, "PDB deleted")
+            self.at(BEGIN + pdb.created, self._note_pdb, spec, "PDB created")
+            self.at(BEGIN + pdb.deleted, self._note_pdb, spec, "PDB deleted")
         for place, node in enumerate((*spec.nodes, *spec.stuck_nodes)):
-            pod = self._create(workload, place, LONG_AGO if place < spec.size else 0)
+            pod = self.create(workload, place, LONG_AGO if place < spec.size else 0)
             pod.node, pod.scheduled, pod.started = self.nodes[node], pod.created, pod.created
             pod.node.pods.append(pod)
             if not pod.is_tied:
@@ -131,22 +161,23 @@ class Cluster:
             if not pod.is_extra:
                 pod.ready.append(Span(LONG_AGO, pod.broke if pod.broke < self.seconds else NEVER))
             if spec.busy_seconds and spec.is_service:
-                self._at(pod.busy_until, self.reconcile)
+                self.at(pod.busy_until, self.reconcile)
             elif spec.busy_seconds:
-                self._at(pod.busy_until, self.delete, pod, "finished")
+                self.at(pod.busy_until, self.delete, pod, "finished")
 
     def _note_pdb(self, spec, what):
         self.log(spec, what)
         self.reconcile()
 
-    def _create(self, workload, place, time):
+    def create(self, workload, place, time):
         spec = workload.spec
         number = place if spec.kind == "StatefulSet" else len(workload.pods)
         pod = Pod(f"{spec.name}-{number}", workload, place, time)
+        pod.incarnation = workload.incarnation
         for fault in spec.faults:
             if fault.place == place and (fault.is_lasting or time < BEGIN):
                 pod.broke = BEGIN + fault.after
-                self._at(pod.broke, self.reconcile)
+                self.at(pod.broke, self.reconcile)
         workload.pods.append(pod)
         self.pods.append(pod)
         return pod
@@ -154,7 +185,7 @@ class Cluster:
     def _replace(self, workload, place):
         replicas = sum(not pod.is_extra for pod in workload.active_pods)
         if place >= workload.spec.size or replicas < workload.replicas:
-            self.log(self._create(workload, place, self.seconds), "created")
+            self.log(self.create(workload, place, self.seconds), "created")
             self.reconcile()
 
     def _schedule(self, pod):
@@ -177,9 +208,9 @@ class Cluster:
         is_supplied = not (needed and needed.outages.is_open)
         if pod.node and pod.started == NEVER and is_supplied:
             pod.started = now
-            self._at(now + spec.startup, self.reconcile)
+            self.at(now + spec.startup, self.reconcile)
             if spec.reports_steps:
-                self._at(now + spec.startup / 2, self.reconcile)
+                self.at(now + spec.startup / 2, self.reconcile)
         is_ready = (
             (pod.created < BEGIN or now >= pod.started + spec.startup)
             and now < min(pod.broke, pod.deleted)
@@ -188,8 +219,3 @@ class Cluster:
         )
         if pod.ready.record(now, is_true=is_ready) and pod.deleted == NEVER:
             self.log(pod, "ready" if is_ready else "unready")
-
-
-def _deletion_rank(pod):
-    """A ReplicaSet deletes the pod with the lowest rank first."""
-    return pod.node is not None, pod.ready.is_open, pod.deletion_cost, -pod.created

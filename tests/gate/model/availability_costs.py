@@ -24,7 +24,8 @@ class CostJudge(Judge):
             if workload.spec.rollout_after < NEVER:
                 self._check_replacements(workload)
             can_undo = workload.spec.ban not in (None, Ban.SCALE_DOWN)
-            if workload.spec.rollout_after < NEVER or cluster.scene.autoscaler or can_undo:
+            is_changed = workload.spec.rollout_after < NEVER or workload.spec.changes
+            if is_changed or cluster.scene.autoscaler or can_undo:
                 self._check_traces(workload)
 
     def _check_count(self, message, count, plain):
@@ -42,7 +43,10 @@ class CostJudge(Judge):
 
     def _check_traces(self, workload):
         spec, end = workload.spec, self._end
-        self.check(workload.replicas == spec.size, end, f"an extra replica of {spec.name} {TRACE}")
+        # Surge cannot tell its own number of replicas from the same one that the owner sets.
+        may_be_undone = workload.wanted in workload.surged_to
+        is_restored = workload.wanted - may_be_undone <= workload.replicas <= workload.wanted
+        self.check(is_restored, end, f"another number of replicas of {spec.name} {TRACE}")
         for pod in workload.active_pods:
             is_marked = pod.deletion_cost or pod.do_not_disrupt_until > -NEVER
             self.check(not is_marked, end, f"an annotation of {pod.name} {TRACE}")

@@ -100,6 +100,8 @@ class Pod:
     deleted: float = NEVER
     gone: float = NEVER
     is_evicted: bool = False
+    revision: int = 0
+    incarnation: int = 0
     deletion_cost: int = 0
     do_not_disrupt_until: float = -NEVER
     ready: Spans = field(default_factory=Spans)
@@ -114,7 +116,7 @@ class Pod:
     @property
     def is_extra(self):
         """Whether it is a new pod of a stuck rollout."""
-        return self.place >= self.spec.size
+        return self.place >= self.spec.size and not self.spec.changes
 
     @property
     def is_tied(self):
@@ -146,6 +148,34 @@ class Workload:
     pods: list[Pod] = field(default_factory=list)
     """Every pod that it has ever had."""
     outages: Spans = field(default_factory=Spans)
+    wanted: int = 0
+    """The replicas that its owner wants, which leave out those of a surge."""
+    exists: bool = True
+    incarnation: int = 0
+    """How often it has been deleted and created again."""
+    revision: int = 0
+    surged_to: set[int] = field(default_factory=set)
+    """The replicas that surge has set when it added one."""
+    sizes: list[tuple[float, int]] = field(default_factory=list)
+    """Since when it has had each size. A scale-up counts once its pods exist."""
+    whole: Spans = field(default_factory=Spans)
+    """When its owner wanted several pods, and they were all ready."""
+    turns: list[float] = field(default_factory=list)
+    """When Usher has stored a turn for one of its pods."""
+
+    def record_size(self, time):
+        before = self.sizes[-1][1] if self.sizes else 0
+        size = min(self.wanted, max(before, len(self.active_pods)))
+        if size != before:
+            self.sizes.append((time, size))
+        ready = self.ready_pods(time)
+        if self.spec.kind == "StatefulSet":
+            ready = [pod for pod in ready if pod.place < self.wanted]
+        self.whole.record(time, is_true=self.spec.is_service and 1 < self.wanted <= len(ready))
+
+    def smallest_size(self, start, end):
+        *_, first = (size for since, size in self.sizes if since <= start)
+        return min((first, *(size for since, size in self.sizes if start < since <= end)))
 
     @property
     def active_pods(self):
@@ -174,3 +204,8 @@ class Workload:
         """Return a time in each second without a ready pod, from the first drain until ``end``."""
         ranges = (moments(max(each.start, BEGIN), min(each.end, end)) for each in self.outages)
         return [time for each in ranges for time in each]
+
+
+def deletion_rank(pod):
+    """A ReplicaSet deletes the pod with the lowest rank first."""
+    return pod.node is not None, pod.ready.is_open, pod.deletion_cost, -pod.created

@@ -258,10 +258,10 @@ class PodJudge(Judge):
         return len(called) > spec.quarter or bool(self.workload.empty_places(time))
 
     def _may_count_extra_pods(self, time):
-        """Without surge, Usher may not read a Deployment, so only a pod's age shows it is stuck."""
+        """If Usher may not read a Deployment's size, only a pod's age shows that it is stuck."""
         recent = time - self.spec.at_most / 2
         extra = [pod for pod in self.workload.pods if pod.is_extra]
-        return not self.scene.has_surge and any(pod.created > recent for pod in extra)
+        return not self.scene.may_read_scale and any(pod.created > recent for pod in extra)
 
     def _may_go_last(self, time):
         """A neighbor whose hold has ended leaves only at the tool's next retry."""

@@ -14,13 +14,15 @@ from structlog.testing import capture_logs
 
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN, seconds_of
+from tests.gate.model import availability_owner_schedules
 from tests.gate.model.availability_api import ClusterApi, SurgeLink
 from tests.gate.model.availability_cluster import Cluster
 from tests.gate.model.availability_consent import ConsentJudge
 from tests.gate.model.availability_costs import CostJudge
 from tests.gate.model.availability_downtime import DowntimeJudge
 from tests.gate.model.availability_judges import TURN, PodJudge, delay_of
-from tests.gate.model.availability_schedules import NEVER, PER_CLUSTER, draw
+from tests.gate.model.availability_schedules import NEVER, PER_CLUSTER, Moment, draw
+from tests.gate.model.availability_sizes import SizeJudge
 from tests.gate.model.availability_tools import Upgrade
 from tests.gate.model.node_schedules import CAP, PATIENCE
 from tests.gate.model.pod_judge import Judge, limit_in
@@ -70,13 +72,28 @@ class UsherPlay(PlainPlay):
         if self.scene.has_surge:
             usher.enable_surge()
         async with asyncio.TaskGroup() as group:
-            servers = (usher.run_controller(link_type=SurgeLink), usher.run_gates())
+            servers = (self._run_leaders(), usher.run_gates())
             tasks = [group.create_task(each) for each in servers]
             await super()._drain()
             await asyncio.sleep(_CLEANUP_SECONDS)
             for task in tasks:
                 task.cancel()
         self.check(not self._api.evictor_calls, self.cluster.seconds, "Usher evicted a pod itself")
+
+    async def _run_leaders(self):
+        cluster = self.cluster
+        if self.scene.leaderless_seconds:
+            async with asyncio.TaskGroup() as group:
+                first = group.create_task(self._usher.run_controller(link_type=SurgeLink))
+                await cluster.has_evicted.wait()
+                await asyncio.sleep(1)
+                first.cancel()
+            cluster.timeline.append(f"{cluster.seconds:.1f} the leader stops")
+            cluster.leaderless.record(cluster.seconds, is_true=True)
+            cluster.announce(Moment.NEW_LEADER)
+            await asyncio.sleep(self.scene.leaderless_seconds)
+            cluster.leaderless.record(cluster.seconds, is_true=False)
+        await self._usher.run_controller(link_type=SurgeLink)
 
     async def _ask_gate(self, pod):
         denial = await self._usher.answer("jane", pod.name, self._api.uid_of(pod))
@@ -126,6 +143,8 @@ class Result(NamedTuple):
 
 def run(seed, scene=None, theme=""):
     """Play and judge the seed's scene, or ``scene`` with the seed's latencies."""
+    if theme == availability_owner_schedules.THEME:
+        scene = scene or availability_owner_schedules.draw(seed)
     scene = scene or draw(seed, theme)
     plain = virtual_time.run(PlainPlay(scene).play())
     with capture_logs():
@@ -136,14 +155,19 @@ def run(seed, scene=None, theme=""):
 def _judge(seed, protected, plain):
     cluster, scene = protected.cluster, protected.scene
     downtime = DowntimeJudge(cluster, plain.cluster, max(cluster.seconds, plain.cluster.seconds))
-    for name in cluster.workloads:
-        downtime.compare(name)
-    of_pods = filter(None, (PodJudge(scene, pod).first_violation() for pod in cluster.pods))
+    # An owner's changes come at other times without Usher, so only the judge of sizes has those.
+    unchanged = [each for each in cluster.workloads.values() if not each.spec.changes]
+    for workload in unchanged:
+        downtime.compare(workload.spec.name)
+    pods = (pod for pod in cluster.pods if pod.workload in unchanged)
+    of_pods = filter(None, (PodJudge(scene, pod).first_violation() for pod in pods))
+    sizes = SizeJudge(cluster)
+    sizes.check_workloads()
     costs = CostJudge(cluster, plain.cluster)
     costs.compare()
     consent = ConsentJudge(cluster, plain.cluster)
     consent.compare()
-    judges = (plain, protected, downtime, costs, consent)
+    judges = (plain, protected, downtime, sizes, costs, consent)
     violations = [*(each for judge in judges for each in judge.violations), *of_pods]
     return Result(seed, violations, downtime.exceptions, cluster, plain.cluster)
 

@@ -54,6 +54,31 @@ class Ban(StrEnum):
     DELETION = "the deletion of pods by their ReplicaSet"
 
 
+class Moment(StrEnum):
+    """When an owner changes its workload. Only the first such moment counts."""
+
+    ANY_TIME = "the first drain begins"
+    TURN = "one of its pods gets a turn between two calls"
+    GRACE = "one of its pods is evicted"
+    SURGE = "surge adds a replica"
+    NEW_LEADER = "the leader stops"
+    BETWEEN_DRAINS = "a node has been drained"
+
+
+class Action(StrEnum):
+    SCALE = "scale"
+    RESTART = "restart"
+    RECREATE = "delete, and create again"
+
+
+class Change(NamedTuple):
+    moment: Moment
+    after: float
+    """Seconds after that moment."""
+    action: Action
+    replicas: int = 0
+
+
 @dataclass(frozen=True)
 class WorkloadSpec:
     name: str
@@ -92,6 +117,12 @@ class WorkloadSpec:
     """Whether a new pod's container is created in the first half of its start, and then runs."""
     pull_error: str = ""
     """With ``reports_steps``, what the status says in that first half."""
+    changes: tuple[Change, ...] = ()
+    """What its owner does. Such a workload is otherwise healthy, and has no PDB."""
+    is_ordered: bool = True
+    """With ``changes``, whether a StatefulSet's pod management policy is ``OrderedReady``."""
+    quota_seconds: float = 0
+    """With ``changes``, for how long a quota denies its new pods."""
 
     @property
     def size(self):
@@ -192,6 +223,9 @@ class Scene:
     taints: bool = False
     """Whether the tools use a ``NoSchedule`` taint of their own instead of a cordon."""
     clocks: WrongClocks | None = None
+    may_read_scale: bool = True
+    leaderless_seconds: float = 0
+    """If set, the leader stops just after the first eviction, and the next starts so much later."""
 
     def is_controller_late(self, time):
         return bool(self.lag) and self.lag.process == CONTROLLER and self.lag.is_active(time)

@@ -5,7 +5,7 @@ import random
 
 from tests.gate.model.availability_autoscaler import PERIOD, Autoscaler
 from tests.gate.model.availability_history import UNANSWERED, Call
-from tests.gate.model.availability_schedules import IN_GROUPS, NEVER, Ban, Ending, OnTimeout
+from tests.gate.model.availability_schedules import IN_GROUPS, NEVER, Ban, Ending, Moment, OnTimeout
 from tests.gate.model.callers import Tool
 
 BUDGET_PATIENCE = 90
@@ -63,6 +63,7 @@ class Upgrade:
             cluster.log(node, "the drain has failed")
             cluster.cordon(node, is_cordoned=False)
             return
+        cluster.announce(Moment.BETWEEN_DRAINS)
         if drain.ending is not Ending.REBOOT:
             cluster.remove_node(node)
         await asyncio.sleep(drain.boot_seconds)

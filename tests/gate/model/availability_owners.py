@@ -1,0 +1,179 @@
+"""The controllers of the availability model's workloads whose owners change them.
+
+They follow kube-controller-manager with its default settings, except that a scale during a rollout
+is not spread over the old ReplicaSets.
+"""
+
+import math
+from collections import Counter
+
+from tests.fakes.hold_cluster import BEGIN
+from tests.gate.model.availability_history import deletion_rank
+from tests.gate.model.availability_schedules import NEVER, Action
+
+_REACTION_SECONDS = 0.02
+_RECREATION_SECONDS = 2
+"""For how long a workload that is deleted and created again does not exist."""
+
+
+class Owner:
+    """Makes a workload's changes at their moments, and keeps its pods as they should be."""
+
+    def __init__(self, cluster, workload):
+        self._cluster, self._workload, self._spec = cluster, workload, workload.spec
+        self._pending = list(workload.spec.changes)
+        self._is_sync_due = self._is_creation_due = False
+        self._victim = None
+
+    def notice(self, moment, pod=None):
+        """A ReplicaSet may delete any of its ready pods. It chooses ``pod``, which has a turn."""
+        for change in [each for each in self._pending if each.moment is moment]:
+            self._pending.remove(change)
+            self._victim = pod or self._victim
+            self._cluster.at(self._cluster.seconds + change.after, self._apply, change)
+
+    def wake(self):
+        if not self._is_sync_due:
+            self._is_sync_due = True
+            self._cluster.at(self._cluster.seconds + _REACTION_SECONDS, self._sync)
+
+    def _apply(self, change):
+        cluster, workload = self._cluster, self._workload
+        if not workload.exists:
+            return
+        cluster.log(self._spec, f"its owner's change: {change.action}")
+        if change.action is Action.RESTART:
+            workload.revision += 1
+            cluster.reconcile()
+        elif change.action is Action.SCALE:
+            self._scale(change.replicas)
+        else:
+            workload.exists, workload.wanted, workload.replicas = False, 0, 0
+            for pod in workload.active_pods:
+                cluster.delete(pod, "deleted with its workload")
+            cluster.at(cluster.seconds + _RECREATION_SECONDS, self._recreate, change.replicas)
+
+    def _scale(self, replicas):
+        # The API server stores nothing for a scale to the number that surge has just set.
+        if replicas != self._workload.replicas:
+            self._workload.wanted = replicas
+            self._cluster.scale(self._workload, replicas)
+
+    def _recreate(self, replicas):
+        self._workload.exists = True
+        self._workload.incarnation += 1
+        self._scale(replicas)
+        self._cluster.reconcile()
+
+    def _sync(self):
+        cluster, self._is_sync_due = self._cluster, False
+        for pod in self._surplus_pods():
+            cluster.delete(pod, "deleted by its controller")
+        if self._missing_pods() and not self._is_creation_due:
+            self._is_creation_due = True
+            allowed = max(cluster.seconds, BEGIN + self._spec.quota_seconds)
+            cluster.at(allowed + self._spec.recreation, self._create_missing_pods)
+
+    def _create_missing_pods(self):
+        cluster, self._is_creation_due = self._cluster, False
+        for place, revision in self._missing_pods():
+            pod = cluster.create(self._workload, place, cluster.seconds)
+            pod.revision = revision
+            cluster.log(pod, "created")
+        cluster.reconcile()
+
+    def _surplus_pods(self):
+        raise NotImplementedError
+
+    def _missing_pods(self):
+        """Return the place and the revision of each."""
+        raise NotImplementedError
+
+
+class ReplicaSetOwner(Owner):
+    """A Deployment with a ReplicaSet for each revision, or a bare ReplicaSet."""
+
+    def __init__(self, cluster, workload):
+        super().__init__(cluster, workload)
+        self._sizes = Counter({0: workload.replicas})
+        """The replicas of each revision's ReplicaSet."""
+
+    def _pods(self, revision):
+        return [pod for pod in self._workload.active_pods if pod.revision == revision]
+
+    def _ready(self, revision):
+        return min(sum(pod.ready.is_open for pod in self._pods(revision)), self._sizes[revision])
+
+    def _scale_replica_sets(self):
+        """Take one step of a rolling update with a ``maxSurge`` and ``maxUnavailable`` of 25%."""
+        sizes, new, replicas = self._sizes, self._workload.revision, self._workload.replicas
+        old = sorted(revision for revision in sizes if revision != new)
+        min_available = replicas - math.floor(replicas / 4)
+        spare = sizes.total() - min_available - (sizes[new] - self._ready(new))
+        for revision in old:
+            unready = min(sizes[revision] - self._ready(revision), max(spare, 0))
+            sizes[revision] -= unready
+            spare -= unready
+        spare = min(spare, sum(map(self._ready, sizes)) - min_available)
+        for revision in old:
+            ready = min(sizes[revision], max(spare, 0))
+            sizes[revision] -= ready
+            spare -= ready
+        room = replicas + math.ceil(replicas / 4) - sizes.total()
+        sizes[new] = min(sizes[new] + max(room, 0), replicas)
+
+    def _surplus_pods(self):
+        self._scale_replica_sets()
+        surplus = []
+        for revision, size in self._sizes.items():
+            surplus += sorted(self._pods(revision), key=self._rank, reverse=True)[size:]
+        return surplus
+
+    def _rank(self, pod):
+        *facts, age = deletion_rank(pod)
+        return *facts, pod is not self._victim, age
+
+    def _missing_pods(self):
+        lacking = self._sizes - Counter(pod.revision for pod in self._workload.active_pods)
+        return [(0, revision) for revision in lacking.elements()]
+
+
+class StatefulSetOwner(Owner):
+    @property
+    def _by_ordinal(self):
+        return {pod.place: pod for pod in self._workload.pods if pod.gone > self._cluster.seconds}
+
+    def _are_ready(self, ordinals):
+        pods = self._by_ordinal
+        return all(each in pods and pods[each].ready.is_open for each in ordinals)
+
+    def _surplus_pods(self):
+        workload, pods = self._workload, self._by_ordinal
+        condemned = [pods[each] for each in sorted(pods) if each >= workload.replicas]
+        if self._spec.is_ordered:
+            if not self._are_ready(range(workload.replicas)):
+                return []
+            if condemned:
+                return condemned[-1:]
+        return [*condemned, *self._next_pod_to_update()]
+
+    def _next_pod_to_update(self):
+        pods = self._by_ordinal
+        for ordinal in reversed(range(self._workload.replicas)):
+            pod = pods.get(ordinal)
+            if pod and pod.revision != self._workload.revision and pod.deleted == NEVER:
+                return [pod]
+            if not self._are_ready([ordinal]):
+                break
+        return []
+
+    def _missing_pods(self):
+        ordinals = [each for each in range(self._workload.replicas) if each not in self._by_ordinal]
+        if self._spec.is_ordered:
+            ordinals = [each for each in ordinals[:1] if self._are_ready(range(each))]
+        return [(each, self._workload.revision) for each in ordinals]
+
+
+def owner_of(cluster, workload):
+    kind = StatefulSetOwner if workload.spec.kind == "StatefulSet" else ReplicaSetOwner
+    return kind(cluster, workload)

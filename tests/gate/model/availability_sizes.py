@@ -1,0 +1,85 @@
+"""Checks that a workload spares pods by the size that its owner wants, without Usher's code."""
+
+import math
+
+from tests.gate.model.availability_history import INSTANT, UNANSWERED
+from tests.gate.model.availability_judges import EARLY, TURN, delay_of
+from tests.gate.model.pod_judge import SLACK, Judge
+
+STALLED = "has all of its pods, but gave no turn within a minute"
+_TURN_LIFETIME = 10
+"""A turn that no leader withdraws is valid for so long."""
+
+
+class SizeJudge(Judge):
+    def __init__(self, cluster):
+        super().__init__()
+        self._cluster, self._scene = cluster, cluster.scene
+
+    def check_workloads(self):
+        for workload in self._cluster.workloads.values():
+            if stall := next(self._stalls(workload), None):
+                self.fail(stall, f"{workload.spec.name} {STALLED}")
+            if workload.spec.changes:
+                self._check_evictions(workload)
+
+    def _stalls(self, workload):
+        """Yield each time at which a whole workload has kept a called pod waiting for a minute."""
+        for pod in workload.pods:
+            for call in pod.calls:
+                end = call.began
+                start = end - TURN - delay_of(self._scene)
+                if call.denial in ("", UNANSWERED) or not pod.calls_in_attempt(start):
+                    continue
+                is_called = pod.node.attempts.at(start) is pod.node.attempts.at(end)
+                if not (is_called and _covers(workload.whole, start, end)):
+                    continue
+                has_given_turn = any(start <= time <= end for time in workload.turns)
+                is_ready = _covers(pod.ready, start, end)
+                if is_ready and not (has_given_turn or self._may_be_delayed(pod, start, end)):
+                    yield end
+
+    def _may_be_delayed(self, pod, start, end):
+        """Another policy, a PDB or going last may delay a turn, and a controller must give it."""
+        spec, scene = pod.spec, self._scene
+        if start < pod.busy_until or spec.has_responder or spec.is_tied:
+            return True
+        if spec.is_left_to_pdb(start) or spec.is_left_to_pdb(end):
+            return True
+        absences = [*self._cluster.leaderless, *filter(None, [scene.lag])]
+        return any(each.start <= end and start < each.end for each in absences)
+
+    def _check_evictions(self, workload):
+        """Like a PDB of 25%, keep three quarters of the pods, or with surge an only pod."""
+        for pod in workload.pods:
+            if not (pod.is_evicted and pod.ready.at(pod.deleted - INSTANT)):
+                continue
+            time = pod.deleted
+            since = time - SLACK - (_TURN_LIFETIME if self._scene.leaderless_seconds else 0)
+            size = workload.smallest_size(since, time)
+            needed = size - math.ceil(size / 4)
+            if size == 1 and self._scene.has_surge and workload.spec.kind == "Deployment":
+                needed = 1
+            ready = len(workload.ready_pods(time))
+            unseen = sum(self._may_be_unseen(each, since, time) for each in workload.pods)
+            message = f"{pod.name} {EARLY}: {ready} of {size} are ready"
+            self.check(ready + unseen >= needed, time, message)
+
+    def _may_be_unseen(self, pod, since, time):
+        """Whether its owner has deleted the pod, and Usher cannot know that it is missing.
+
+        A leader needs a moment to withdraw a turn. And while a pod has no replacement, only a
+        leader that was following the drain at its deletion counts it.
+        """
+        if pod.is_evicted or pod.deleted > time:
+            return False
+        pods, scene = pod.workload.pods, self._scene
+        first_call = min(each.calls[0].began for each in pods if each.calls)
+        was_followed = first_call < pod.deleted and not (scene.restarts or scene.leaderless_seconds)
+        is_replaced = any(pod.deleted < each.created <= time for each in pods)
+        return pod.deleted >= since or not (was_followed or is_replaced)
+
+
+def _covers(spans, start, end):
+    span = spans.at(start)
+    return span is not None and end in span

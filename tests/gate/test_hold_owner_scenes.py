@@ -1,0 +1,175 @@
+"""The smallest scenes in which an owner changes its workload under ``keepAvailable``.
+
+The model's judges check that no pod goes early, and that a whole workload gives a turn.
+"""
+
+import re
+from itertools import pairwise
+
+import pytest
+
+from cluster.failures import Forbidden, NotFound, ServerFailure
+from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.stateful_set_cluster import HOLDS
+from tests.gate.model import availability_model, usher
+from tests.gate.model.availability_api import ClusterApi
+from tests.gate.model.availability_scenes import NODE, drain
+from tests.gate.model.availability_schedules import (
+    LONG_LIMIT,
+    SPARE,
+    Action,
+    Change,
+    DrainSpec,
+    Moment,
+    Scene,
+    WorkloadSpec,
+)
+
+pytestmark = pytest.mark.slow
+
+ADVICE = "a scale-down may be the cause"
+LAST_POD_FIRST = {"drains": (DrainSpec(NODE, "one pod at a time"),), "order": 0}
+"""The first pod to go is the one that a StatefulSet's scale-down removes."""
+FAILURES = [
+    ServerFailure("etcd is unavailable"),
+    Forbidden("forbidden", permission="get scale"),
+    NotFound("there is no such owner"),
+]
+
+
+def web(kind, *changes, nodes=(NODE,) * 4, **options):
+    options = {"at_most": LONG_LIMIT, "startup": 8} | options
+    return WorkloadSpec("web", kind, nodes, changes=changes, **options)
+
+
+def scale(moment, replicas, after=1):
+    return Change(moment, after, Action.SCALE, replicas)
+
+
+def evictions(workload):
+    """Return when each pod was evicted, in seconds after the first drain began."""
+    return sorted(pod.deleted - BEGIN for pod in workload.pods if pod.is_evicted)
+
+
+def denials(workload):
+    return [call.denial for pod in workload.pods for call in pod.calls if call.denial]
+
+
+def fail_reads_of_the_size(monkeypatch, failure, until=float("inf")):
+    read = ClusterApi.read_scale
+
+    def read_or_fail(api, *arguments):
+        if api.seconds < BEGIN + until:
+            raise failure
+        return read(api, *arguments)
+
+    monkeypatch.setattr(ClusterApi, "read_scale", read_or_fail)
+
+
+@pytest.mark.parametrize("has_surge", [False, True])
+@pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet"])
+def test_scale_down_that_deletes_the_pod_with_a_turn_frees_its_place(kind, has_surge):
+    after = drain(web(kind, scale(Moment.TURN, 3, after=0)), has_surge=has_surge)["web"]
+    assert len(evictions(after)) == 3
+    assert evictions(after)[-1] < 60
+    assert not any(ADVICE in each for each in denials(after))
+
+
+def test_deployment_that_is_scaled_to_one_replica_gets_a_surge():
+    nodes = (NODE,) * 2
+    spec = web("Deployment", scale(Moment.GRACE, 1, after=0), nodes=nodes, recreation=1)
+    after = drain(spec)["web"]
+    assert after.surged_to == {2}
+    assert not after.outages
+
+
+@pytest.mark.parametrize(("grace", "longest_wait"), [(15, 30), (600, 60)])
+def test_stateful_set_that_is_scaled_down_in_a_grace_period_spares_the_next_pod(
+    grace, longest_wait
+):
+    after = drain(web("StatefulSet", scale(Moment.GRACE, 3), grace=grace), **LAST_POD_FIRST)["web"]
+    first, second, *_ = evictions(after)
+    assert after.pods[3].deleted - BEGIN == first
+    assert second - first < longest_wait
+
+
+def test_scale_down_between_two_drains_does_not_stall_the_second():
+    nodes = ("node-1", "node-1", "node-1", NODE)
+    spec = web("StatefulSet", scale(Moment.BETWEEN_DRAINS, 3, after=0), nodes=nodes, recreation=1)
+    after = drain(spec, drains=(DrainSpec(NODE), DrainSpec("node-1")))["web"]
+    assert evictions(after)[1] < 15
+
+
+def test_new_leader_learns_of_a_scale_down_that_no_leader_saw():
+    spec = web("StatefulSet", scale(Moment.NEW_LEADER, 3), grace=5)
+    after = drain(spec, leaderless_seconds=20, **LAST_POD_FIRST)["web"]
+    assert evictions(after)[1] < 40
+
+
+def test_pods_of_a_stateful_set_that_is_scaled_to_zero_get_turns():
+    """Its controller deletes one pod in each grace period."""
+    spec = web("StatefulSet", scale(Moment.GRACE, 0), grace=600)
+    assert len(evictions(drain(spec, **LAST_POD_FIRST)["web"])) >= 3
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet", "StatefulSet"])
+def test_replacement_that_a_quota_denies_keeps_its_place_after_a_scale_down(kind):
+    """Both pods that have had a turn are missing, and the owner still wants one of them."""
+    change = scale(Moment.GRACE, 4, after=10)
+    spec = web(kind, change, nodes=(NODE,) * 4 + (SPARE,), quota_seconds=200, is_ordered=False)
+    after = drain(spec)["web"]
+    assert evictions(after)[1] < 10
+    assert evictions(after)[2] > 200
+    assert not any(ADVICE in each for each in denials(after))
+
+
+def test_pod_that_a_rollout_deletes_keeps_its_place_while_a_quota_denies_the_new_one():
+    """Of the two places, the first turn takes one, and the rollout the other."""
+    restart = Change(Moment.GRACE, 1, Action.RESTART)
+    spec = web("Deployment", restart, nodes=(NODE,) * 8, quota_seconds=200)
+    after = drain(spec, drains=(DrainSpec(NODE, "round robin"),), period=40)["web"]
+    assert len(after.ready_pods(BEGIN + 199)) == 6
+
+
+def test_scale_up_that_a_quota_denies_does_not_stall_the_drain(monkeypatch):
+    monkeypatch.setattr(ClusterApi, "read_scale", lambda *_: {"spec": {"replicas": 20}})
+    after = drain(web("Deployment", recreation=8))["web"]
+    assert max(later - earlier for earlier, later in pairwise(evictions(after))) < 30
+
+
+@pytest.mark.parametrize("failure", FAILURES, ids=lambda each: type(each).__name__)
+def test_failed_read_frees_no_place(monkeypatch, failure):
+    fail_reads_of_the_size(monkeypatch, failure, until=55)
+    spec = web("StatefulSet", scale(Moment.GRACE, 3), grace=10)
+    scene = Scene((spec,), **LAST_POD_FIRST)
+    after = availability_model.run(0, scene).cluster.workloads["web"]
+    assert 55 < evictions(after)[1] < 110
+    assert any(ADVICE in each for each in denials(after))
+
+
+class AdvisedPlay(availability_model.UsherPlay):
+    """Its user deletes the EvictionHolds that a denial names."""
+
+    def __init__(self, scene):
+        super().__init__(scene, 0)
+        self.deleted = []
+
+    async def _ask_gate(self, pod):
+        denial = await super()._ask_gate(pod)
+        if command := re.search(r"kubectl delete evictionhold -n \S+ ([-\w ]+)", denial):
+            for name in self._api.store.stored[HOLDS].keys() & command[1].split():
+                self.deleted.append(self._api.find(HOLDS, name)["spec"]["pod"]["name"])
+                with self._api.change(HOLDS, name) as store:
+                    del store.stored[HOLDS][name]
+        return denial
+
+
+@pytest.mark.parametrize(("kind", "may_read"), [("StatefulSet", False), ("Database", True)])
+def test_where_usher_cannot_ask_the_named_command_frees_one_place(kind, may_read):
+    spec = web(kind, scale(Moment.GRACE, 3, after=0), recreation=1, grace=2)
+    scene = Scene((spec,), may_read_scale=may_read, **LAST_POD_FIRST)
+    play = usher.play(0, AdvisedPlay(scene))
+    after = play.cluster.workloads["web"]
+    assert (play.violations, play.deleted) == ([], ["web-3"])
+    assert 15 < evictions(after)[1] < 40
+    assert min(len(after.ready_pods(BEGIN + time)) for time in evictions(after)) == 2
