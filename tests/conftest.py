@@ -42,6 +42,7 @@ _LONGEST_FIRST = (
     "chart/test_e2e_topology.py",
     "outage/test_e2e_pool_upgrade.py",
     "outage/test_e2e_troubled_drains.py",
+    "outage/test_e2e_owner_changes.py",
     "examples/test_e2e_playground.py",
     "gate/test_e2e_two_api_servers.py",
     "gate/test_e2e_budgets.py",
