@@ -159,7 +159,7 @@ class States:
     def note_creation_error(self, *_):
         pass
 
-    def cached_owner(self, _uid):
+    def cached_owner(self, _pod, _uid):
         return None
 
     async def is_unneeded(self, *_):

@@ -73,9 +73,10 @@ class QueueReader:
         self._core = core
         self._pdbs = pdbs
         self._outlooks = SurgeOutlookReader(core.cluster)
-        self._waits: TTLCache[str, WaitDecision] = TTLCache(
+        self._waits: TTLCache[Key, WaitDecision] = TTLCache(
             _MAX_CACHED_WAITS, _WAIT_CACHE_SECONDS, monotonic
         )
+        """By the pod's namespace and UID."""
 
     async def read_fresh_facts(self, namespace: str, names: Collection[str]) -> FreshFacts:
         """Read the pods, their nodes and the PDBs. Raises ClusterFailure and DecodeError."""
@@ -102,7 +103,7 @@ class QueueReader:
         if fresh:
             nodes |= fresh.nodes
         drained = {each.metadata.name for each in requests if await self._is_drained(each, nodes)}
-        checked: dict[str, WaitDecision] = {}
+        checked: dict[Key, WaitDecision] = {}
         waits = {each.metadata.name: await self._check_wait(each, checked) for each in requests}
         # Nothing is awaited from here on, so pods and PDBs are counted at the same moment.
         now = self._core.cluster.time.now()
@@ -143,11 +144,11 @@ class QueueReader:
         return states, {each: await self._outlooks.read(namespace, each) for each in workloads}
 
     async def _check_wait(
-        self, request: EvictionRequest, checked: dict[str, WaitDecision]
+        self, request: EvictionRequest, checked: dict[Key, WaitDecision]
     ) -> WaitDecision:
         """Decide whether a policy holds the pod. Only for a queued drain is this an attempt.
 
-        ``checked`` collects the attempts of this pass by pod UID, so that a pod has only one.
+        ``checked`` collects the attempts of this pass, so that a pod has only one.
         """
         if (pod := request.spec.target.pod) is None:
             return NOT_HELD
@@ -158,11 +159,12 @@ class QueueReader:
         if request.spec.requester == GATE_REQUESTER or not is_queued(request):
             return NOT_HELD
         # A blocked request is not granted in this pass, so a recent decision is good enough.
-        decision = (self._waits if queued_reason(request) else checked).get(pod.uid)
+        target = Key(request.metadata.namespace, pod.uid)
+        decision = (self._waits if queued_reason(request) else checked).get(target)
         if decision is None:
             key = Key(request.metadata.namespace, pod.name)
             decision = await self._core.waits.check(key, pod.uid)
-            self._waits[pod.uid] = checked[pod.uid] = decision
+            self._waits[target] = checked[target] = decision
         # A command queues only pods under a PDB, to which `keepAvailable` usually leaves them.
         hold = self._core.waits.holds.get(request.metadata.namespace, pod.uid)
         takes_turns = hold is not None and hold.status.workload.takes_turns

@@ -261,7 +261,7 @@ class WaitChecker:
         self, key: Key, hold: EvictionHold, *, is_cache_enough: bool
     ) -> tuple[EvictionHold, HoldInputs]:
         uid, now = hold.spec.pod.uid, self._cluster.time.now
-        if self.pods.has(uid) and not self.holds.is_stale:
+        if self.pods.has(key, uid) and not self.holds.is_stale:
             inputs = await self.inputs(key, await self.pods.get(key, uid))
             decision = decide_hold(hold, inputs, now())
             # A release despite an unmet condition is reported, so it is never a cached answer.

@@ -37,7 +37,9 @@ async def find_causes(
         causes.append(error)
     elif len(pods) >= size:
         waits.causes.note_no_missing_pod(workload)
-    elif owner := waits.pods.owner(waiting[0].metadata.name):
+    elif owner := waits.pods.owner(
+        Key(workload.namespace, waiting[0].spec.pod.name), waiting[0].metadata.name
+    ):
         causes.append(await waits.causes.of_missing_pod(workload, owner, limit))
     if sizes.may_be_scaled_down(workload):
         causes.append(_scale_down_advice(workload, holds, {pod.uid for pod in pods}))

@@ -27,7 +27,7 @@ class Neighbors:
         self._tied = tied
         self._holds = core.waits.holds
         self._called: set[Key] = set()
-        """The keys of the open records."""
+        """The keys of the open records whose pods exist. A copied record stands for no call."""
         self._arrivals: TTLCache[str, None] = TTLCache(_MAX_NODES, _ARRIVAL_SECONDS, monotonic)
         self._decisions: TTLCache[str, dict[Key, list[HeldNeighbor]]] = TTLCache(
             _MAX_NODES, _CACHE_SECONDS, monotonic
@@ -43,7 +43,7 @@ class Neighbors:
             self._decisions.get(hold.spec.node, {}).pop(key, None)
         if hold is None or not hold.is_open:
             self._called.discard(key)
-        elif key not in self._called:
+        elif key not in self._called and self._core.view.pods.find("uid", key):
             self._called.add(key)
             if hold.status.phase != Phase.RELEASED:  # a new leader also sees those of old calls
                 self._arrivals[hold.spec.node] = None

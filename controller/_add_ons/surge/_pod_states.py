@@ -120,9 +120,9 @@ class PodStates:
         pods = self._core.view.pods.find("uid", (namespace, uid))
         return all(SURGE_RESPONDER in to_eviction_candidate(pod, now).responders for pod in pods)
 
-    def cached_owner(self, uid: str) -> OwnerReference | None:
+    def cached_owner(self, pod: Key, uid: str) -> OwnerReference | None:
         """Return the controller of a pod that a policy has held."""
-        return self._core.waits.pods.owner(uid)
+        return self._core.waits.pods.owner(pod, uid)
 
     def is_requested(self, namespace: str, uid: str) -> bool:
         return bool(self._active_requests(namespace, uid))

@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from cluster.client import Cluster
@@ -24,7 +25,7 @@ class ProtectionReader:
     _cluster: Cluster
     _reader: Reader
     _store: SurgeStore
-    _waiters: Mapping[str, WaitingTurn]
+    _waiters: Mapping[Key, WaitingTurn]
     _states: PodStates | None
     _find_hold: Callable[[Key, str], Awaitable[str]] | None
 
@@ -32,10 +33,10 @@ class ProtectionReader:
         """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""
 
         def stays(uid: str) -> bool:
-            states = self._states
-            return uid in self._waiters or not (states and states.has_slot(item.key.namespace, uid))
+            states, pod = self._states, Key(item.namespace, uid)
+            return pod in self._waiters or not (states and states.has_slot(*pod))
 
-        margins = self._reader.read_margins(observed, self._store.get)
+        margins = self._reader.read_margins(observed, partial(self._store.get_in, item.namespace))
         return [each._replace(healthy=set(filter(stays, each.healthy))) async for each in margins]
 
     async def find_held_new_pods(

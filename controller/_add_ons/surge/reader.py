@@ -70,6 +70,11 @@ class ObservedDeployment(NamedTuple):
     """Identifies the pod template."""
 
 
+class _Owner(NamedTuple):
+    namespace: str
+    reference: OwnerReference
+
+
 class _AutoscalerTargets(NamedTuple):
     time: datetime
     names: frozenset[str]
@@ -87,8 +92,8 @@ class Reader:
         self._nodes = nodes or NodeReader(cluster)
         self._has_warned = False
         self._claims = ClaimReader(cluster)
-        self._owners: LRUCache[str, OwnerReference] = LRUCache(_CACHE_SIZE)
-        """The controller of each ReplicaSet, by the ReplicaSet's UID."""
+        self._owners: LRUCache[str, _Owner] = LRUCache(_CACHE_SIZE)
+        """The controller of each ReplicaSet, by the ReplicaSet's own UID."""
         self._autoscaled: LRUCache[str, _AutoscalerTargets] = LRUCache(_CACHE_SIZE)
         """By namespace."""
 
@@ -112,7 +117,7 @@ class Reader:
     def is_owned_by(self, replica_set: OwnerReference, deployment_uid: str) -> bool:
         """Whether an earlier read has shown that the ReplicaSet belongs to the Deployment."""
         owner = self._owners.get(replica_set.uid)
-        return owner is not None and owner.uid == deployment_uid
+        return owner is not None and owner.reference.uid == deployment_uid
 
     async def read_deployment(
         self, key: Key, uid: str, surge: model.Surge | None = None
@@ -280,14 +285,14 @@ class Reader:
         """Return a ReplicaSet's controller, or an empty reference."""
         if replica_set.kind != "ReplicaSet":
             return OwnerReference()
-        if replica_set.uid not in self._owners:
-            found = await get_or_none(self._cluster, REPLICA_SETS, Key(namespace, replica_set.name))
-            if found is None:
-                return OwnerReference()
-            self._owners[replica_set.uid] = controller_of(
-                decode(MetadataOnlyObject, found).metadata
-            )
-        return self._owners[replica_set.uid]
+        if (known := self._owners.get(replica_set.uid)) and known.namespace == namespace:
+            return known.reference
+        found = await get_or_none(self._cluster, REPLICA_SETS, Key(namespace, replica_set.name))
+        if found is None:
+            return OwnerReference()
+        metadata = decode(MetadataOnlyObject, found).metadata
+        owner = self._owners[metadata.uid] = _Owner(namespace, controller_of(metadata))
+        return owner.reference
 
     async def find_autoscaler(self, deployment: Key) -> Document | None:
         if not self._has_autoscalers:

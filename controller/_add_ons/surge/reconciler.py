@@ -143,8 +143,8 @@ class SurgeReconciler:
         self._registration = SurgePolicyManager(
             cluster, settings.memory.name, settings.pods, policies
         )
-        self._waiters: dict[str, WaitingTurn] = {}
-        """By the UID of the pod."""
+        self._waiters: dict[Key, WaitingTurn] = {}
+        """By the namespace and UID of the pod."""
         self._items: set[WorkItem] = set()
         """The work queue items of the surging Deployments."""
         self._protection = ProtectionReader(
@@ -247,11 +247,11 @@ class SurgeReconciler:
         if await self._is_unneeded(pod, uid):
             return None
         waiter = WaitingTurn(uid, since, tell, asyncio.get_running_loop().create_future())
-        self._waiters[uid] = waiter
+        self._waiters[Key(pod.namespace, uid)] = waiter
         try:
             problem = await self._wait_for_replacement(pod, waiter)
         finally:
-            del self._waiters[uid]
+            del self._waiters[Key(pod.namespace, uid)]
             if waiter.item:
                 self._enqueue(waiter.item, 0.0)
         if problem:
@@ -276,7 +276,7 @@ class SurgeReconciler:
     async def _wait_for_replacement(
         self, pod: Key, waiter: WaitingTurn
     ) -> ReplacementProblem | None:
-        replica_set = self._states.cached_owner(waiter.pod) if self._states else None
+        replica_set = self._states.cached_owner(pod, waiter.pod) if self._states else None
         for wait in backoff_delays():
             try:
                 owner = await self._reader.find_deployment(pod, waiter.pod, replica_set)
@@ -315,7 +315,7 @@ class SurgeReconciler:
                 for waiter in self._waiting_turns(item):
                     await waiter.report_progress(failure.explanation)
             raise
-        if self._store.get(item.target) or any(self._waiting_turns(item)):
+        if self._store.get_in(item.namespace, item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
         self._items.discard(item)
         self._observer.forget(item)
@@ -328,7 +328,7 @@ class SurgeReconciler:
 
     async def _apply_next_write(self, item: WorkItem) -> bool:
         """Plan and apply the next write of a Deployment's surge. Return False if there is none."""
-        surge = self._store.get(item.target)
+        surge = self._store.get_in(item.namespace, item.target)
         if surge is None and not any(self._waiting_turns(item)):
             return False
         seen = await self._observer.observe(item, surge)
@@ -363,7 +363,8 @@ class SurgeReconciler:
     async def _change_workload(
         self, item: WorkItem, surge: Surge | None, write: model.Write | None, seen: Observation
     ) -> None:
-        await self._karpenter.prepare(item, write, surge, seen.observed.pods, self._waiters.keys())
+        turns = self._turns_of(seen.observed)
+        await self._karpenter.prepare(item, write, surge, seen.observed.pods, turns)
         if write is not None and not self._leader.leads():
             raise NotLeadingError
         if isinstance(write, WorkloadWrite):
@@ -394,9 +395,13 @@ class SurgeReconciler:
         is_scaling = isinstance(planned.write, SetReplicas)
         return is_scaling and self._removal.note_denied_scale_down(surge, waiters, failure)
 
-    def _waiters_for(self, observed: ObservedDeployment) -> list[WaitingTurn]:
+    def _turns_of(self, observed: ObservedDeployment) -> dict[str, WaitingTurn]:
         """Return the turns of the Deployment's pods, also those that have yet to find it."""
-        return [self._waiters[uid] for uid in observed.pods.keys() & self._waiters.keys()]
+        keys = (Key(pod.metadata.namespace, uid) for uid, pod in observed.pods.items())
+        return {key.name: self._waiters[key] for key in keys if key in self._waiters}
+
+    def _waiters_for(self, observed: ObservedDeployment) -> list[WaitingTurn]:
+        return list(self._turns_of(observed).values())
 
     def _note_departures(
         self, item: WorkItem, surge: Surge | None, observed: ObservedDeployment
@@ -452,6 +457,7 @@ class SurgeReconciler:
         # No await until the departures are noted, or two Deployments could use the same margin.
         taken = {uid for uid, other in self._departing.items() if other != item}
         margins = [each._replace(healthy=each.healthy - taken) for each in margins]
+        active = self._turns_of(observed)
         return plan(
             surge,
             deployment,
@@ -461,7 +467,7 @@ class SurgeReconciler:
             held=held,
             margins=margins,
             scaled_object=owner.scaled_object,
-            evictable=set(self._awaited.find(surge, observed, self._waiters, now) if surge else ()),
+            evictable=set(self._awaited.find(surge, observed, active, now) if surge else ()),
             refusals={each.pod: each.refusal for each in waiters if each.refusal},
         )
 
@@ -476,7 +482,7 @@ class SurgeReconciler:
         if planned.write is not None or is_scaling:
             return  # a message would be outdated in a moment
         for uid, message in planned.progress.items():
-            if (waiter := self._waiters.get(uid)) is None:
+            if (waiter := self._waiters.get(Key(item.namespace, uid))) is None:
                 continue
             if (problem := planned.given_up.get(uid)) is None:
                 await waiter.send_heartbeat(message, self._cluster.time.now())
@@ -488,7 +494,8 @@ class SurgeReconciler:
         self, item: WorkItem, turn: PodToReplace, surge: Surge | None, observed: ObservedDeployment
     ) -> bool:
         """End a turn that ``keepAvailable`` has asked for, once that policy no longer waits."""
-        metadata, waiter = observed.pods[turn.pod].metadata, self._waiters.get(turn.pod)
+        metadata = observed.pods[turn.pod].metadata
+        waiter = self._waiters.get(Key(item.namespace, turn.pod))
         key = Key(metadata.namespace, metadata.name)
         decision = await self._states.policy_limit(key, turn.pod) if self._states else None
         if decision is None or waiter is None:

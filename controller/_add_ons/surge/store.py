@@ -80,6 +80,11 @@ class SurgeStore:
         entry = self._entries.get(uid)
         return entry.surge if entry else None
 
+    def get_in(self, namespace: str, uid: str) -> Surge | None:
+        """Like :meth:`get`, for a UID from an owner reference, which may have been copied."""
+        entry = self._entries.get(uid)
+        return entry.surge if entry and entry.namespace == namespace else None
+
     def last_failure(self, uid: str, revision: str) -> ReplacementProblem | None:
         """Return the Deployment's recent failure, unless its pod template has changed since."""
         failure = self._failures.get(uid)

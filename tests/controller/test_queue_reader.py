@@ -1,0 +1,37 @@
+"""The slot planner's cached decisions belong to one namespace."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from controller._add_ons.gate_requests._queue_reader import QueueReader
+from rules._drain.hold.limits import NOT_HELD, WaitDecision
+from rules._lifecycle.request_metadata import BLOCKER_ANNOTATION, QUEUED_ANNOTATION
+from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.api import EvictionRequest
+from rules.decode import decode_model
+from tests.fakes.api_store import START
+
+DECISIONS = {"shop": WaitDecision("a policy holds the pod", START), "copy": NOT_HELD}
+
+
+def blocked_request(namespace):
+    annotations = {
+        SLOTS_ANNOTATION: "true",
+        QUEUED_ANNOTATION: "2026-07-01T12:00:00Z",
+        BLOCKER_ANNOTATION: "a policy holds the pod",
+    }
+    spec = {"target": {"pod": {"name": "db-0", "uid": "uid"}}, "intent": "Withdrawn"}
+    metadata = {"namespace": namespace, "annotations": annotations}
+    return decode_model(EvictionRequest, {"metadata": metadata, "spec": spec})
+
+
+@pytest.mark.parametrize("namespaces", [("copy", "shop"), ("shop", "copy")])
+async def test_copied_request_and_original_each_get_their_own_decision(namespaces):
+    async def check(key, _uid):
+        return DECISIONS[key.namespace]
+
+    waits = SimpleNamespace(check=check, holds=SimpleNamespace(get=lambda *_: None))
+    reader = QueueReader(SimpleNamespace(cluster=None, waits=waits), None)
+    found = {each: await reader._check_wait(blocked_request(each), {}) for each in namespaces}
+    assert found == DECISIONS
