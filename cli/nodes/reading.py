@@ -49,7 +49,7 @@ class ClusterStateBuilder:
         self._requester = requester
         self._pods: list[tuple[NodePod, PodForPdbCheck]] = []
         self._pdbs: list[DisruptionBudget] | None = None
-        self._requests: dict[str, NodeHealthRequest] = {}
+        self._requests: list[NodeHealthRequest] = []
 
     def add_node(self, value: Any) -> None:
         decoded = decode_model(NodeObject, value)
@@ -77,7 +77,7 @@ class ClusterStateBuilder:
         own = NodeHealthRequest.from_request(request)
         is_ours = request.spec.requester == self._requester
         if is_ours and own.key.name == request_name(own.pod_uid):
-            self._requests[own.pod_uid] = own
+            self._requests.append(own)
 
     def build_from_dump(self) -> ClusterState:
         """Return the cluster state of a dump. If it has no pods, assume one pod per node.
@@ -97,11 +97,11 @@ class ClusterStateBuilder:
     def _build(
         self, pods: Iterable[NodePod], buckets: StoredBuckets | None, *, knows_pods: bool
     ) -> ClusterState:
-        stored = buckets or StoredBuckets()
+        stored, index = buckets or StoredBuckets(), PodIndex.from_pods(pods)
         snapshot = NodeHealthSnapshot(
             self.nodes,
-            PodIndex.from_pods(pods),
-            self._requests,
+            index,
+            index.requests_by_uid(self._requests),
             from_lease_state(stored),
             outage=stored.outage,
         )

@@ -168,6 +168,7 @@ def test_pods_with_an_existing_node_health_request_are_not_counted(usher: Usher)
     }
     others = request | {"spec": spec | {"requester": "a.io/b"}}
     renamed = request | {"metadata": {"name": "r", "namespace": "default"}}
+    copy = request | {"metadata": {"name": "node-health-b-00-0", "namespace": "copy"}}
     ours = ("--node-health-requester", "a.io/b")
     for listed, flags, wanted in (
         ([request], (), 1),
@@ -175,6 +176,8 @@ def test_pods_with_an_existing_node_health_request_are_not_counted(usher: Usher)
         ([others], (), 2),
         ([others], ours, 1),
         ([renamed], (), 2),
+        ([copy], (), 2),
+        ([request, copy], (), 1),
     ):
         items = [*NODES[20:], *PODS[60:], *listed]
         found = shown(usher, "-", *flags, stdin=dump(items))

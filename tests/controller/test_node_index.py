@@ -4,6 +4,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 import pytest
+from msgspec import structs
 from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster._caches.store import Change, Entry
@@ -250,3 +251,25 @@ def test_pod_change_on_a_tainted_node_triggers_a_plan() -> None:
     for each in view.store.put(Entry(Key("", node.name), uid(50), 2, node)):
         view.update_node(each, START)
     assert view.update_pod(Change(change.new, change.old))
+
+
+def test_deletion_of_a_copied_request_leaves_the_pod_requested() -> None:
+    view, name = build_index(), request_name(POD.uid)
+    copy = request_entry(name, namespace="copy")
+    view.update_request(Change(None, request_entry(name)))
+    view.update_request(Change(None, copy))
+    view.update_request(Change(copy, None))
+    assert view.update_pod(Change(pod_entry(POD), None))
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_terminating_copy_does_not_keep_the_request_of_a_deleted_pod(step: int) -> None:
+    view, name = build_index(), request_name(POD.uid)
+    original, copy = request_entry(name), request_entry(name, namespace="copy")
+    metadata = structs.replace(copy.value.metadata, deletion_timestamp=START)
+    copy = copy._replace(kept=structs.replace(copy.value, metadata=metadata))
+    for entry in [original, copy][::step]:
+        view.update_request(Change(None, entry))
+    view.update_pod(Change(pod_entry(POD), None))
+    plan = plan_node_health(view.snapshot(view.requests(), {}, AT_ONCE), START)
+    assert plan.deletions == (original.key,)

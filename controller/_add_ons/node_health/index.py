@@ -40,8 +40,8 @@ class NodeHealthIndex:
         self._pods: dict[str, NodePod] = {}
         self._by_node: defaultdict[str, dict[NodePod, None]] = defaultdict(dict)
         self._requests: dict[Key, NodeHealthRequest] = {}
-        self._requested_pods: set[str] = set()
-        """UIDs of the pods that have a request."""
+        self._requested_pods: set[Key] = set()
+        """The namespaces and UIDs of the pods that have a request."""
         self._timers: dict[str, datetime] = {}
         """By pod UID, when Kubernetes' timer for deleting the pod expires."""
 
@@ -93,10 +93,10 @@ class NodeHealthIndex:
         )
         if old is not None:
             del self._requests[old.key]
-            self._requested_pods.discard(old.pod_uid)
+            self._requested_pods.discard(Key(old.key.namespace, old.pod_uid))
         if new is not None:
             self._requests[new.key] = new
-            self._requested_pods.add(new.pod_uid)
+            self._requested_pods.add(Key(new.key.namespace, new.pod_uid))
         return old != new
 
     def node_reference(self, name: str) -> ObjectReference | None:
@@ -116,16 +116,8 @@ class NodeHealthIndex:
         return pod is not None and node is not None and needs_eviction(pod, node)
 
     def requests(self) -> dict[str, NodeHealthRequest]:
-        """Return node health's requests by pod UID.
-
-        A request outside its pod's namespace is ignored, so that it cannot mask the real one.
-        """
-        pods = self._pods
-        return {
-            own.pod_uid: own
-            for own in self._requests.values()
-            if own.pod_uid not in pods or pods[own.pod_uid].key.namespace == own.key.namespace
-        }
+        """Return node health's requests by pod UID."""
+        return PodIndex(self._pods, self._by_node).requests_by_uid(self._requests.values())
 
     def snapshot(
         self,
@@ -142,7 +134,7 @@ class NodeHealthIndex:
 
     def _affects_plan(self, pod: NodePod) -> bool:
         node = self.nodes.get(pod.node)
-        return pod.uid in self._requested_pods or (
+        return Key(pod.key.namespace, pod.uid) in self._requested_pods or (
             node is not None and (not node.is_healthy or bool(node.taints))
         )
 

@@ -148,6 +148,21 @@ class PodIndex:
             by_node[pod.node].append(pod)
         return cls(by_uid, dict(by_node))
 
+    def requests_by_uid(
+        self, requests: Iterable["NodeHealthRequest"]
+    ) -> dict[str, "NodeHealthRequest"]:
+        """Return node health's requests by pod UID, so that no copy masks the real one.
+
+        A request outside its pod's namespace is ignored. If the pod is gone, any request that has
+        yet to be deleted takes precedence.
+        """
+        pods = self.by_uid
+        return {
+            own.pod_uid: own
+            for own in sorted(requests, key=lambda each: not each.is_deleted)
+            if own.pod_uid not in pods or pods[own.pod_uid].key.namespace == own.key.namespace
+        }
+
 
 @dataclass(frozen=True, slots=True)
 class NodeHealthRequest:
