@@ -63,8 +63,8 @@ class EventRecorder:
         self._level = level
         self._counter = counter
         self._source = {"source": {"component": component}}
-        self._series: FIFOCache[tuple[str, str, str], _EventSeries] = FIFOCache(_MAX_SERIES)
-        """By the object's UID, reason and message. The one sent longest ago is dropped first."""
+        self._series: FIFOCache[tuple[str, ...], _EventSeries] = FIFOCache(_MAX_SERIES)
+        """By namespace, UID, reason and message. The one sent longest ago is dropped first."""
         self._waiting: asyncio.Queue[Document] = asyncio.Queue(MAX_WAITING)
         self._warned = False
 
@@ -74,7 +74,7 @@ class EventRecorder:
             return
         now = clock.now()
         for reference in regarding:
-            if series := self._series_to_send(reference["uid"], event, now):
+            if series := self._series_to_send(reference, event, now):
                 document = _build_event(reference, event, series, now)
                 try:
                     self._waiting.put_nowait(document | self._source)
@@ -85,9 +85,11 @@ class EventRecorder:
         while True:
             await self._send(await self._waiting.get())
 
-    def _series_to_send(self, uid: str, event: Event, now: datetime) -> _EventSeries | None:
+    def _series_to_send(
+        self, reference: ObjectReference, event: Event, now: datetime
+    ) -> _EventSeries | None:
         """Count an Event, and return its repeats to report, or None if it was sent recently."""
-        key = (uid, event.reason, event.message)
+        key = (reference["namespace"], reference["uid"], event.reason, event.message)
         previous = self._series.get(key)
         if previous and monotonic() - previous.sent < REPEAT_SECONDS:
             previous.first = previous.first if previous.repeated else now

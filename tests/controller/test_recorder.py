@@ -168,3 +168,10 @@ async def test_events_of_cluster_scoped_objects_go_to_the_default_namespace() ->
     (event,) = await bench.send()
     assert event["metadata"]["namespace"] == "default"
     assert event["involvedObject"] == node
+
+
+async def test_event_about_a_copy_does_not_suppress_the_originals(bench: Bench) -> None:
+    _, pod = involved_objects(eviction())
+    bench.recorder.record(REFUSED, [{**pod, "namespace": "copy"}, pod])
+    sent = await bench.send()
+    assert [each["metadata"]["namespace"] for each in sent] == ["copy", pod["namespace"]]

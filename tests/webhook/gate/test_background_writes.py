@@ -1,11 +1,18 @@
 """The gate runs at most one write per pod."""
 
 import asyncio
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
+from rules.api import PodReference
+from rules.request import User
 from tests.fakes import virtual_time
+from webhook.gate._findings import EvictionCall
+from webhook.gate._recording import request_writer
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
+from webhook.gate._recording.request_plan import RequestWrite
 
 
 def test_cleanup_of_a_failed_background_write_does_not_drop_the_pods_next_write():
@@ -21,3 +28,16 @@ def test_cleanup_of_a_failed_background_write_does_not_drop_the_pods_next_write(
         assert writes.start("uid", asyncio.Event().wait) is running
 
     virtual_time.run(scenario())
+
+
+async def test_call_for_a_copied_request_does_not_share_the_originals_write(monkeypatch):
+    """A call that is answered from the cache has the UID of the cached request's target."""
+    write = AsyncMock()
+    monkeypatch.setattr(request_writer, "plan_write", lambda *_: RequestWrite.REQUEST)
+    monkeypatch.setattr(request_writer.RequestWriter, "_write", write)
+    writer = request_writer.RequestWriter(*[None] * 5, use_slots=True)
+    findings = SimpleNamespace(pod=lambda name: PodReference(name, "uid"))
+    calls = [EvictionCall(each, "db-0", User("jane"), None, None) for each in ("copy", "shop")]
+    for wait in [writer.record(call, findings) for call in calls]:
+        await wait()
+    assert [each.args[1] for each in write.await_args_list] == calls

@@ -64,7 +64,7 @@ class RequestWriter:
         if (kind := plan_write(call, findings)) is None:
             return None
         # Concurrent retries share one write.
-        key = f"{findings.pod(call.name).uid}/{call.user.name}/{kind.name}"
+        key = f"{call.namespace}/{findings.pod(call.name).uid}/{call.user.name}/{kind.name}"
         return self._writes.launch(key, partial(self._write, kind, call, findings))
 
     async def _write(self, kind: RequestWrite, call: EvictionCall, findings: Findings) -> None:
