@@ -44,6 +44,7 @@ class _AuditedKind(NamedTuple):
 
 class _PodMetadata(ApiType):
     name: str = ""
+    namespace: str = ""
     uid: str = ""
 
 
@@ -73,8 +74,8 @@ class ClusterAudit:
         self._settings = terms
         self._count = count
         self._reports: defaultdict[_AuditedKind, list[DocumentReport]] = defaultdict(list)
-        self._reported_evicted: defaultdict[str, list[_TargetEvictedObject]] = defaultdict(list)
-        """By pod UID. Pods are listed later, so a pod that still exists disproves the claim."""
+        self._reported_evicted: defaultdict[Key, list[_TargetEvictedObject]] = defaultdict(list)
+        """By namespace and pod UID. A pod that is listed later disproves the claim."""
 
     async def run(self) -> list[FileReport]:
         """Validate the stored objects, and return a report per kind. Raises ClusterFailure."""
@@ -108,7 +109,7 @@ class ClusterAudit:
             return
         if uid := reported_evicted_uid(manifest):
             key = Key(manifest.name.namespace, manifest.name.name)
-            self._reported_evicted[uid].append(
+            self._reported_evicted[Key(key.namespace, uid)].append(
                 _TargetEvictedObject(kind, key, len(self._reports[kind]))
             )
         self._reports[kind].append(report)
@@ -118,7 +119,7 @@ class ClusterAudit:
         if pod.status.phase in TERMINAL_PHASES:
             return
         named = NamedPod(pod.metadata.name, LivePod(pod.metadata.uid))
-        for claim in self._reported_evicted.pop(pod.metadata.uid, ()):
+        for claim in self._reported_evicted.pop(Key(pod.metadata.namespace, pod.metadata.uid), ()):
             with suppress(NotFound):
                 value = await self._cluster.get(claim.kind.resource, claim.key)
                 found = check_target_evicted(_as_manifest(claim.kind, value), named, self._settings)

@@ -12,6 +12,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.order import with_last_places
 from cli._forecast.preflight.results import PreflightResult, check_pod
+from cli._forecast.reading.preflight import holds_by_pod_uid
 from cli._forecast.reading.targets import list_pods
 from cli.drain import _out_of_order
 from cli.drain._authorization import authorize_eviction
@@ -330,7 +331,9 @@ class Drain:
         now, spec, history = progress.overview.now, self._spec, self._history
         if not spec.then_evict or not spec.is_past_deadline(now):
             return
-        waiting = {each.spec.pod.uid for each in running_waits(self._cache.holds(), now)}
+        waiting = holds_by_pod_uid(
+            running_waits(self._cache.holds(), now), progress.standing.waiting
+        )
         for pod in progress.standing.waiting:
             uid = pod.metadata.uid
             if pod.is_terminating or now - history.attempts.get(uid, ZERO) < _RETRY_INTERVAL:

@@ -228,7 +228,8 @@ def _pod_ignores_cordon(pod: DrainedPod, history: DrainHistory) -> bool:
     created = pod.metadata.creation_timestamp or ZERO
     if pod.metadata.uid in history.seen or created < history.cordoned - _CLOCK_ERROR:
         return False
-    owners = (seen.controller for uid, seen in history.seen.items() if uid in history.asked)
+    asked = (seen for uid, seen in history.seen.items() if uid in history.asked)
+    owners = (each.controller for each in asked if each.key.namespace == pod.key.namespace)
     return created > history.cordoned + SETTLING or pod.controller in set(owners) - {None}
 
 

@@ -14,7 +14,13 @@ from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.denials import with_denied_surges
 from cli._forecast.preflight.results import PreflightResult, responders_that_reported
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
-from cli._forecast.reading.preflight import Attempt, complete_context, explain_denials, once
+from cli._forecast.reading.preflight import (
+    Attempt,
+    complete_context,
+    explain_denials,
+    holds_by_pod_uid,
+    once,
+)
 from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.reading.targets import Targets
 from cli._forecast.state import ClusterState
@@ -189,7 +195,7 @@ class DrainRun:
             ApiMode.NATIVE if is_native else ApiMode.CRD,
             responders_that_reported(observer.evictions()),
             settings=leadership.settings if leadership else ControllerSettings(),
-            holds={each.spec.pod.uid: each for each in observer.holds()},
+            holds=holds_by_pod_uid(observer.holds(), observer.pods().values()),
             is_requested=True,
         )
         # Usher's controller enforces the policies, so a drain works without reading them.

@@ -8,7 +8,7 @@ from functools import partial
 import click
 
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.reading.preflight import Attempt, list_holds, once
+from cli._forecast.reading.preflight import Attempt, holds_by_pod_uid, list_holds, once
 from cli._forecast.reading.targets import list_pods
 from cli.drain._retries import ignoring_missing_object, retry_during_startup
 from cli.drain.options import DryRun
@@ -76,7 +76,7 @@ async def withdraw_requests(
                 result.callers.add(caller)
     counted = {pod.metadata.uid for pod, each in requests if each.spec.requester == GATE_REQUESTER}
     remaining = {each.uid for each in result.left}  # another requester's clock goes on
-    ours = {uid for _, uid in pods} - remaining
+    ours = [pod for pod in pods.values() if pod.metadata.uid not in remaining]
     for hold in await _delete_holds(cluster, ours, namespace, dry_run, attempt):
         if hold.is_open and hold.status.callers and hold.spec.pod.uid not in counted:
             result.count += 1
@@ -102,11 +102,11 @@ async def _delete_hold(cluster: Cluster, hold: EvictionHold) -> None:
 
 
 async def _delete_holds(
-    cluster: Cluster, uids: set[str], namespace: str, dry_run: DryRun, attempt: Attempt
+    cluster: Cluster, pods: list[DrainedPod], namespace: str, dry_run: DryRun, attempt: Attempt
 ) -> list[EvictionHold]:
     try:
         listed = await list_holds(cluster, namespace, attempt)
-        holds = [hold for uid, hold in listed.items() if uid in uids]
+        holds = list(holds_by_pod_uid(listed, pods).values())
         for hold in holds if dry_run is DryRun.NONE else ():
             await attempt(partial(_delete_hold, cluster, hold))
     except Forbidden as denied:

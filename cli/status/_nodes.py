@@ -9,7 +9,7 @@ from cli._cluster.unreadable import collect_unreadable, list_readable
 from cli._forecast.objects.hold_storage import QUOTAS, REQUEST_COUNT, find_full_quotas
 from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.reading.preflight import complete_context, explain_denials
+from cli._forecast.reading.preflight import complete_context, explain_denials, holds_by_pod_uid
 from cli._forecast.reading.targets import list_pods
 from cli.status._rejections import GateError, describe_rejections, list_rejections
 from cli.status._remaining import PodOnCordonedNode, remaining_pods
@@ -50,9 +50,11 @@ class NodeStatusCache(StatusCache[PartialPod]):
         overview = super().overview(selection)
         unexplained = overview.present - {each.uid for each in overview.evictions}
         if self._rejections:
-            listed = {each.uid for each in super().overview(PodFilter()).evictions}
-            recorded = listed & {each.spec.pod.uid for each in self.holds()}
-            holds += describe_rejections(self._rejections, overview.present - recorded)
+            evictions = super().overview(PodFilter()).evictions
+            recorded = {(each.pod.namespace, each.uid) for each in evictions}
+            recorded &= {(each.metadata.namespace, each.spec.pod.uid) for each in self.holds()}
+            present = {(key.namespace, pod.metadata.uid) for key, pod in self.pods().items()}
+            holds += describe_rejections(self._rejections, present - recorded)
         overview = with_unlisted(overview, evictions=bool(requests), holds=bool(holds))
         reasons = {each.uid: each.unschedulable for each in self._remaining}
         unknown = (*overview.unknown, *self._denials, *self._quota_denials, *holds, *requests)
@@ -71,14 +73,14 @@ class NodeStatusCache(StatusCache[PartialPod]):
     async def _poll_nodes_and_quotas(self) -> None:
         cluster, namespace, pods, denials = self.cluster, self._selection.namespace, [], []
         settings = self.leadership.settings if self.leadership else ControllerSettings()
-        holds = {each.spec.pod.uid: each for each in self.holds()}
-        context = PreflightContext(cluster.time.now(), settings=settings, holds=holds)
+        context = PreflightContext(cluster.time.now(), settings=settings)
         unread: list[Forbidden] = []
         try:
             nodes = [
                 name for name in sorted(self._selection.nodes) if await self._is_cordoned(name)
             ]
             if pods := await list_pods(cluster, nodes, "", namespace):
+                context = replace(context, holds=holds_by_pod_uid(self.holds(), pods))
                 pdbs = await list_readable(cluster, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
                 context = replace(context, budgets=pdbs)
                 context = await complete_context(cluster, context, pods, namespace, unread)

@@ -44,12 +44,14 @@ async def list_rejections(cluster: Cluster, namespace: str) -> list[GateError]:
     return [each for each in events if is_from_other_rule(each.message)]
 
 
-def describe_rejections(events: Iterable[GateError], unrecorded: Collection[str]) -> Iterator[str]:
-    """Quote each namespace's latest Event about the pods with the UIDs ``unrecorded``."""
+def describe_rejections(
+    events: Iterable[GateError], unrecorded: Collection[tuple[str, str]]
+) -> Iterator[str]:
+    """Quote each namespace's latest Event about the ``unrecorded`` pods, by namespace and UID."""
     latest = {
         event.involved_object.namespace: event
         for event in sorted(events, key=lambda event: event.time)
-        if event.involved_object.uid in unrecorded
+        if (event.involved_object.namespace, event.involved_object.uid) in unrecorded
     }
     for namespace, event in sorted(latest.items()):
         yield printable(

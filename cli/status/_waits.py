@@ -29,17 +29,23 @@ def waiting_holds(
     holds: Iterable[EvictionHold], requests: Sequence[EvictionRequest], now: datetime
 ) -> list[EvictionHold]:
     """List the records of the pods that a policy holds, also where Usher 0.3 still keeps them."""
-    by_uid = {
-        pod.uid: first_hold(request.metadata.namespace, pod, "", [request], None)
+    by_pod = {
+        (request.metadata.namespace, pod.uid): first_hold(
+            request.metadata.namespace, pod, "", [request], None
+        )
         for request in filter(has_old_hold, requests)
         if (pod := request.spec.target.pod)
     }
-    by_uid |= {hold.spec.pod.uid: hold for hold in holds}
-    requested = {pod.uid for each in requests if is_open(each) and (pod := each.spec.target.pod)}
+    by_pod |= {(hold.metadata.namespace, hold.spec.pod.uid): hold for hold in holds}
+    requested = {
+        (each.metadata.namespace, pod.uid)
+        for each in requests
+        if is_open(each) and (pod := each.spec.target.pod)
+    }
     # A pod with an open EvictionRequest stays listed even if no drain tool has retried for hours.
     # Only its clocks are reset then.
-    standing = (reset_clocks(hold, now) for uid, hold in by_uid.items() if uid in requested)
-    called = (hold for uid, hold in by_uid.items() if uid not in requested)
+    standing = (reset_clocks(hold, now) for key, hold in by_pod.items() if key in requested)
+    called = (hold for key, hold in by_pod.items() if key not in requested)
     held = [hold for hold in standing if hold.is_waiting and not hold.is_overridden]
     return [*held, *running_waits(called, now)]
 

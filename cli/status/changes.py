@@ -29,10 +29,10 @@ def changes(before: Overview | None, after: Overview) -> Iterator[StatusChange]:
     previous = before.leadership if before is not None else None
     if after.leadership and _leader_fingerprint(previous) != _leader_fingerprint(after.leadership):
         yield StatusChange(after.now, after.leadership)
-    known = {each.uid: each for each in before.evictions} if before is not None else {}
+    known = {(each.pod, each.uid): each for each in before.evictions} if before is not None else {}
     then = (before or after).now
     for eviction in after.evictions:
-        old = known.pop(eviction.uid, None)
+        old = known.pop((eviction.pod, eviction.uid), None)
         if old is None or _pod_fingerprint(old, then) != _pod_fingerprint(eviction, after.now):
             yield StatusChange(after.now, eviction)
     for eviction in known.values():

@@ -329,3 +329,11 @@ def test_status_omits_a_hold_whose_conditions_have_been_met_for_over_a_minute():
     stored = stored_record(timedelta(minutes=5))
     stored["status"]["clocks"]["policies"][0]["metTime"] = before(minutes=4)
     assert shown([], [], stored).evictions == []
+
+
+def test_watch_without_pods_reports_no_change_for_a_copied_hold():
+    copy = record(reason="another") | {"metadata": {"name": uid("db-0"), "namespace": "copy"}}
+    holds = [decode_model(EvictionHold, each) for each in (record(), copy)]
+    status = overview(leadership=None, evictions=pod_evictions(None, [], [], holds, NOW))
+    assert [each.pod.namespace for each in status.evictions] == ["copy", "db"]
+    assert list(changes(status, status)) == []

@@ -228,3 +228,8 @@ def test_check_names_the_requests_that_upstream_would_revive(document, is_named)
 def test_check_ignores_requests_of_node_health_and_for_pods_that_are_gone():
     assert notes_about(failed_request(REQUESTER), name=request_name) == []
     assert notes_about(failed_request(OTHER), has_pod=False) == []
+
+
+def test_check_ignores_a_request_that_was_copied_into_another_namespace():
+    request = failed_request(OTHER)
+    assert notes_about(request | {"metadata": request["metadata"] | {"namespace": "copy"}}) == []

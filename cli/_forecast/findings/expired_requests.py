@@ -25,10 +25,10 @@ def _expired_requests(forecast: Forecast) -> Iterator[Occurrence]:
     See docs/upstream-controller.md#before-you-turn-on-the-upstream-controller.
     """
     state = forecast.state
-    running = {pod.metadata.uid for pod in forecast.pods if pod.is_active}
+    running = {(pod.key.namespace, pod.metadata.uid) for pod in forecast.pods if pod.is_active}
     for request in state.requests:
         target = request.spec.target.pod
-        if target is None or target.uid not in running:
+        if target is None or (request.metadata.namespace, target.uid) not in running:
             continue
         # Node health still wants the pod gone. It withdraws its request when the node recovers.
         is_wanted = request.metadata.name == request_name(target.uid)

@@ -87,7 +87,9 @@ class Templates:
     def __init__(self, owners: Iterable[PodOwner] = ()) -> None:
         self._owners = {each.metadata.uid: each for each in owners}
         running = (each for each in self._owners.values() if each.spec.replicas)
-        self._revisions = Counter(_deployment_uid(each) for each in running)
+        self._revisions = Counter(
+            (each.metadata.namespace, _deployment_uid(each)) for each in running
+        )
         self._pods = {
             uid: decode_model(DrainedPod, each.spec.template) for uid, each in self._owners.items()
         }
@@ -98,7 +100,7 @@ class Templates:
 
     def template_of(self, pod: DrainedPod) -> PodTemplate | None:
         """Return None if nothing but the pod itself says what its replacement looks like."""
-        owner = self._owners.get(pod.controller.uid) if pod.controller else None
+        owner = self._owner_of(pod)
         if owner is None or _keeps_old_revision(owner, pod):
             return None
         template, gaps = self._pods[owner.metadata.uid], self._gaps[owner.metadata.uid]
@@ -107,7 +109,7 @@ class Templates:
 
     def replacement_of(self, pod: DrainedPod) -> Replacement:
         """Use the controller's current template. If that is unknown, use the pod itself."""
-        owner = self._owners.get(pod.controller.uid) if pod.controller else None
+        owner = self._owner_of(pod)
         if owner is None:
             return Replacement(_copy_of(pod), "if its controller creates the same pod again")
         if _keeps_old_revision(owner, pod):
@@ -121,9 +123,13 @@ class Templates:
             owner_references=pod.metadata.owner_references,
         )
         deployment = _deployment_uid(owner)
-        is_rolling_out = deployment and self._revisions[deployment] > 1
+        is_rolling_out = deployment and self._revisions[owner.metadata.namespace, deployment] > 1
         doubt = "until its rollout has finished" if is_rolling_out else ""
         return Replacement(Pod(metadata, _copy_of(template).spec), doubt)
+
+    def _owner_of(self, pod: DrainedPod) -> PodOwner | None:
+        owner = self._owners.get(pod.controller.uid) if pod.controller else None
+        return owner if owner and owner.metadata.namespace == pod.metadata.namespace else None
 
 
 def _copy_of(pod: DrainedPod) -> Pod:

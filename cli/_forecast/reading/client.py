@@ -23,7 +23,12 @@ from cli._forecast.prediction.replicas import (
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.results import responders_that_reported
-from cli._forecast.reading.preflight import list_holds, list_namespace_labels, list_policies
+from cli._forecast.reading.preflight import (
+    holds_by_pod_uid,
+    list_holds,
+    list_namespace_labels,
+    list_policies,
+)
 from cli._forecast.reading.registration import read_missing_policies, read_registration
 from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.reading.scheduling import list_pods_with_gaps
@@ -94,12 +99,13 @@ class CheckClient(RegistrationClient):
             mode={True: ApiMode.NATIVE, False: ApiMode.CRD, None: ApiMode.AUTO}[is_native],
             heard=None if evictions is None else responders_that_reported(evictions),
             namespace_labels=labels or {},
-            holds=await attempt(list_holds(self, namespace)) or {},
             settings=leadership.settings if leadership else ControllerSettings(),
         )
+        holds = await attempt(list_holds(self, namespace))
         configurations = await attempt(self._list_configurations())
         other_pods: list[Forbidden] = []
         pods = await attempt(list_pods_with_gaps(self, namespace, other_pods))
+        context = replace(context, holds=holds_by_pod_uid(holds or (), pods or ()))
         state = ClusterState(
             policies.add_to(context),
             pods=pods or (),

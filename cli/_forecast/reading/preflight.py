@@ -91,14 +91,22 @@ async def list_policies(
 
 async def list_holds(
     cluster: Cluster, namespace: str, attempt: Attempt = once
-) -> dict[str, EvictionHold]:
-    """List the EvictionHolds of ``namespace``, or of all if it is empty, by pod UID."""
+) -> list[EvictionHold]:
+    """List the EvictionHolds of ``namespace``, or of all if it is empty."""
 
     def read(document: Encoded) -> EvictionHold:
         return decode_hold(document, cluster.time.now())
 
-    holds = await _list(cluster, HOLDS, read, namespace, attempt)
-    return {each.spec.pod.uid: each for each in holds}
+    return await _list(cluster, HOLDS, read, namespace, attempt)
+
+
+def holds_by_pod_uid(
+    holds: Iterable[EvictionHold], pods: Iterable[DrainedPod]
+) -> dict[str, EvictionHold]:
+    """Return the holds of ``pods``, without the copies in other namespaces."""
+    stored = {(each.metadata.namespace, each.spec.pod.uid): each for each in holds}
+    found = (stored.get((pod.metadata.namespace, pod.metadata.uid)) for pod in pods)
+    return {hold.spec.pod.uid: hold for hold in found if hold}
 
 
 async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]]:

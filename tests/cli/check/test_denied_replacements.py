@@ -71,7 +71,11 @@ def owner(workload, *responders, priority=5000, status=None, **spec):
         "annotations": {RESPONDERS_ANNOTATION: json.dumps(listed)},
     }
     return {
-        "metadata": {"uid": workload, "ownerReferences": [{"kind": "Deployment", "uid": "d"}]},
+        "metadata": {
+            "namespace": workload.partition("/")[0],
+            "uid": workload,
+            "ownerReferences": [{"kind": "Deployment", "uid": "d"}],
+        },
         "spec": {"replicas": 1, "template": {"metadata": metadata}, **spec},
         "status": status or {},
     }

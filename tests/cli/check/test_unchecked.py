@@ -143,7 +143,7 @@ def from_template(template, running, *objects, is_outdated=False, nodes=("node-1
     """Check one pod of a StatefulSet."""
     target = pod(DB, spec=running, labels={"controller-revision-hash": "1"})
     owner = {
-        "metadata": {"uid": target.controller.uid},
+        "metadata": {"namespace": "shop", "uid": target.controller.uid},
         "spec": {"template": {"spec": template}},
         "status": {"updateRevision": "2" if is_outdated else "1"},
     }

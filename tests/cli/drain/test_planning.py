@@ -347,3 +347,10 @@ def test_drain_lets_another_command_evict_a_pod_after_that_commands_deadline(sta
     state = plan_drain(results, requests, evictions, DRAIN_SPEC, history, now=now)
     assert [left.reason for left in state.left] == reasons
     assert state.is_over == bool(reasons)
+
+
+def test_pod_is_no_replacement_for_a_copy_with_the_same_owner_reference() -> None:
+    copy = pod(namespace="copy", uid="copy")
+    memory = DrainHistory(NOW, asked={"copy": NOW}, seen={"copy": copy})
+    original = pod(creationTimestamp=format_time(NOW))
+    assert drain_state(original, memory=memory).due == (original,)
