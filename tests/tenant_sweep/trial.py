@@ -84,7 +84,7 @@ class Trial:
         self._tasks, self._prepared = {}, set()
 
     def run(self, commands):
-        self._store(_installation())
+        self._store(installation())
         try:
             self._loop.run_until_complete(self._serve())
         except ViolationError as violation:
@@ -219,7 +219,7 @@ def _describe(error):
     return f"{type(error).__name__}: {str(error)[:100]} ({' > '.join(places)})"
 
 
-def _installation():
+def installation():
     """Two nodes, Usher's webhooks, and the other team's pods."""
     room = {"cpu": "1k", "memory": "1Ti", "pods": "1k", "ephemeral-storage": "1Ti"}
     state = {"allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}
@@ -281,11 +281,9 @@ def _connected_to(server, loop):
         yield
 
 
-def play(objects, commands=_COMMANDS, *, is_drained=True):
-    """Return the finished trial. With ``is_drained``, a drain calls for the tenant's pods.
-
-    If ``objects`` has a :func:`failed_node`, node health must evict the other team's pods from it.
-    """
+@contextmanager
+def connected(new_trial):
+    """Yield ``new_trial(loop)``, whose server gets all requests, in virtual time."""
 
     async def connect():
         await asyncio.sleep(BEGIN - loop.time())
@@ -294,8 +292,17 @@ def play(objects, commands=_COMMANDS, *, is_drained=True):
     random.seed(0)  # the product's jitter
     with ExitStack() as stack, virtual_time.running(*processes.PACKAGES) as runner:
         loop = runner.get_loop()
-        trial = Trial(objects, loop, is_drained=is_drained)
+        trial = new_trial(loop)
         trial.logs = stack.enter_context(capture_logs())
         runner.run(connect())
+        yield trial
+
+
+def play(objects, commands=_COMMANDS, *, is_drained=True):
+    """Return the finished trial. With ``is_drained``, a drain calls for the tenant's pods.
+
+    If ``objects`` has a :func:`failed_node`, node health must evict the other team's pods from it.
+    """
+    with connected(partial(Trial, objects, is_drained=is_drained)) as trial:
         trial.run(commands)
     return trial
