@@ -135,7 +135,8 @@ async def test_stored_place_is_freed_after_an_upgrade_if_the_workload_was_scaled
         (gone,) = drain.recorded.keys() - drain.pods
         kind, name = drain.recorded[gone]["workload"]["name"].lower().split("/")
         drain.world.serve(f"{kind}s")
-        drain.world.put(f"{kind}s", name, spec={"replicas": len(drain.pods)})
+        size = {"replicas": len(drain.pods)}
+        drain.world.put(f"{kind}s", name, spec=size, status=size)
         await asyncio.sleep(2 * RETRY_SECONDS)
         assert sorted([await drain.admits(pod) for pod in drain.pods]) == [False, True]
         assert not drain.world.hold_status(drain.uids[gone])["workload"].get("size")

@@ -132,9 +132,17 @@ def test_pod_that_a_rollout_deletes_keeps_its_place_while_a_quota_denies_the_new
 
 
 def test_scale_up_that_a_quota_denies_does_not_stall_the_drain(monkeypatch):
-    monkeypatch.setattr(ClusterApi, "read_scale", lambda *_: {"spec": {"replicas": 20}})
+    answer = {"spec": {"replicas": 20}, "status": {"replicas": 3}}
+    monkeypatch.setattr(ClusterApi, "read_scale", lambda *_: answer)
     after = drain(web("Deployment", recreation=8))["web"]
     assert max(later - earlier for earlier, later in pairwise(evictions(after))) < 30
+
+
+def test_owner_of_the_same_name_that_has_no_pods_frees_no_place(monkeypatch):
+    """An operator's own kind of StatefulSet has taken over, and the old one stays at zero."""
+    monkeypatch.setattr(ClusterApi, "read_scale", lambda *_: {"spec": {}, "status": {}})
+    after = drain(web("StatefulSet", recreation=8, grace=50))["web"]
+    assert min(later - earlier for earlier, later in pairwise(evictions(after))) > 66
 
 
 @pytest.mark.parametrize("failure", FAILURES, ids=lambda each: type(each).__name__)

@@ -12,9 +12,10 @@ from typing import Final, NamedTuple
 
 import structlog
 
+from cluster._reads import get_or_none
 from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, NotFound
+from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS, REPLICA_SETS, Resource
 
@@ -97,22 +98,18 @@ class OwnerSizes:
 
     async def read(self, workload: Key) -> int | None:
         """Ask the owner of a followed workload now. Return None if it does not answer."""
-        inquiry, resource = self._inquiries.get(workload), _resource_of(workload)
-        if inquiry is None or resource is None:
+        if (inquiry := self._inquiries.get(workload)) is None:
             return None
         inquiry.desired, inquiry.next_read = None, monotonic() + _POLL_SECONDS
-        key = Key(workload.namespace, workload.name.partition("/")[2])
         try:
-            scale = await self._cluster.get(resource, key, subresource="scale")
+            inquiry.desired = await _read_replicas(self._cluster, workload)
         except ClusterFailure as failure:
             _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
-            # NotFound is no answer either: an orphaned ReplicaSet still replaces its pods.
-            if isinstance(failure, NotFound) or is_refusal_final(failure):
-                inquiry.unrecorded_size = 0
-            else:
+            if not is_refusal_final(failure):
                 inquiry.next_read = monotonic() + _RETRY_SECONDS
-            return None
-        inquiry.desired = int(scale.get("spec", {}).get("replicas", 0))  # zero is omitted
+                return None
+        if inquiry.desired is None:
+            inquiry.unrecorded_size = 0  # nothing would ever free its place
         return inquiry.desired
 
     def unrecorded_size(self, workload: Key) -> int:
@@ -148,6 +145,21 @@ def _find_mismatch(count: PodCount, expected: int) -> _Mismatch | None:
     if count.may_have_extra_pods:
         return _Mismatch.ROLLOUT
     return _Mismatch.TERMINATING if count.has_terminating_pod else None
+
+
+async def _read_replicas(cluster: Cluster, workload: Key) -> int | None:
+    """Return None if the pods have no owner that Usher can ask. Raises ClusterFailure.
+
+    A missing owner does not mean zero, because an orphaned ReplicaSet still replaces its pods.
+    An owner without pods is another one with the same name, such as an operator's predecessor.
+    """
+    if (resource := _resource_of(workload)) is None:
+        return None
+    key = Key(workload.namespace, workload.name.partition("/")[2])
+    scale = await get_or_none(cluster, resource, key, subresource="scale")
+    if scale is None or not scale.get("status", {}).get("replicas"):
+        return None
+    return int(scale.get("spec", {}).get("replicas", 0))  # zero is omitted
 
 
 def _resource_of(workload: Key) -> Resource | None:

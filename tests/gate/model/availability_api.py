@@ -144,7 +144,8 @@ class ClusterApi(HoldWorld):
         workload = self.cluster.workloads[name]
         if not workload.exists:
             raise NotFound(f"{resource} {name} not found")
-        return {"spec": {"replicas": workload.replicas} if workload.replicas else {}}
+        spec = {"replicas": workload.replicas} if workload.replicas else {}
+        return {"spec": spec, "status": {"replicas": len(workload.active_pods)}}
 
     def write_hold(self, document):
         stored = self.store.stored[HOLDS].get(document["metadata"]["name"])
