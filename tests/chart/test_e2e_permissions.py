@@ -3,6 +3,7 @@
 import subprocess
 import sys
 from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -130,6 +131,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
 
     _hold_a_requested_pod_to_its_limit(cluster)
     _evict_a_replica_with_a_volume(cluster)
+    _evict_replicas_that_get_no_replacement(cluster)
     _let_a_node_fail_and_recover(cluster, scene)
     _leave_an_eviction_without_requests(cluster)
     # This comes last: a leader that takes over after more than 30 s suspends the TTLs for a while.
@@ -338,6 +340,43 @@ def _evict_a_replica_with_a_volume(cluster: Cluster) -> None:
     eventually(lambda: reads_events in {each[1:4] for each in _used(cluster)}, "its cause is read")
     cluster.call("DELETE", f"{path}/pods/db-1")
     cluster.call("DELETE", "/api/v1/nodes/store")  # node health would count it as failed
+
+
+def _evict_replicas_that_get_no_replacement(cluster: Cluster) -> None:
+    """The controller asks each kind of owner for its size."""
+    pods, path = Pods(cluster, "sizes"), "/api/v1/namespaces/sizes"
+    policy = {
+        "apiVersion": POLICY_API_VERSION,
+        "kind": "ResponderPolicy",
+        "metadata": {"name": "sizes"},
+        "spec": {"podSelector": {}, "wait": {"atMost": "1h", "keepAvailable": True}},
+    }
+    cluster.call("POST", f"/apis/{POLICY_API_VERSION}/namespaces/sizes/responderpolicies", policy)
+    containers = [{"name": "app", "image": "app"}]
+    spec = {"nodeName": "sizes", "terminationGracePeriodSeconds": 0, "containers": containers}
+    ready = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+    owners = {"web-hash": "ReplicaSet", "bare": "ReplicaSet", "db": "StatefulSet"}
+    for (owner, kind), number in product(owners.items(), (0, 1)):
+        # The garbage collector ignores an owner whose API group is not served.
+        reference = {"apiVersion": "acme.io/v1", "kind": kind, "name": owner, "uid": owner}
+        metadata = {
+            "name": f"{owner}-{number}",
+            "labels": {"pod-template-hash": "hash"},
+            "ownerReferences": [reference | {"controller": True}],
+        }
+        cluster.call("POST", f"{path}/pods", {"metadata": metadata, "spec": spec})
+        status = f"{path}/pods/{owner}-{number}/status"
+        cluster.call("PATCH", status, ready, content_type=_MERGE)
+    for owner in owners:
+        pods.wait_for(f"{owner}-0", 429)
+        eventually(lambda: pods.evict(f"{owner}-0") == 201, "it gets a turn")  # noqa: B023
+
+    def sizes_read() -> set[str]:
+        return {each.resource for each in _used(cluster) if each.resource.endswith("/scale")}
+
+    eventually(lambda: len(sizes_read()) == len(owners), "each owner is asked")
+    cluster.call("DELETE", f"{path}/pods")
+    cluster.call("DELETE", "/api/v1/nodes/sizes")  # node health would count it as failed
 
 
 def _let_a_node_fail_and_recover(cluster: Cluster, scene: Scene) -> None:

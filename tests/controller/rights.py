@@ -46,6 +46,11 @@ PERMISSIONS: Final[list[Object]] = [
         "resources": ["nodes", "persistentvolumeclaims", "persistentvolumes"],
         "verbs": ["get"],
     },
+    {
+        "apiGroups": ["apps"],
+        "resources": ["deployments/scale", "replicasets/scale", "statefulsets/scale"],
+        "verbs": ["get"],
+    },
     {"apiGroups": ["policy"], "resources": ["poddisruptionbudgets"], "verbs": ["list", "watch"]},
     {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list", "watch"]},
     {
