@@ -68,6 +68,7 @@ nav:
       - Deviations from Kubernetes: deviations.md
       - Performance: performance.md
       - Changelog: changelog.md
+      - Upgrade from older releases: older-releases.md
   - Development:
       - Architecture: architecture.md
       - Testing: testing.md

@@ -45,6 +45,7 @@ def test_new_names_are_private_or_documented():
     for module, file in public_modules(ROOT):
         current |= top_level_names(record(module, file))
     pages = [*ROOT.glob("docs/*.md"), ROOT / "README.md", ROOT / "sdk/README.md"]
+    pages.remove(ROOT / "docs/older-releases.md")  # like the changelog, it offers no name
     docs = "\n".join(page.read_text(encoding="utf-8") for page in pages)
     assert sorted(name for name in current - released if not is_offered(name, docs)) == []
 

@@ -12,19 +12,53 @@ from tools.release.chart import prepare
 from tools.release.sources import notes
 
 CHANGELOG = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+OLDER_RELEASES = (ROOT / "docs/older-releases.md").read_text(encoding="utf-8")
+ALL_RELEASES = CHANGELOG + OLDER_RELEASES
 CHANGES, _ = notes(CHANGELOG, VERSION)
 
 
+def versions_in(page):
+    return re.findall(r"^## \[([\d.]+)\]", page, re.MULTILINE)
+
+
+def test_changelog_has_at_most_three_releases():
+    assert len(versions_in(CHANGELOG)) <= 3, "move the oldest one, as RELEASING.md describes"
+
+
+def test_the_two_pages_have_every_version_once_and_without_a_gap():
+    versions = versions_in(ALL_RELEASES)
+    assert (versions[0], versions[-1]) == (VERSION, "0.1.0")
+    upgraded_from = re.findall(r"^### Upgrade from (.*)", ALL_RELEASES, re.MULTILINE)
+    assert upgraded_from == [version.removesuffix(".0") for version in versions[1:]]
+    assert len(versions) == len(set(versions))
+
+
+def test_older_releases_have_only_steps_and_tables():
+    headings = re.findall(r"^### (.*?)[ \d.]*$", OLDER_RELEASES, re.MULTILINE)
+    assert set(headings) == {
+        "Upgrade from",
+        "Changed exit codes",
+        "Changed results",
+        "Roll back to",
+    }
+
+
+def test_older_releases_link_all_their_rollback_steps_at_the_top():
+    introduction = OLDER_RELEASES.partition("\n## [")[0]
+    linked = re.findall(r"\[([\d.]+)\]\(#roll-back-to-", introduction)
+    assert linked == re.findall(r"^### Roll back to (.*)", OLDER_RELEASES, re.MULTILINE)
+
+
 def test_each_release_starts_with_numbered_steps_to_upgrade_from_the_one_before():
-    versions = re.findall(r"^## \[([\d.]+)\]", CHANGELOG, re.MULTILINE)
+    versions = versions_in(ALL_RELEASES)
     assert versions[0] == VERSION
     for version, previous in pairwise(versions):
-        text, _ = notes(CHANGELOG, version)
+        text, _ = notes(ALL_RELEASES, version)
         assert text.startswith(f"### Upgrade from {previous.removesuffix('.0')}\n\n1. "), version
 
 
 def test_each_earlier_release_has_a_date_and_the_newest_comes_first():
-    _, *earlier = re.findall(r"^## \[[\d.]+\](.*)", CHANGELOG, re.MULTILINE)
+    _, *earlier = re.findall(r"^## \[[\d.]+\](.*)", ALL_RELEASES, re.MULTILINE)
     dates = [date.fromisoformat(each.removeprefix(" - ")) for each in earlier]
     assert dates
     assert dates == sorted(dates, reverse=True)
@@ -37,7 +71,8 @@ def test_changed_exit_codes_are_in_their_own_table():
 
 
 def test_published_chart_lists_the_changed_results_as_changes(tmp_path):
-    chart = prepare(tmp_path, VERSION, notes(CHANGELOG, "0.9.0")[0])
+    lists = "\n### Added\n\n- A flag.\n\n### Fixed\n\n- A crash.\n"
+    chart = prepare(tmp_path, VERSION, notes(OLDER_RELEASES, "0.9.0")[0] + lists)
     annotations = yaml.safe_load((chart / "Chart.yaml").read_bytes())["annotations"]
     changes = yaml.safe_load(annotations["artifacthub.io/changes"])
     assert {each["kind"] for each in changes} == {"added", "changed", "fixed"}

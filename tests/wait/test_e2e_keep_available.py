@@ -312,8 +312,8 @@ def test_namespace_saved_after_a_drain_is_restored_as_the_manual_says(bed, tmp_p
 
 
 def run_step(cluster, words):
-    """Run the upgrade or rollback step in the changelog that has these words."""
-    release = Answer("../CHANGELOG.md", "[0.6.0] - 2026-12-27")
+    """Run the upgrade or rollback step of 0.6.0 that has these words."""
+    release = Answer("older-releases.md", "[0.6.0] - 2026-12-27")
     (command,) = (block for block in release.blocks("sh") if words in block)
     plane = cluster.plane
     path = f"{plane.binary('kubectl').parent}:{os.environ['PATH']}"
