@@ -17,6 +17,7 @@ from cli.manifests.stored import StoredObject, StoredObjects
 from cli.validation._patching import PatchType
 from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
 from cli.validation._rbac.reading import RbacManifests
+from cli.validation._uid_mutation import fills_uids
 from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
@@ -58,6 +59,7 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             stored_option="'stored: true'",
             patch=case.patch,
             field_manager=case.field_manager,
+            fills_uids=fills_uids(is_stored=case.stored),
         )
         parts = list(load_with_sources(case.object, folder, nulls=case.patch == PatchType.MERGE))
         reports = [validate_manifest(part, settings, alone=len(parts) == 1) for _, part in parts]

@@ -20,12 +20,12 @@ from cli.validation._repository.inputs import find_inputs
 from cli.validation._repository.old import without_fragments
 from cli.validation._repository.run import RepositoryRun
 from cli.validation._settings import ValidateOptions
+from cli.validation._uid_mutation import fills_uids
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import Notice, Report
 from cli.validation.notices import notices
 from cli.validation.run import read_old_objects
 from cluster import clock
-from rules.mutations import fill_target_uid
 from rules.request import Operation, User
 
 
@@ -87,9 +87,11 @@ def _validation_settings(
         lists_unchecked=not (
             options.patch or options.subresource or options.operation == Operation.DELETE
         ),
-        fills_uids=not options.stored
-        and options.guards == "on"
-        and fill_target_uid.MUTATION.name in options.mutations,
+        fills_uids=fills_uids(
+            is_stored=options.stored,
+            has_webhook=options.guards == "on",
+            mutations=options.mutations,
+        ),
     )
 
 
