@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from rules._admission.rollouts import rollout_warnings
 from rules._drain.warnings.empty_fields import find_empty_fields
 from rules._drain.warnings.policies import (
     EFFECTIVE_POLICY,
@@ -37,7 +38,8 @@ def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
         return verdict
     enforcement = Enforcement.AUDIT if policy.audit_only else Enforcement.WARN
     added = (Violation(rule, each, enforcement, DenialReason.INVALID) for each in warnings)
-    return replace(verdict, violations=(*verdict.violations, *added))
+    denied_pods = rollout_warnings(request, policy, review.raw, review.old_raw)
+    return replace(verdict, violations=(*verdict.violations, *denied_pods, *added))
 
 
 def _policy_warnings(review: Review, subject: AnyPolicy, policy: Policy) -> Iterator[FieldWarning]:

@@ -119,6 +119,8 @@ class Review(Struct, frozen=True, gc=False):
     """The version in ``request.kind``."""
     is_hand_written: bool = False
     """Whether it lacks ``request.requestKind``, which every API server sends."""
+    old_raw: Raw = _ABSENT
+    """The request's old object as undecoded JSON."""
 
     def document(self) -> Document:
         """Decode the request's object with all its fields. Raises DecodeError."""
@@ -173,6 +175,7 @@ def decode(data: bytes, now: datetime) -> Review:
         type_errors=_new_type_errors(new, old) if new.undecodable else (),
         version=kind.version,
         is_hand_written=wire.request_kind is _ABSENT,
+        old_raw=wire.old_object,
     )
 
 

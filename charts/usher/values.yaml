@@ -109,8 +109,8 @@ registration:
     # Limit the webhook to requests that match these CEL expressions.
     matchConditions: []
   # Validation of the responders declared by pods and pod templates. The webhook is called only when
-  # a declaration is added or changed, and never for kube-system, kube-node-lease or the release
-  # namespace.
+  # a declaration is added or changed, or a template that has one changes, and never for
+  # kube-system, kube-node-lease or the release namespace.
   pods:
     # Register the pod webhook. It is registered unless this is `false`.
     enabled: null

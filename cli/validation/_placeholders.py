@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import reduce
 from operator import getitem
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
@@ -127,6 +128,7 @@ def validate_around(
     An error that stops the decoding would hide all others. So its value is taken out, and the rest
     is validated again.
     """
+    validate = partial(_without_unknown_denials, placeholder, validate)
     report = validate(manifest)
     if not any(each.severity == Severity.ERROR for each in report.findings):
         return report
@@ -144,6 +146,21 @@ def validate_around(
             findings.append(finding)
     findings.sort(key=lambda finding: (finding.line, finding.column))
     return replace(report, findings=tuple(findings))
+
+
+def _without_unknown_denials(
+    placeholder: Placeholder, validate: Callable[[Manifest], DocumentReport], manifest: Manifest
+) -> DocumentReport:
+    """Validate a manifest, but do not predict that a placeholder gets its new pods denied."""
+
+    def is_unknown(finding: Finding) -> bool:
+        if placeholder.pattern.search(string_at(manifest.value, finding.field)[1]):
+            return True
+        return _quotes_placeholder(placeholder, manifest, finding.message)
+
+    report = validate(manifest)
+    kept = tuple(each for each in report.findings if not (each.denies_pods and is_unknown(each)))
+    return report if len(kept) == len(report.findings) else replace(report, findings=kept)
 
 
 def _with_stand_ins(placeholder: Placeholder, annotation: str) -> str | None:

@@ -44,6 +44,7 @@ from cli.validation.responder_declarations import (
 )
 from cli.validation.skipped_guards import NEEDS, RBAC, USER
 from cli.validation.suppressions import suppress
+from rules._admission.rollouts import rollout_warnings
 from rules._admission.status import as_status_update, has_status, not_among, with_stored_status
 from rules._drain.wait.table import is_duration
 from rules._drain.warnings.target_uid import EVICTS_SUCCESSOR
@@ -188,6 +189,8 @@ def _validate_known_kind(
         request = _admission_request(manifest, new, old, schema, settings)
         judged, unanswered = _judge_write(manifest, request, settings)
         findings += judged
+        if old is not None and all(each.severity != Severity.ERROR for each in judged):
+            findings += _rollout_findings(manifest, old, request, settings.policy)
     if settings.lists_unchecked and _has_other_mentions(manifest, schema):
         carried = _carried_reports(manifest, pod_template_paths(manifest), settings)
         findings += (finding for each in carried for finding in each.findings)
@@ -421,6 +424,14 @@ def _judge_write(
         # A stored object has no writer, so identity guards do not apply.
         unanswered = tuple(name for name in unanswered if USER not in NEEDS[name])
     return findings, unanswered
+
+
+def _rollout_findings(
+    manifest: Manifest, old: Manifest, request: Request, policy: Policy
+) -> Iterator[Finding]:
+    for each in rollout_warnings(request, policy, manifest.value, old.value):
+        finding = violation_finding(manifest, each, each.error.field)
+        yield dataclasses.replace(finding, denies_pods=True)
 
 
 def _judge_status(manifest: Manifest, request: Request, settings: ValidationSettings) -> Verdict:

@@ -44,6 +44,8 @@ class Finding:
     """Whether it is a note about something that could not be judged."""
     accepted: bool = False
     """Whether it is unchecked, and ``--allow-unchecked`` covers its file."""
+    denies_pods: bool = False
+    """Whether it is a warning about an admitted update, and an error for the new pods."""
 
     @property
     def text(self) -> str:

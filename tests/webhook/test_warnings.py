@@ -6,13 +6,16 @@ import pytest
 
 from cli._servers.webhook_settings import ServeOptions
 from rules.facts import NO_FACTS
+from tests.builders.policy_manifests import workload
 from tests.builders.reviews import NOW, encoded, metadata, review
+from tests.builders.rollouts import DENIED_PODS, RESERVED, with_new_image
 from webhook.endpoints import ValidatingEndpoint
 from webhook.metrics import WebhookMetrics
 from webhook.review import decode
 
 FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]
 SURGE = {"usher.dev/surge": "true"}
+INVALID = workload("StatefulSet", own=RESERVED)
 
 
 def respond(call, **flags):
@@ -86,3 +89,30 @@ def test_surge_label_on_a_deployment_but_not_its_template_gets_a_warning(templat
     assert response["allowed"] is True
     fields = [warning.partition(":")[0] for warning in response.get("warnings", ())]
     assert fields == ["metadata.labels[usher.dev/surge]"] * count
+
+
+def rollout_review(new, old):
+    return review("UPDATE", new, old, kind=("apps", "v1", "StatefulSet"))
+
+
+@pytest.mark.parametrize("is_hand_written", [False, True])
+def test_rollout_of_an_invalid_list_is_admitted_with_one_warning(is_hand_written):
+    call = rollout_review(with_new_image(INVALID), INVALID)
+    if is_hand_written:
+        del call["request"]["requestKind"]
+    response = respond(call)
+    assert (response["allowed"], "status" in response) == (True, False)
+    (warning,) = response["warnings"]
+    assert "[usher.dev/eviction-responders][0].priority: Invalid value: 500: " in warning
+    assert DENIED_PODS in warning
+    assert warning.endswith(" (rule unreserved-priorities)")
+
+
+def test_no_pod_is_said_to_be_denied_after_scaling_in_an_audit_or_for_a_denied_update():
+    scaled = workload("StatefulSet", own=RESERVED, replicas=1)
+    assert "warnings" not in respond(rollout_review(scaled, INVALID))
+    new = with_new_image(INVALID)
+    assert "warnings" not in respond(rollout_review(new, INVALID), audit_only=True)
+    assert respond(rollout_review(new, workload("StatefulSet")))["warnings"] == [
+        "denied by rule unreserved-priorities; see 'usher explain unreserved-priorities'"
+    ]

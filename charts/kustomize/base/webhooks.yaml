@@ -450,10 +450,12 @@ webhooks:
   - name: declares-responders
     expression: '[(request.operation == "CREATE" ? [object, dyn({})] : [object, oldObject]).map(o, [optional.of(o), o.?template,
       o.?spec.?template, o.?spec.?jobTemplate.?spec.?template].map(pod, [pod.?metadata.?annotations[?"usher.dev/eviction-responders"],
-      pod.?spec.?evictionResponders])) ].exists(declared, declared[0] != declared[1]) || (request.resource.resource == "deployments"
-      && object.metadata.?labels[?"usher.dev/surge"].hasValue() && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue())
-      || (request.resource.resource == "deployments" && !(object.spec.template.metadata.?labels[?"usher.dev/surge"].orValue("true")
-      in ["true", "false"]))'
+      pod.?spec.?evictionResponders])) ].exists(declared, declared[0] != declared[1]) || (request.resource.resource != "pods"
+      && request.operation == "UPDATE" && [[object, oldObject].map(o, o.?template.or(o.?spec.?template).or(o.?spec.?jobTemplate.?spec.?template).orValue({}))
+      ].exists(pod, (pod[0].?metadata.?annotations[?"usher.dev/eviction-responders"].hasValue() || pod[0].?spec.?evictionResponders.hasValue())
+      && pod[0] != pod[1])) || (request.resource.resource == "deployments" && object.metadata.?labels[?"usher.dev/surge"].hasValue()
+      && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue()) || (request.resource.resource == "deployments"
+      && !(object.spec.template.metadata.?labels[?"usher.dev/surge"].orValue("true") in ["true", "false"]))'
   rules:
   - apiGroups:
     - ''

@@ -141,15 +141,20 @@ webhooks:
     namespaceSelector:
       {{- include "usher.podNamespaces" (dict "root" . "selector" $pods.namespaceSelector "kind" "ValidatingWebhookConfiguration" "suffix" "-pods") | nindent 6 }}
     matchConditions:
-      # Matches writes that add or change the responders of a pod or pod template, and Deployments
-      # with a misplaced or mistyped surge label. Other writes, such as status updates, never reach
-      # the webhook.
+      # Matches writes that add or change the responders of a pod or pod template, any other change
+      # to a pod template that has responders, and Deployments with a misplaced or mistyped surge
+      # label. Other writes, such as status updates and scaling, never reach the webhook.
       - name: declares-responders
         expression: >-
           [(request.operation == "CREATE" ? [object, dyn({})] : [object, oldObject]).map(o,
           [optional.of(o), o.?template, o.?spec.?template, o.?spec.?jobTemplate.?spec.?template].map(pod,
           [pod.?metadata.?annotations[?"usher.dev/eviction-responders"], pod.?spec.?evictionResponders]))
           ].exists(declared, declared[0] != declared[1])
+          || (request.resource.resource != "pods" && request.operation == "UPDATE"
+          && [[object, oldObject].map(o,
+          o.?template.or(o.?spec.?template).or(o.?spec.?jobTemplate.?spec.?template).orValue({}))
+          ].exists(pod, (pod[0].?metadata.?annotations[?"usher.dev/eviction-responders"].hasValue()
+          || pod[0].?spec.?evictionResponders.hasValue()) && pod[0] != pod[1]))
           || (request.resource.resource == "deployments"
           && object.metadata.?labels[?"usher.dev/surge"].hasValue()
           && !object.spec.template.metadata.?labels[?"usher.dev/surge"].hasValue())

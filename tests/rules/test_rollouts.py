@@ -1,0 +1,131 @@
+"""An admitted update of a pod template gets a warning if the pods from it will be denied."""
+
+import json
+
+import pytest
+
+from rules._admission.rollouts import rollout_warnings
+from rules.api import RESPONDERS_ANNOTATION
+from rules.decode import decode_object
+from rules.evaluate import Policy, evaluate
+from rules.request import Operation, Request, User
+from rules.rule import Enforcement
+from tests.builders.policy_manifests import BACKUP, FAILOVER, workload
+from tests.builders.reviews import NOW
+from tests.builders.rollouts import (
+    DENIED_PODS,
+    KINDS,
+    RESERVED,
+    schema_of,
+    template_of,
+    with_new_image,
+)
+
+INVALID = workload("StatefulSet", own=RESERVED)
+BUDGET = "response-budget"
+
+
+def update(new, old):
+    schema = schema_of(new)
+    objects = (decode_object(schema, each) for each in (new, old))
+    user = User("jane", ("sre",))
+    return Request(Operation.UPDATE, NOW, *objects, namespace="shop", root=schema.root, user=user)
+
+
+def warned_rules(new, old, policy=Policy()):
+    """Also check that the update is admitted, and that its pod gets the causes of the warnings."""
+    request = update(new, old)
+    assert evaluate(request, policy).allowed
+    warnings = rollout_warnings(request, policy, new, old)
+    pod = {"apiVersion": "v1", "kind": "Pod"} | template_of(new)
+    creation = Request(Operation.CREATE, NOW, decode_object(schema_of(pod), pod), namespace="shop")
+    denied = evaluate(creation, policy).denied if warnings else ()
+    for warning, cause in zip(warnings, denied, strict=True):
+        assert warning.enforcement == Enforcement.WARN
+        assert str(warning.error).startswith(f"{request.root}.{cause.error}")
+        assert DENIED_PODS in warning.error.detail
+    return [each.rule for each in warnings]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("is_native", [False, True])
+def test_changed_template_of_each_kind_is_warned_about(kind, is_native):
+    old = workload(kind, own=() if is_native else RESERVED)
+    if is_native:
+        template_of(old)["spec"]["evictionResponders"] = RESERVED
+    assert warned_rules(with_new_image(old), old) == ["unreserved-priorities"]
+    assert warned_rules(old, old) == []
+
+
+@pytest.mark.parametrize(
+    ("text", "rule"),
+    [("failover", "readable-annotation"), (json.dumps([FAILOVER] * 2), "unique-keys")],
+)
+def test_restart_is_warned_about_for_other_errors(text, rule):
+    old, new = workload(), workload()
+    template_of(old)["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: text}
+    template_of(new)["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: text, "restartedAt": "1"}
+    assert warned_rules(new, old) == [rule]
+
+
+@pytest.mark.parametrize(
+    "old",
+    [
+        workload(own=RESERVED, paused=True),
+        workload("StatefulSet", own=RESERVED, updateStrategy={"type": "OnDelete"}),
+        workload("Job", own=RESERVED, suspend=True),
+    ],
+    ids=["paused", "OnDelete", "suspended"],
+)
+def test_rollout_that_starts_later_is_warned_about_when_the_template_changes(old):
+    assert warned_rules(with_new_image(old), old) == ["unreserved-priorities"]
+
+
+@pytest.mark.parametrize(
+    "new",
+    [
+        workload("StatefulSet", own=RESERVED, replicas=5),
+        INVALID | {"metadata": INVALID["metadata"] | {"labels": {"team": "a"}}},
+        with_new_image(workload("StatefulSet", own=[FAILOVER])),
+        workload("StatefulSet"),
+    ],
+    ids=["scaled", "labeled", "corrected", "removed"],
+)
+def test_other_updates_get_no_warning(new):
+    assert warned_rules(new, INVALID) == []
+
+
+@pytest.mark.parametrize(
+    ("settings", "rules"),
+    [
+        ({}, []),
+        ({"enforcement": {BUDGET: Enforcement.AUDIT}}, []),
+        ({"enforcement": {BUDGET: Enforcement.DENY}}, [BUDGET]),
+        ({"enforcement": {BUDGET: Enforcement.DENY}, "break_glass": {"sre"}}, [BUDGET]),
+        ({"namespace_enforcement": {BUDGET: {"shop": Enforcement.DENY}}}, [BUDGET]),
+        ({"namespace_enforcement": {BUDGET: {"other": Enforcement.DENY}}}, []),
+    ],
+)
+def test_guard_counts_only_if_it_denies_the_controllers_pods(settings, rules):
+    policy, old = Policy(response_budget=1, **settings), workload(own=[FAILOVER, BACKUP])
+    assert warned_rules(with_new_image(old), old, policy) == rules
+    assert warned_rules(old, workload(own=[FAILOVER]), policy) == rules
+
+
+def test_webhook_that_only_audits_denies_no_pod():
+    assert warned_rules(with_new_image(INVALID), INVALID, Policy(audit_only=True)) == []
+
+
+def test_pods_creations_and_status_updates_get_no_warning():
+    pod = workload("Pod", own=RESERVED)
+    assert warned_rules(with_new_image(pod), pod) == []
+    new = with_new_image(INVALID)
+    for change in ({"operation": Operation.CREATE}, {"subresource": "status"}):
+        request = update(new, INVALID)._replace(**change)
+        assert rollout_warnings(request, Policy(), new, INVALID) == []
+
+
+def test_template_that_cannot_be_compared_counts_as_changed():
+    text = json.dumps(INVALID).encode()
+    huge = text.replace(b'"image": "c"', b'"image": 1e999')
+    assert len(rollout_warnings(update(INVALID, INVALID), Policy(), huge, text)) == 1
