@@ -6,9 +6,8 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from operator import getitem
-from functools import partial
 from typing import Any, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
