@@ -79,9 +79,7 @@ class Deployments:
     def is_patch(self, source: Source | None) -> bool:
         paths = source_paths([source] if source else [])
         return any(
-            path in each.kustomization.patches
-            for path in paths
-            for each in self._targets_with(path)
+            path in each.kustomization.patches for path in paths for each in self.targets_with(path)
         )
 
     def may_meet(self, one: Deployed, other: Deployed) -> bool:
@@ -99,7 +97,7 @@ class Deployments:
 
     def _of_file(self, source: Source | None, manifests: Sequence[Manifest]) -> Iterator[Deployed]:
         path = next(source_paths([source])) if source else None
-        targets = self._targets_with(path) if path else []
+        targets = self.targets_with(path) if path else []
         if path is None or not targets:
             yield from (Deployed(each, each, path) for each in manifests)
             return
@@ -110,11 +108,16 @@ class Deployments:
                 for placement in target.placements:
                     yield each._replace(manifest=manifest, target=target, placement=placement)
 
-    def _targets_with(self, path: Path) -> list[Target]:
-        root = repository_of(path.parent)
-        if root is None and kustomization_file(path.parent):
-            root = path.parent
-        found = [each for each in self._targets_below(root) if _uses(each, path)] if root else []
+    def possible_targets(self, *paths: Path) -> list[Target]:
+        """Return the targets in the repositories of some files, including every guess."""
+        roots = dict.fromkeys(filter(None, map(_root_of, paths)))
+        return [each for root in roots for each in self._targets_below(root)]
+
+    def targets_with(self, path: Path) -> list[Target]:
+        """Return the targets that each give the objects of a file one copy."""
+        found = [
+            each for each in self.possible_targets(path) if _uses(each, path) and each.is_effective
+        ]
         guessed = [each for each in found if not each.is_certain]
         certain = [each for each in found if each.is_certain]
         return [target for each in certain for target in _or_guessed(each, guessed)] or guessed
@@ -124,9 +127,7 @@ class Deployments:
         focus = Focus(tree, self._files)
         tree.pattern_places = focus.places_around(self._files)
         targets = Discovery(tree, Reader(), {}, focus).targets(self._builder)
-        return [
-            each for each in targets if each.is_effective and not each.kustomization.is_component
-        ]
+        return [each for each in targets if not each.kustomization.is_component]
 
     def _in_target(
         self, target: Target, path: Path, manifests: Sequence[Manifest]
@@ -183,6 +184,11 @@ class Deployments:
             return after._replace(warning=f"{before.written.name}: {warning}")
         remedy = "set namespace in the case file to test it with its written labels, or "
         return after._replace(failure=_explain(target, error, remedy))
+
+
+def _root_of(path: Path) -> Path | None:
+    root = repository_of(path.parent)
+    return path.parent if root is None and kustomization_file(path.parent) else root
 
 
 def _or_guessed(target: Target, guessed: Iterable[Target]) -> list[Target]:

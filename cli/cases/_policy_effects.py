@@ -6,6 +6,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from cli._terminal.suggestions import did_you_mean
+from cli.cases._assumed_policies import assumption_warnings
 from cli.cases._clusters import Cluster, Stated, possible_clusters
 from cli.cases._deployments import Deployed, Deployments
 from cli.cases._manifests import Sourced
@@ -86,6 +87,7 @@ def apply_policies(
         warnings += _warnings(deployed, chain((each.deployed for each in policies), *namespaces))
         omitted = [each for each in policies if each.is_omitted_for(deployed)]
         policies = [each for each in policies if not each.is_omitted_for(deployed)]
+        selecting: list[Deployed] = []
         for workload in find_workloads(deployed.placed, settings.namespace):
             for cluster in possible_clusters(workload, deployed, omitted, namespaces, stated):
                 remedies += _remedies_for_omitted(cluster)
@@ -94,6 +96,8 @@ def apply_policies(
                 findings += (each for each in effects.findings if each not in findings)
                 faults += (_locate(each, cluster) for each in effects.faults)
                 warnings += cluster.warnings
+                selecting += _selecting(cluster)
+        warnings += assumption_warnings(deployed, selecting, deployments)
     faults = list(map(printable, dict.fromkeys(faults)))
     remedies = list(map(printable, dict.fromkeys(remedies)))
     return PolicyEffects(faults, findings, has_workloads=True, warnings=warnings, remedies=remedies)
@@ -128,6 +132,13 @@ def _remedies_for_omitted(cluster: Cluster) -> Iterator[str]:
             f"{found.given} is not deployed: {steps[found.given]}; "
             "if it is only a sample, write it inline in the case file"
         )
+
+
+def _selecting(cluster: Cluster) -> list[Deployed]:
+    """Return the policies that select the workload, or may."""
+    policies = PolicySet(each.given for each in cluster.policies)
+    matched = {each.given for each in policies.matches(cluster.workload, cluster.labels)}
+    return [each.deployed for each in cluster.policies if each.given in matched]
 
 
 def _locate(fault: str, cluster: Cluster) -> str:
