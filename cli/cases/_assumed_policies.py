@@ -4,14 +4,20 @@ This never changes a verdict: another repository, or a person, may deploy such a
 """
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
+from typing import TypeAlias
 
 from cli.cases._deployments import Deployed, Deployments
 from cli.validation._repository.applications import may_have_application
 from cli.validation._repository.files import read_text
 from cli.validation._repository.placement import known_name
 from cli.validation._repository.targets import Target
+from cli.validation._repository.tree import KUSTOMIZATION_NAMES
+
+_Users: TypeAlias = Callable[[Path], list[Target]]
+"""Returns the targets that have a file."""
 
 
 def assumption_warnings(
@@ -25,83 +31,76 @@ def assumption_warnings(
         copies = {each.target for each in policies if (each.path, each.written.name) == key}
         if workload.target in copies:
             continue
-        targets = deployments.possible_targets(workload.path, policy.path)
-        own = _gitops_targets(workload, workload.path, targets)
+        users = partial(deployments.possible_users, (workload.path, policy.path))
+        of_workload = _gitops_targets(workload, workload.path, users)
+        if not of_workload:
+            continue
         # A copy that does not select the workload, as in another namespace, is of no use to it.
         others = set(deployments.targets_with(policy.path)) - copies
-        users = [each for each in _users(policy.path, targets) if each not in others]
-        place = policy.target.kustomization.directory
-        if own and (missing := _missing_link(place, users, own, targets)):
+        of_policy = [each for each in users(policy.path) if each not in others]
+        missing: Path | None = policy.target.kustomization.directory
+        if _applications(of_policy):
+            missing = _omitted_application(of_policy, of_workload, users)
+        if missing:
             yield (
                 f"nothing is seen to deploy {os.path.relpath(missing)}; assumed that "
                 f"{known_name(policy.written.name)} reaches the cluster in another way"
             )
 
 
-def _gitops_targets(workload: Deployed, path: Path, targets: Sequence[Target]) -> list[Target]:
+def _gitops_targets(workload: Deployed, path: Path, users: _Users) -> list[Target]:
     """Return the targets by which Flux or Argo CD deploys this copy of a workload."""
     if workload.target and workload.target.deployers:
         return [workload.target]
     # A path with a variable is only a guess, as is a path in a script.
     return [
         each
-        for each in _users(workload.target.file if workload.target else path, targets)
+        for each in users(workload.target.file if workload.target else path)
         if any(may_have_application(read_text(file) or "") for file in each.deployers)
     ]
 
 
-def _missing_link(
-    place: Path,
-    of_policy: Sequence[Target],
-    of_workload: Sequence[Target],
-    targets: Sequence[Target],
+def _omitted_application(
+    of_policy: Sequence[Target], of_workload: Sequence[Target], users: _Users
 ) -> Path | None:
-    """Return the policy's ``place``, or an application above it, if nothing deploys that."""
-    if not _deployers(of_policy):
-        return place
-    policy_chain = {*of_policy, *_parents(of_policy, targets)}
-    workload_parents = _parents(of_workload, targets)
-    applications, own = _deployers(policy_chain), _deployers([*of_workload, *workload_parents])
-    is_guessed = not all(each.is_certain for each in policy_chain)
-    if is_guessed or policy_chain & workload_parents or applications & own:
+    """Follow the applications that deploy a policy upwards. Return the first, if it is omitted.
+
+    Someone must apply the first application by hand, so it is omitted only if a kustomization that
+    should list it lies beside or above it.
+    """
+    chain = {*of_policy, *_parents(of_policy, users)}
+    workload_parents = _parents(of_workload, users)
+    applications, own = _applications(chain), _applications([*of_workload, *workload_parents])
+    if chain & workload_parents or applications & own or not all(each.is_certain for each in chain):
         return None
-    # Someone must apply the first application of each chain by hand. So one counts as left out only
-    # below a kustomization that lists the workload's, or that is deployed and omits none of those.
-    unlisted = [each for each in own if not _users(each, targets)]
-    deployed = (each for each in targets if each.is_certain and each.deployers - applications)
-    folders = _folders(workload_parents) | (_folders(deployed) - _folders_above(unlisted))
-    first = [each for each in applications if _deployers(_users(each, targets)) <= {each}]
-    left_out = [
-        each
-        for each in first
-        if not _deployers(_users(each, targets)) and not folders.isdisjoint(each.parents)
-    ]
-    return min(left_out) if left_out and left_out == first else None
+    # The workload's own first application shows where such files are applied by hand.
+    manual = {folder for file in own if not users(file) for folder in file.parents}
+
+    def should_list(folder: Path) -> bool:
+        targets = [each for name in KUSTOMIZATION_NAMES for each in users(folder / name)]
+        is_deployed = any(each.is_certain and each.deployers - applications for each in targets)
+        return not workload_parents.isdisjoint(targets) or (is_deployed and folder not in manual)
+
+    def is_omitted(file: Path) -> bool:
+        return not _applications(users(file)) and any(map(should_list, file.parents))
+
+    # After a bootstrap, the first application deploys itself.
+    first = [file for file in applications if _applications(users(file)) <= {file}]
+    return min(first) if first and all(map(is_omitted, first)) else None
 
 
-def _parents(children: Iterable[Target], targets: Sequence[Target]) -> set[Target]:
+def _parents(children: Iterable[Target], users: _Users) -> set[Target]:
     """Return the targets that have the applications of ``children``, directly or through others."""
     found: set[Target] = set()
     seen: set[Path] = set()
-    files = _deployers(children)
+    files = _applications(children)
     while files:
         seen |= files
-        found.update(each for file in files for each in _users(file, targets))
-        files = _deployers(found) - seen
+        found.update(each for file in files for each in users(file))
+        files = _applications(found) - seen
     return found
 
 
-def _users(file: Path, targets: Iterable[Target]) -> list[Target]:
-    return [each for each in targets if file in each.kustomization.files]
-
-
-def _deployers(targets: Iterable[Target]) -> set[Path]:
+def _applications(targets: Iterable[Target]) -> set[Path]:
+    """Return the files that deploy the targets."""
     return {file for each in targets for file in each.deployers}
-
-
-def _folders(targets: Iterable[Target]) -> set[Path]:
-    return {file.parent for each in targets for file in each.kustomization.kustomizations}
-
-
-def _folders_above(files: Iterable[Path]) -> set[Path]:
-    return {folder for file in files for folder in file.parents}

@@ -65,7 +65,8 @@ class Deployments:
         self._is_namespace_given = is_namespace_given
         self._builder = Builder()
         self._lister = Lister()
-        self._targets_below = cache(self._discover)
+        self._root_of = cache(_root_of)
+        self._users_below = cache(self._discover)
         self._groups_of = cache(self._list_groups)
 
     def of(self, objects: Iterable[Sourced]) -> Iterator[Deployed]:
@@ -108,26 +109,30 @@ class Deployments:
                 for placement in target.placements:
                     yield each._replace(manifest=manifest, target=target, placement=placement)
 
-    def possible_targets(self, *paths: Path) -> list[Target]:
-        """Return the targets in the repositories of some files, including every guess."""
-        roots = dict.fromkeys(filter(None, map(_root_of, paths)))
-        return [each for root in roots for each in self._targets_below(root)]
+    def possible_users(self, near: Iterable[Path], file: Path) -> list[Target]:
+        """Return each target that may have ``file``, in the repositories of the files ``near``."""
+        roots = dict.fromkeys(filter(None, map(self._root_of, near)))
+        return [each for root in roots for each in self._users_below(root).get(file, ())]
 
     def targets_with(self, path: Path) -> list[Target]:
         """Return the targets that each give the objects of a file one copy."""
-        found = [
-            each for each in self.possible_targets(path) if _uses(each, path) and each.is_effective
-        ]
+        users = self.possible_users([path], path)
+        found = [each for each in users if each.is_effective and _uses(each, path)]
         guessed = [each for each in found if not each.is_certain]
         certain = [each for each in found if each.is_certain]
         return [target for each in certain for target in _or_guessed(each, guessed)] or guessed
 
-    def _discover(self, root: Path) -> list[Target]:
+    def _discover(self, root: Path) -> dict[Path, list[Target]]:
+        """Return the targets that have each file, including every guess."""
         tree = Tree(root)
         focus = Focus(tree, self._files)
         tree.pattern_places = focus.places_around(self._files)
         targets = Discovery(tree, Reader(), {}, focus).targets(self._builder)
-        return [each for each in targets if not each.kustomization.is_component]
+        users: defaultdict[Path, list[Target]] = defaultdict(list)
+        for target in targets:
+            for file in () if target.kustomization.is_component else target.kustomization.files:
+                users[file].append(target)
+        return users
 
     def _in_target(
         self, target: Target, path: Path, manifests: Sequence[Manifest]
