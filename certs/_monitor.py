@@ -13,6 +13,7 @@ from typing import Final, TypeVar
 
 import structlog
 
+from certs._shared_reads import SharedBundleClient
 from certs.agent import describe_failure
 from certs.injection import ConfigurationRef
 from certs.metrics import AgentMetrics
@@ -33,6 +34,7 @@ from cluster._installation.registration.webhooks import (
     WebhookConfiguration,
 )
 from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
+from cluster.client import Document
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from rules.decode import decode
@@ -54,8 +56,10 @@ class RegistrationMonitor:
         targets: Sequence[ConfigurationRef],
         names: Sequence[str],
         metrics: AgentMetrics,
+        bundles: SharedBundleClient | None = None,
     ) -> None:
-        """Watch ``targets``, which must call one of ``names``."""
+        """Watch ``targets``, which must call one of ``names``. The agent reads with ``bundles``."""
+        self._bundles = bundles
         self._client = client
         self._managed = [ConfigurationKey(*each) for each in targets]
         self._names = names
@@ -91,11 +95,10 @@ class RegistrationMonitor:
         self._report(faults)
 
     async def _read(self) -> Registration:
-        configurations = {}
-        for key in self._managed:
-            with suppress(NotFound):
-                document = await self._client.get(key.resource, Key("", key.name))
-                configurations[key] = decode(WebhookConfiguration, document).webhooks
+        configurations = {
+            key: decode(WebhookConfiguration, document).webhooks
+            for key, document in (await self._read_configurations()).items()
+        }
         registration = Registration(configurations, self._managed, self._names)
         services = {
             key: service
@@ -103,6 +106,17 @@ class RegistrationMonitor:
             if (service := await self._if_permitted(partial(self._client.read_service, key)))
         }
         return registration._replace(services=services)
+
+    async def _read_configurations(self) -> dict[ConfigurationKey, Document]:
+        """Use the agent's reads to look for a fault, but confirm one only with fresh reads."""
+        shared = self._bundles.last_read if self._bundles else None
+        if shared is not None and not self._sightings:
+            return {ConfigurationKey(*each.target): each.document for each in shared}
+        documents = {}
+        for key in self._managed:
+            with suppress(NotFound):
+                documents[key] = await self._client.get(key.resource, Key("", key.name))
+        return documents
 
     async def _probe(self, gate: Webhook) -> GateAnswer:
         """Test the gate in a namespace that it selects. One that has worked is used again."""

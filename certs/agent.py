@@ -18,10 +18,12 @@ import structlog
 from certs import _gate_secret
 from certs._restored_store import Bundle, with_newer_cas
 from certs._stale_bundles import decide_despite_stale_bundles
+from certs._watches import Watches
 from certs.contents import (
     CA_CERTIFICATES,
     CERTIFICATE,
     KEY,
+    Files,
     ServingKeyPair,
     StoreContents,
     decode,
@@ -50,6 +52,8 @@ _log = structlog.get_logger()
 
 POLL_SECONDS: Final = 5.0
 """Polling interval. An emptied caBundle fails webhook calls, so it must be restored quickly."""
+_MAX_SKIPPED_PASSES: Final = 11
+"""An idle agent still reads once a minute, because a watch can stall without an error."""
 RETRY_SECONDS: Final = 1.0
 """Initial backoff. It doubles after each consecutive failure."""
 MAX_BACKOFF_SECONDS: Final = 60.0
@@ -138,11 +142,17 @@ class Agent:
         self._served_leaf: object = None
         self._last_logged: dict[str, str] = {}
         self._delivered: ServingKeyPair | None = None
+        self._output_files: Files = {}
+        self._up_to_date: _ObservedState | None = None
+        """What the last pass read, if it found no step due or pending."""
         self._last_pass = steady()
         self.metrics = AgentMetrics(has_server=settings.served is not None)
 
-    async def run(self) -> None:
-        """Reconcile until cancelled. Failures are logged once and retried with backoff."""
+    async def run(self, watches: Watches | None = None) -> None:
+        """Reconcile until cancelled. Failures are logged once and retried with backoff.
+
+        Without ``watches`` of the Secret and the webhook configurations, the agent always polls.
+        """
         _log.info("managing certificates", store=str(self._store), names=self._settings.names)
         failures = 0
         while True:
@@ -159,6 +169,35 @@ class Agent:
             failures = 0
             self._log_once("failure", "")
             await asyncio.sleep(0 if progressed else POLL_SECONDS)
+            if watches is not None:
+                await self._skip_idle_passes(watches)
+
+    async def _skip_idle_passes(self, watches: Watches) -> None:
+        """Sleep through the passes that would find the same objects, and nothing to do."""
+        state = self._up_to_date
+        if state is None:
+            return
+        for _ in range(_MAX_SKIPPED_PASSES):
+            if self._has_work(state.contents):
+                return
+            if not watches.confirm(state.configurations, state.stored.version):
+                return
+            await asyncio.sleep(POLL_SECONDS)
+
+    def _has_work(self, contents: StoreContents) -> bool:
+        """Whether there is work that no watch announces: a due step, a handshake or a file."""
+        settings, now = self._settings, self._wall_clock()
+        decision = decide(
+            contents, now, names=settings.names, agreed_for=timedelta(), lives=settings.lives
+        )
+        if not decision.is_up_to_date or contents.serving is None:
+            return True
+        if settings.served is not None and self._served_leaf != contents.serving.leaf:
+            return True
+        try:
+            return self._output is not None and not self._output.holds(self._output_files)
+        except OSError:
+            return True
 
     async def _try_reconcile(self) -> bool:
         """Reconcile once, and return whether another renewal step may be due immediately."""
@@ -195,6 +234,7 @@ class Agent:
         If a webhook configuration cannot be read or repaired, a due renewal is still made where
         that is safe. Raises ClusterFailure or OSError, and Conflict after a concurrent write.
         """
+        self._up_to_date = None
         try:
             configurations = await self._bundles.read()
         except ClusterFailure:
@@ -215,6 +255,7 @@ class Agent:
             await self._repair_bundles(state, trusted_for)
             return decision
         self._repairs_in_a_row = 0
+        self._up_to_date = state if decision.is_up_to_date else None
         return await self._take_step(decision, state, now)
 
     def _decide(self, state: _ObservedState, now: datetime) -> RenewalDecision:
@@ -430,6 +471,7 @@ class Agent:
         }
         if state.gate_secret:
             files[_gate_secret.GATE_SECRET] = state.gate_secret.encode()
+        self._output_files = files
         try:
             if not self._output.holds(files):
                 self._output.put(files)

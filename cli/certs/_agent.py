@@ -2,21 +2,28 @@
 
 import asyncio
 import signal
+from asyncio.sslproto import SSLProtocol
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 import structlog
 
 from certs._monitor import RegistrationMonitor
+from certs._shared_reads import SharedBundleClient
+from certs._watches import Watches
 from certs.agent import Agent, AgentSettings
 from certs.store import DirectoryStore
 from cli.certs._location import StoreLocation
 from cluster._installation.registration.client import RegistrationClient
+from cluster._process.containment import restart_on_error
 from cluster._process.health import health_server
 
 _log = structlog.get_logger()
+
+_TLS_BUFFER_BYTES: Final = 16 * 1024
+"""One TLS record. asyncio's default of 256 KiB for each connection would add 3 MiB for watches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,10 +34,11 @@ class AgentProcess:
     health_port: int | None
     """None serves no health checks and no metrics."""
     connect: Callable[[], RegistrationClient]
-    """Creates the monitor's client. Called only if there are webhook configurations."""
+    """Creates the client of the monitor and the watches. Called only if they have objects."""
 
     def run(self) -> None:
         """Run the agent until SIGTERM or SIGINT."""
+        SSLProtocol.max_size = _TLS_BUFFER_BYTES
         asyncio.run(self._open_and_run())
 
     async def _open_and_run(self) -> None:
@@ -38,11 +46,11 @@ class AgentProcess:
             directory = self.location.directory
             output = DirectoryStore(directory) if self.location.secret and directory else None
             agent = Agent(opened.store, opened.bundles, self.settings, opened.wall, output=output)
-            await _run_until_signal(self._run_with_health_server(agent))
+            await _run_until_signal(self._run_with_health_server(agent, opened.bundles))
 
-    async def _run_with_health_server(self, agent: Agent) -> None:
+    async def _run_with_health_server(self, agent: Agent, bundles: SharedBundleClient) -> None:
         if self.health_port is None:
-            await self._run_with_monitor(agent)
+            await self._run_with_monitor(agent, bundles)
             return
         health = health_server(
             self.health_bind,
@@ -53,17 +61,23 @@ class AgentProcess:
         )
         async with health as addresses:
             _log.info("serving health checks", health=addresses)
-            await self._run_with_monitor(agent)
+            await self._run_with_monitor(agent, bundles)
 
-    async def _run_with_monitor(self, agent: Agent) -> None:
-        targets = self.location.targets
-        if not targets:
+    async def _run_with_monitor(self, agent: Agent, bundles: SharedBundleClient) -> None:
+        secret, targets = self.location.secret, self.location.targets
+        if secret is None and not targets:
             await agent.run()
             return
         async with self.connect() as client, asyncio.TaskGroup() as tasks:
-            monitor = RegistrationMonitor(client, targets, self.settings.names, agent.metrics)
-            tasks.create_task(monitor.run())
-            tasks.create_task(agent.run())
+            if targets:
+                names = self.settings.names
+                monitor = RegistrationMonitor(client, targets, names, agent.metrics, bundles)
+                tasks.create_task(monitor.run())
+            watches = None  # a directory has to be polled
+            if secret is not None:
+                watches = Watches(client, targets, secret)
+                tasks.create_task(restart_on_error(watches.run))
+            tasks.create_task(agent.run(watches))
 
 
 async def _run_until_signal(work: Coroutine[Any, Any, None]) -> None:

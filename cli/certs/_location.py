@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from certs.injection import CaBundleClient, ConfigurationRef
+from certs._shared_reads import SharedBundleClient
+from certs.injection import ConfigurationRef
 from certs.store import CertificateStore, DirectoryStore, SecretStore
 from cluster import clock
 from cluster.client import Cluster
@@ -28,7 +29,7 @@ class StoreLocation:
         """Open the certificate Secret or directory, connecting to the cluster only if needed."""
         if self.secret is None and not self.targets:
             yield OpenCertificateStore(
-                _directory_store(self.directory), CaBundleClient(None, ()), clock.now
+                _directory_store(self.directory), SharedBundleClient(None, ()), clock.now
             )
             return
         async with self.cluster() as cluster:
@@ -36,7 +37,7 @@ class StoreLocation:
             # API servers verify the certificates, so use their clock.
             yield OpenCertificateStore(
                 secret or _directory_store(self.directory),
-                CaBundleClient(cluster, self.targets),
+                SharedBundleClient(cluster, self.targets),
                 lambda: clock.now() - cluster.clock_ahead,
             )
 
@@ -44,7 +45,7 @@ class StoreLocation:
 @dataclass(frozen=True, slots=True)
 class OpenCertificateStore:
     store: CertificateStore
-    bundles: CaBundleClient
+    bundles: SharedBundleClient
     wall: Callable[[], datetime]
     """Returns the current time for validity checks."""
 

@@ -6,7 +6,7 @@ metadata:
   namespace: usher-system
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
-  - {apiGroups: [""], resources: [secrets], resourceNames: [usher-tls], verbs: [get, update]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [usher-tls], verbs: [get, watch, update]}
   # These two, and the last two rules below, let it check that API servers reach the webhook.
   - {apiGroups: [""], resources: [services], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
@@ -19,6 +19,6 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
     resourceNames: [usher]
-    verbs: [get, patch]
+    verbs: [get, watch, patch]
   - {apiGroups: [""], resources: [namespaces], verbs: [list]}
   - {apiGroups: [""], resources: [pods/eviction], resourceNames: [usher-probe], verbs: [create]}

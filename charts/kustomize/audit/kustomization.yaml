@@ -264,6 +264,7 @@ patches:
       - usher-gate
       verbs:
       - get
+      - watch
     - apiGroups:
       - admissionregistration.k8s.io
       resources:
@@ -275,6 +276,7 @@ patches:
       - usher-gate-retry
       verbs:
       - get
+      - watch
     - apiGroups:
       - ''
       resources:
@@ -347,6 +349,7 @@ patches:
       - usher-tls
       verbs:
       - get
+      - watch
       - update
     - apiGroups:
       - ''

@@ -284,6 +284,7 @@ rules:
   - usher-gate
   verbs:
   - get
+  - watch
 - apiGroups:
   - admissionregistration.k8s.io
   resources:
@@ -295,6 +296,7 @@ rules:
   - usher-gate-retry
   verbs:
   - get
+  - watch
 - apiGroups:
   - ''
   resources:
@@ -949,6 +951,7 @@ rules:
   - usher-tls
   verbs:
   - get
+  - watch
   - update
 - apiGroups:
   - ''

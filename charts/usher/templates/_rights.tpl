@@ -239,7 +239,7 @@
 
 {{- define "usher.certsClusterRules" -}}
 # The agent injects caBundle. Without "create", it cannot restore a deleted configuration.
-{{ include "usher.configurationRules" (dict "root" . "verbs" (ternary "get" "get, patch" .Values.rbac.onlyBundles)) }}
+{{ include "usher.configurationRules" (dict "root" . "verbs" (ternary "get, watch" "get, watch, patch" .Values.rbac.onlyBundles)) }}
 {{- if ne .Values.gate "off" }}
 # It tests the gate with a dry run for a pod that does not exist, in a namespace that is gated.
 - apiGroups: [""]
@@ -301,7 +301,7 @@
 - apiGroups: [""]
   resources: [secrets]
   resourceNames: [{{ include "usher.secretName" . }}]
-  verbs: [get, update]
+  verbs: [get, watch, update]
 {{- if not .Values.webhook.url }}
 # It checks that the Service leads to a ready pod.
 - apiGroups: [""]

@@ -1,0 +1,129 @@
+"""Watches the Secret and the webhook configurations, so that an idle agent need not read them.
+
+A watch only reports its object's resourceVersion, which the agent compares with the one that it
+last read. The order and the number of events therefore do not matter. Each watch starts from the
+current state, so it needs no list, and neither a compaction nor a restore of etcd outdates it.
+"""
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import aclosing
+from typing import Final, NamedTuple
+
+import structlog
+
+from certs.injection import ConfigurationRef, WebhookConfiguration
+from cluster._responses.decoding import decode
+from cluster.backoff import jittered
+from cluster.client import Cluster, Document
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.resources import SECRETS, Resource
+
+_log = structlog.get_logger()
+
+_FIRST_BACKOFF_SECONDS: Final = 15.0
+_MAX_BACKOFF_SECONDS: Final = 750.0
+"""With jitter, a permission that is granted later is used within 15 minutes."""
+_ABSENT: Final = ""
+"""The version of an object that does not exist."""
+
+
+class _Watched(NamedTuple):
+    resource: Resource
+    key: Key
+
+
+class Watches:
+    """One watch for each object, because RBAC grants ``watch`` on a name only for that name."""
+
+    def __init__(self, cluster: Cluster, targets: Iterable[ConfigurationRef], secret: Key) -> None:
+        self._cluster = cluster
+        self._secret = _Watched(SECRETS, secret)
+        self._objects = (*dict.fromkeys(map(_configuration, targets)), self._secret)
+        self._versions: dict[_Watched, str] = {}
+        """What each established watch has last reported."""
+        self._have_saved_reads = False
+        self._logged_failures: set[type[ClusterFailure]] = set()
+
+    def confirm(
+        self, configurations: Iterable[WebhookConfiguration], secret: Document | None
+    ) -> bool:
+        """Return whether all watches report these objects. If so, the caller skips its reads."""
+        read = dict.fromkeys(self._objects, _ABSENT)
+        for each in configurations:
+            read[_configuration(each.target)] = _version_of(each.document)
+        if secret is not None:
+            read[self._secret] = _version_of(secret)
+        if read != self._versions:
+            return False
+        self._have_saved_reads = True
+        return True
+
+    async def run(self) -> None:
+        """Watch until cancelled.
+
+        Opening the watches takes as many requests as reading the objects once. They are opened
+        again at once only if they have saved those reads, so they never add a steady load.
+        """
+        backoff = _FIRST_BACKOFF_SECONDS
+        while True:
+            self._have_saved_reads = False
+            await self._watch_until_one_ends()
+            if self._have_saved_reads:
+                backoff = _FIRST_BACKOFF_SECONDS
+            else:
+                await asyncio.sleep(jittered(backoff))
+                backoff = min(backoff * 2, _MAX_BACKOFF_SECONDS)
+
+    async def _watch_until_one_ends(self) -> None:
+        """Open one watch after another, so that a denial costs a single request."""
+        tasks: list[asyncio.Task[None]] = []
+        async with asyncio.TaskGroup() as group:
+            for watched in self._objects:
+                opened: asyncio.Future[None] = asyncio.Future()
+                tasks.append(group.create_task(self._watch(watched, opened)))
+                await asyncio.wait([opened, *tasks], return_when=asyncio.FIRST_COMPLETED)
+                if not opened.done():
+                    break
+            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            for task in tasks:
+                task.cancel()
+
+    async def _watch(self, watched: _Watched, opened: asyncio.Future[None]) -> None:
+        """Record the object's versions until the watch ends or fails."""
+
+        def on_established() -> None:
+            self._versions[watched] = _ABSENT  # if the object exists, an event follows
+            opened.set_result(None)
+
+        resource, (namespace, name) = watched
+        events = self._cluster.watch(
+            resource, "", on_established, namespace=namespace, fields=f"metadata.name={name}"
+        )
+        try:
+            # Watches must not use up the pool that the client's other requests share.
+            async with self._cluster.own_connection(), aclosing(events):
+                async for event in events:
+                    if event.type == "DELETED":
+                        self._versions[watched] = _ABSENT
+                    elif event.type != "BOOKMARK":
+                        self._versions[watched] = _version_of(decode(dict, event.object))
+        except ClusterFailure as failure:
+            self._log_once(failure)
+        finally:
+            self._versions.pop(watched, None)
+
+    def _log_once(self, failure: ClusterFailure) -> None:
+        """Not a warning: polling works too, and the agent's reads report an outage."""
+        if type(failure) not in self._logged_failures:
+            self._logged_failures.add(type(failure))
+            _log.info("cannot watch; polling until that works again", error=failure.explanation)
+
+
+def _configuration(target: ConfigurationRef) -> _Watched:
+    return _Watched(target.resource, Key("", target.name))
+
+
+def _version_of(document: Document) -> str:
+    return str(document["metadata"]["resourceVersion"])
