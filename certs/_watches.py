@@ -2,7 +2,7 @@
 
 A watch only reports its object's resourceVersion, which the agent compares with the one that it
 last read. The order and the number of events therefore do not matter. Each watch starts from the
-current state, so it needs no list, and neither a compaction nor a restore of etcd outdates it.
+API server's cache, so it needs no list, and neither a compaction nor a restore of etcd outdates it.
 """
 
 import asyncio
@@ -10,18 +10,25 @@ from collections.abc import Iterable
 from contextlib import aclosing
 from typing import Final, NamedTuple
 
+import aiohttp
 import structlog
 
 from certs.injection import ConfigurationRef, WebhookConfiguration
-from cluster._responses.decoding import decode
+from cluster._caches.store import decode_metadata
+from cluster._connection.transport import STREAM_TIMEOUT, HttpRequest
+from cluster._responses.decoding import RequestAttributes, describe_error
+from cluster._responses.watch import read_events
 from cluster.backoff import jittered
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure
+from cluster.failures import ClusterFailure, Unreachable
 from cluster.key import Key
 from cluster.resources import SECRETS, Resource
 
 _log = structlog.get_logger()
 
+_WATCH_SECONDS: Final = 300
+"""Longer than an informer's watch: the agent's reads already show whether one has stalled."""
+_OVERDUE_SECONDS: Final = _WATCH_SECONDS + 30
 _FIRST_BACKOFF_SECONDS: Final = 15.0
 _MAX_BACKOFF_SECONDS: Final = 750.0
 """With jitter, a permission that is granted later is used within 15 minutes."""
@@ -92,33 +99,47 @@ class Watches:
 
     async def _watch(self, watched: _Watched, opened: asyncio.Future[None]) -> None:
         """Record the object's versions until the watch ends or fails."""
-
-        def on_established() -> None:
-            self._versions[watched] = _ABSENT  # if the object exists, an event follows
-            opened.set_result(None)
-
-        resource, (namespace, name) = watched
-        events = self._cluster.watch(
-            resource, "", on_established, namespace=namespace, fields=f"metadata.name={name}"
-        )
         try:
             # Watches must not use up the pool that the client's other requests share.
-            async with self._cluster.own_connection(), aclosing(events):
-                async for event in events:
-                    if event.type == "DELETED":
-                        self._versions[watched] = _ABSENT
-                    elif event.type != "BOOKMARK":
-                        self._versions[watched] = _version_of(decode(dict, event.object))
+            async with self._cluster.own_connection():
+                await self._follow(watched, opened)
         except ClusterFailure as failure:
-            self._log_once(failure)
+            self._log_once(type(failure), failure.explanation)
+        except (aiohttp.ClientError, OSError) as error:
+            self._log_once(Unreachable, describe_error(error))
         finally:
             self._versions.pop(watched, None)
 
-    def _log_once(self, failure: ClusterFailure) -> None:
+    async def _follow(self, watched: _Watched, opened: asyncio.Future[None]) -> None:
+        request = _watch_request(watched)
+        async with await self._cluster.send_with_reauth(request) as response:
+            await self._cluster.check_status(response, request.call)
+            self._versions[watched] = _ABSENT  # if the object exists, an event follows
+            opened.set_result(None)
+            events = read_events(response.content, request.call, _OVERDUE_SECONDS)
+            async with aclosing(events):
+                async for event in events:
+                    version = decode_metadata(event.object).resource_version
+                    self._versions[watched] = _ABSENT if event.type == "DELETED" else version
+
+    def _log_once(self, kind: type[ClusterFailure], error: str) -> None:
         """Not a warning: polling works too, and the agent's reads report an outage."""
-        if type(failure) not in self._logged_failures:
-            self._logged_failures.add(type(failure))
-            _log.info("cannot watch; polling until that works again", error=failure.explanation)
+        if kind not in self._logged_failures:
+            self._logged_failures.add(kind)
+            _log.info("cannot watch; polling until that works again", error=error)
+
+
+def _watch_request(watched: _Watched) -> HttpRequest:
+    """Ask for no bookmarks: they would make this a streaming list, which an older etcd refuses."""
+    resource, (namespace, name) = watched
+    query = {
+        "watch": "1",
+        "fieldSelector": f"metadata.name={name}",
+        "resourceVersion": "0",
+        "timeoutSeconds": str(_WATCH_SECONDS),
+    }
+    call = RequestAttributes("watch", resource, namespace)
+    return HttpRequest("GET", call, resource.path(namespace), query, timeout=STREAM_TIMEOUT)
 
 
 def _configuration(target: ConfigurationRef) -> _Watched:

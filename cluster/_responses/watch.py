@@ -42,13 +42,15 @@ class _RawWatchEvent(ApiType):
 
 
 async def read_events(
-    content: aiohttp.StreamReader, call: RequestAttributes
+    content: aiohttp.StreamReader, call: RequestAttributes, overdue_seconds: float | None = None
 ) -> AsyncGenerator[WatchEvent, None]:
     """Yield the events of a watch until it ends or stalls.
 
     An ERROR event is raised as a ClusterFailure. Raises WatchStalled if the end is overdue.
+    A watch with another timeout than :data:`WATCH_SECONDS` passes ``overdue_seconds``.
     """
-    deadline = asyncio.get_running_loop().time() + _WATCH_TIMEOUT_SECONDS
+    seconds = overdue_seconds or _WATCH_TIMEOUT_SECONDS
+    deadline = asyncio.get_running_loop().time() + seconds
     while True:
         try:
             async with asyncio.timeout_at(deadline) as limit:
@@ -58,7 +60,7 @@ async def read_events(
         except TimeoutError:
             if not limit.expired():
                 raise  # ETIMEDOUT: the kernel found the connection dead.
-            message = f"{call}: still open after {_WATCH_TIMEOUT_SECONDS:.0f} s, past its timeout"
+            message = f"{call}: still open after {seconds:.0f} s, past its timeout"
             raise WatchStalled(message) from None
         if not line:
             return
