@@ -1,9 +1,11 @@
 """Each alert fires for its fault and for no other, and none fires on a healthy installation."""
 
+import json
 import re
 
 import pytest
 
+from tests.chart.cluster import CHART
 from tests.chart.matrix import MATRIX
 from tests.chart.promtool import (
     AGENT,
@@ -224,9 +226,31 @@ def test_old_events_raise_no_alert_when_prometheus_starts_or_scrapes_again():
     assert metrics.fired() == set()
 
 
-def test_api_server_alerts_cover_every_webhook_of_the_chart_and_no_other():
+def dashboard_queries(title):
+    panels = json.loads((CHART / "files" / "dashboard.json").read_bytes())["panels"]
+    (panel,) = (each for each in panels if each["title"] == title)
+    return [each["expr"] for each in panel["targets"]]
+
+
+@pytest.mark.parametrize(
+    ("requests", "errors", "shown"),
+    [(grows(100), None, "== 0"), (7, 1, "== 0"), (grows(100), grows(5), "> 0.04")],
+    ids=["healthy", "idle-after-an-error", "failing"],
+)
+def test_dashboard_shows_the_share_of_errors_even_if_it_is_zero(requests, errors, shown):
+    metrics = Metrics()
+    metrics.set("usher_webhook_requests_total", WEBHOOK, requests)
+    metrics.set("usher_webhook_errors_total", WEBHOOK, errors, code="500")
+    (query,) = dashboard_queries("Errors")
+    query = re.sub(r"\$(namespace|job)", ".*", query)
+    labeled = f'label_replace(({query}) {shown}, "shown", "yes", "", "")'
+    assert metrics.label_values(labeled, "shown") == {"yes"}
+
+
+def test_api_server_alerts_and_panels_cover_every_webhook_of_the_chart_and_no_other():
     (group,) = rules({})["groups"]
-    patterns = set(re.findall(r'{name=~"(.*?)"', "".join(e["expr"] for e in group["rules"])))
+    queries = [each["expr"] for each in group["rules"]] + dashboard_queries("Failed webhook calls")
+    patterns = set(re.findall(r'{name=~"(.*?)"', "".join(queries)))
     registration = {"pods": {"policies": True}, "gate": {"failClosed": True}}
     names = {
         hook["name"]
