@@ -23,6 +23,7 @@ from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
 from webhook._oversized import HEAD_BYTES, deny_oversized
 from webhook._responder_keeper import ResponderKeeper
+from webhook._review_subject import SUBJECT
 from webhook.content import JSON, content_encoding, gunzip
 from webhook.endpoints import MutatingEndpoint, PendingReview, ValidatingEndpoint
 from webhook.gate._access import GateAuthenticator
@@ -110,6 +111,7 @@ class ReviewHandlers:
         try:
             review = decode(body, now)
             request[UID] = review.uid
+            request[SUBJECT] = _subject_fields(review)
             if isinstance(endpoint, GateAuthenticator):
                 pending = endpoint.start_review(review, began, request.match_info.get("secret", ""))
             else:
@@ -165,7 +167,12 @@ class ReviewHandlers:
                 return NO_FACTS
             raise
         except (ClusterLookupError, TimeoutError) as error:
-            _log.error("API server lookup failed", uid=review.uid, error=str(error) or "timeout")
+            _log.error(
+                "API server lookup failed",
+                uid=review.uid,
+                **_subject_fields(review),
+                error=str(error) or "timeout",
+            )
             if pending.answers_anyway(error):
                 return NO_FACTS
             # An HTTP error rather than a denial or a partial patch: failurePolicy decides.
@@ -184,6 +191,15 @@ class ReviewHandlers:
                 yield leave
             finally:
                 prefetch.cancel()
+
+
+def _subject_fields(review: Review) -> dict[str, str]:
+    return {
+        "resource": review.resource,
+        "subresource": review.subresource,
+        "namespace": review.namespace,
+        "name": review.name,
+    }
 
 
 @lru_cache(maxsize=64)

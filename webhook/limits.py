@@ -19,6 +19,7 @@ from typing import Final, cast
 import structlog
 from aiohttp import HttpVersion10, HttpVersion11, hdrs, web
 
+from webhook._review_subject import SUBJECT
 from webhook.settings import (
     HEADER_SECONDS,
     IDLE_SECONDS,
@@ -193,7 +194,7 @@ class ConnectionLimiter:
         except web.HTTPException as error:
             return self._error_response(error)
         except Exception:  # noqa: BLE001 - it ends one connection, not the server
-            _log.exception("failed", uid=request.get(UID, ""))
+            _log.exception("failed", uid=request.get(UID, ""), **request.get(SUBJECT, {}))
             failure = web.HTTPInternalServerError(text="internal error; see the log\n")
             failure.headers[hdrs.CONNECTION] = "close"
             return self._error_response(failure)

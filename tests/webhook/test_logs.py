@@ -208,6 +208,12 @@ def test_internal_error_logs_one_line_with_the_request_uid(
     record = json.loads(line)
     assert record["event"] == "failed"
     assert record["uid"] == "705ab4f5-6393-11e8-b7cc-42010a800002"
+    request = creation()["request"]
+    assert (record["resource"], record["namespace"], record["name"]) == (
+        request["resource"]["resource"],
+        request["namespace"],
+        request["name"],
+    )
     assert "boom" in record["exception"]
     log.truncate(0)  # the only traceback that a test may see
     assert site.metric("usher_webhook_errors_total", code="500") >= 1

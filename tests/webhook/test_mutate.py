@@ -314,6 +314,9 @@ def test_failed_lookup_returns_500_instead_of_a_partial_patch(
     assert "Retry-After" not in answer.headers
     (line,) = map(json.loads, log.getvalue().splitlines())
     assert (line["event"], line["uid"]) == ("API server lookup failed", UID)
+    for field in ("namespace", "name"):
+        assert line[field] == call["request"].get(field, "")
+    assert line["resource"] == call["request"]["resource"]["resource"]
     lookups = ("get pod default/web-0", "list policies in namespace default")
     assert line["error"] in {f"{lookup}: refused" for lookup in lookups}
     assert site.metric("usher_webhook_errors_total", code="500") == before + 1
