@@ -45,6 +45,7 @@ from certs.renewal import (
     renewal_time,
 )
 from certs.store import CertificateStore, DirectoryStore, SecretStore, VersionedFiles
+from cluster._process.grace import CERTIFICATE_GRACE_SECONDS, GracePeriod
 from cluster.failures import ClusterFailure, Conflict, Forbidden
 from rules._lifecycle.states import CLOCK_SKEW
 
@@ -140,6 +141,7 @@ class Agent:
         self._steps_in_a_row = 0
         self._repairs_in_a_row = 0
         self._served_leaf: object = None
+        self._unserved = GracePeriod(CERTIFICATE_GRACE_SECONDS, steady)
         self._last_logged: dict[str, str] = {}
         self._delivered: ServingKeyPair | None = None
         self._output_files: Files = {}
@@ -490,23 +492,31 @@ class Agent:
         if address is None or serving is None or self._served_leaf == serving.leaf:
             return True
         self.metrics.served.set(0)
+        self._unserved.start()  # a handshake can take seconds
         try:
             presented = await fetch_certificate(
                 address, encode_bundle(contents.authorities), *serving.names[:1]
             )
         except OSError as error:
             self.metrics.failures.labels("handshake", failure_label(error)).inc()
-            self._log_once("served", f"TLS handshake with {address} failed: {error}")
+            self._log_unserved(f"TLS handshake with {address} failed: {error}")
             return False
         if presented.leaf != serving.leaf or presented.problem:
             what = presented.problem or "it presents another certificate"
-            self._log_once("served", f"{address} does not serve the certificate yet: {what}")
+            self._log_unserved(f"{address} does not serve the certificate yet: {what}")
             return False
         self._served_leaf = serving.leaf
+        self._unserved.reset()
         self.metrics.served.set(1)
         self._log_once("served", "")
         _log.info("certificate served", address=str(address))
         return True
+
+    def _log_unserved(self, text: str) -> None:
+        if self._unserved.is_over():
+            self._log_once("served", text)
+        else:
+            _log.debug(text)
 
     def not_live(self) -> list[str]:
         """List the reasons for failing the liveness probe."""

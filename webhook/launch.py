@@ -12,6 +12,7 @@ from contextlib import ExitStack
 import structlog
 
 from cluster._admission.facts import Connect
+from cluster._process.grace import CERTIFICATE_GRACE_SECONDS, GracePeriod
 from cluster._process.listening import listen
 from rules.evaluate import Policy
 from webhook.app import Server, Shutdown, serve_health
@@ -61,8 +62,11 @@ def _wait_for_certificate(settings: WebhookSettings) -> None:
     if not is_key_pair_empty(settings):
         return
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # PID 1 ignores unhandled signals
-    _log.warning("the key pair is empty; waiting for a certificate", path=str(settings.certificate))
+    grace, has_warned = GracePeriod(CERTIFICATE_GRACE_SECONDS), False
     while is_key_pair_empty(settings):
+        if not has_warned and grace.is_over():
+            path, has_warned = str(settings.certificate), True
+            _log.warning("the key pair is empty; waiting for a certificate", path=path)
         time.sleep(1)
 
 

@@ -17,6 +17,7 @@ from prometheus_client import Counter
 
 from cluster._admission.lookups import LookupClient
 from cluster._caches.policy_cache import PolicyCache, Reading
+from cluster._process.grace import GracePeriod
 from rules.facts import LookupResult, NamespaceLabels, NativeApiLookup, PoliciesLookup
 from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.policy.reading import read_policies
@@ -51,6 +52,7 @@ class PolicyLookups:
         self._failures: TTLCache[PolicyLookup, None] = TTLCache(
             _MAX_FAILURES, _RETRY_SECONDS, monotonic
         )
+        self._slow_reads = GracePeriod()
 
     async def watch(self) -> None:
         """Run a cache until cancelled, unless the gate shares its own.
@@ -110,7 +112,10 @@ class PolicyLookups:
     def _end_read(self, lookup: PolicyLookup, task: asyncio.Task[LookupResult]) -> None:
         if (latest := self._reads.get(lookup)) is not None and latest.task is task:
             del self._reads[lookup]
-        self._count_read(failed=task.cancelled() or task.exception() is not None)
+        failed = task.cancelled() or task.exception() is not None
+        self._count_read(failed=failed)
+        if not failed:
+            self._slow_reads.reset()
 
     async def _ask(self, lookup: PolicyLookup) -> LookupResult:
         if isinstance(lookup, NativeApiLookup):
@@ -128,7 +133,8 @@ class PolicyLookups:
     def _note_failure(self, lookup: PolicyLookup, error: BaseException | None) -> None:
         if lookup not in self._failures:
             self._failures[lookup] = None
-            _log.warning(
+            is_fault = error is not None or self._slow_reads.is_over()
+            (_log.warning if is_fault else _log.info)(
                 "lookup failed; using its last result",
                 question=repr(lookup),
                 error=str(error or "no answer in time"),

@@ -22,6 +22,7 @@ from cluster._caches.store import (
 )
 from cluster._caches.watch_check import EtcdUnavailable, WatchGroup, WatchOutdated, watch_connection
 from cluster._process.containment import FailureLog
+from cluster._process.grace import GRACE_SECONDS, GracePeriod
 from cluster._responses.hidden_crds import HIDDEN_CRDS
 from cluster._responses.watch import WatchEvent
 from cluster.backoff import jittered, retry_after
@@ -108,6 +109,7 @@ class Informer(Generic[ValueT]):
         self._is_watchable = True
         """Whether the last watch worked. If not, relists back off."""
         self._last_logged = ""
+        self._grace = GracePeriod()
         self._progress = asyncio.Event()
         """Set on every successful list and watch event."""
         self._watch_timeout: asyncio.Timeout | None = None
@@ -345,6 +347,7 @@ class Informer(Generic[ValueT]):
         if self._last_logged:
             _log.info("the resource can be read again", resource=str(self.resource))
         self.not_ready_reason, self.stale_reason, self._last_logged = None, None, ""
+        self._grace.reset()
         self.failure = None
 
     async def _back_off(self, failure: ClusterFailure) -> None:
@@ -366,7 +369,9 @@ class Informer(Generic[ValueT]):
             self._is_watchable, reason = False, _STALLED.format(resource=self.resource)
         self.failure, self.not_ready_reason = failure, reason
         self.stale_reason = None if can_list else reason
-        if reason != self._last_logged:  # log each problem once
+        if _is_normal_at_start(failure) and not self._grace.is_over():
+            _log.debug(reason, resource=str(self.resource), error=str(failure))
+        elif reason != self._last_logged:  # log each problem once
             _log.warning(reason, resource=str(self.resource), error=str(failure))
             self._last_logged = reason
 
@@ -379,6 +384,12 @@ def _metadata_of(document: Encoded) -> Metadata:
         return decode_metadata(document)
     except DecodeError as error:
         raise ServerFailure(f"cannot decode an object's metadata: {error}") from None
+
+
+def _is_normal_at_start(failure: ClusterFailure) -> bool:
+    """Whether a new CRD or role explains the failure, and the next attempt comes soon."""
+    is_brief = retry_after(failure) <= GRACE_SECONDS
+    return is_brief and isinstance(failure, (NotFound, Forbidden, TooManyRequests))
 
 
 def _describe_failure(failure: ClusterFailure, resource: Resource) -> str:

@@ -122,7 +122,8 @@ class WorkerLoop:
         except StaleCacheError as error:
             self._metrics.failures.labels(item.work, "LateViewError").inc()
             delay = self._queue.retry(item, at_least=UNPROVED_SECONDS)
-            _log.warning(
+            # A watch normally catches up before the backoff outgrows its minimum.
+            (_log.warning if delay > UNPROVED_SECONDS else _log.info)(
                 "informer cache is stale; deferring the final status update",
                 **_log_fields(item),
                 reason=str(error),

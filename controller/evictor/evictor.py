@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
+from typing import Final
 
 import msgspec
 import structlog
@@ -50,6 +51,9 @@ from rules._drain.disruption.pdb_counts import clarify_counts
 from rules._drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
 from rules._lifecycle.delete_options import DeleteOptions, requested_options
 from rules.api import Eviction, EvictionRequest, PodReference
+
+_ROUTINE_PDB_REFUSALS: Final = 5
+"""A PDB refuses until a replacement is ready. The backoff leaves that 155 seconds."""
 
 _log = structlog.get_logger()
 
@@ -236,13 +240,15 @@ class Evictor:
         if stored is not None and stored.uid == uid:  # else it was deleted meanwhile
             self._attempts[uid] = attempts
         if result is AttemptResult.REFUSED:
-            _log.warning(
+            pdb = blocking_pdb_name(message)
+            is_routine = pdb is not None and attempts.count <= _ROUTINE_PDB_REFUSALS
+            (_log.info if is_routine else _log.warning)(
                 "the API server refuses to evict a pod",
                 namespace=key.namespace,
                 pod=pod.name,
                 eviction=key.name,
                 attempt=attempts.count,
-                budget=blocking_pdb_name(message),
+                budget=pdb,
                 reason=message,
             )
             if before.answer is not AttemptResult.REFUSED:

@@ -1,10 +1,14 @@
-"""The informer's relist when a caller needs a current cache."""
+"""When the informer lists again for a caller, and when it warns."""
 
 import asyncio
 from types import SimpleNamespace
 
+import pytest
+from structlog.testing import capture_logs
+
 from cluster._caches.informer import Informer
 from cluster._caches.store import Store
+from cluster.failures import Forbidden, NotFound, TooManyRequests, Unreachable
 from cluster.resources import PODS
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
@@ -45,3 +49,52 @@ def test_relist_requested_during_another_relist_reaches_the_current_resource_ver
         assert informer.store.synced_version == 2
 
     virtual_time.run(scenario())
+
+
+class Refusing(SlowToClose):
+    """A cluster whose lists fail while it has a failure."""
+
+    failure = None
+
+    async def encoded_pages(self, *_, **__):
+        if self.failure:
+            raise self.failure
+        yield SimpleNamespace(items=[], version=self.current)
+
+
+def warnings_during(failure, seconds):
+    """Let lists fail for this long, twice, and count the warnings that each period has."""
+
+    async def scenario():
+        cluster, counts = Refusing(), []
+        informer = Informer(
+            cluster, PODS, dict, Store(), lambda _: None, Metrics().reading_failures
+        )
+        running = asyncio.create_task(informer.run())
+        for _ in range(2):
+            cluster.failure = failure
+            informer._request_list()
+            with capture_logs() as logs:
+                await asyncio.sleep(seconds)
+            assert informer.not_ready_reason
+            counts.append(sum(each["log_level"] == "warning" for each in logs))
+            cluster.failure = None
+            await asyncio.sleep(120)
+        running.cancel()
+        return counts
+
+    return virtual_time.run(scenario(), "cluster")
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [TooManyRequests("storage is (re)initializing", 1), NotFound("no"), Forbidden("no", "list")],
+)
+def test_failure_that_is_normal_at_a_start_is_a_warning_only_if_it_lasts(failure):
+    assert warnings_during(failure, seconds=4) == [0, 0]
+    assert warnings_during(failure, seconds=30) == [1, 1]
+
+
+@pytest.mark.parametrize("failure", [Unreachable("no"), TooManyRequests("busy", 60)])
+def test_outage_and_long_retry_after_are_warnings_at_once(failure):
+    assert warnings_during(failure, seconds=2) == [1, 1]

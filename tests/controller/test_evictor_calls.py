@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import pytest
 from msgspec.structs import replace
+from structlog.testing import capture_logs
 
 from cluster._caches.store import build_cache_entry
 from cluster.event import Event, ObjectReference
@@ -145,6 +146,17 @@ async def test_refused_eviction_is_recorded_reported_and_counted_once(
     assert trial.events == ["EvictionRefused"] * 2
     assert "was refused" in trial.hands.reports[0]["message"]
     assert trial.failed == 1
+
+
+@pytest.mark.parametrize(("failure", "routine"), [(BUDGET, 5), (Rejected("no"), 0)])
+async def test_only_a_pdbs_first_refusals_are_no_warning(failure, routine) -> None:
+    trial = Trial(*[failure] * 6)
+    with capture_logs() as logs:
+        for _ in range(6):
+            await trial.evictor.run(ITEM)
+            trial.now += timedelta(minutes=10)
+    levels = [each["log_level"] for each in logs if "refuses to evict" in each["event"]]
+    assert levels == ["info"] * routine + ["warning"] * (6 - routine)
 
 
 async def test_evacuation_in_progress_is_not_a_failure() -> None:

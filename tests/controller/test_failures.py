@@ -11,6 +11,7 @@ from prometheus_client import CollectorRegistry, Counter
 from cluster._caches import informer as informer_module
 from cluster._caches.informer import Informer
 from cluster._caches.store import Change, Store
+from cluster._process.work_queue import WorkQueue
 from cluster._responses.decoding import RequestAttributes, failure_from_status
 from cluster.client import Page, WatchEvent
 from cluster.failures import (
@@ -27,8 +28,18 @@ from cluster.failures import (
     Unreachable,
     WatchStalled,
 )
+from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
-from controller.eviction.loop import PERMISSION_SECONDS, REJECTED_RETRY_SECONDS, retry_policy_for
+from controller.eviction.loop import (
+    PERMISSION_SECONDS,
+    REJECTED_RETRY_SECONDS,
+    WorkerLoop,
+    retry_policy_for,
+)
+from controller.eviction.plan import EVICTOR
+from controller.eviction.routing import WorkItem
+from controller.eviction.verification import StaleCacheError
+from controller.metrics import Metrics
 from rules.decode import DecodeError
 from tests.patience import PATIENCE
 
@@ -200,6 +211,18 @@ def test_source_of_a_429_is_identified(
 def test_rejected_write_is_retried_only_after_a_long_delay() -> None:
     reaction = retry_policy_for(Rejected("spec is wrong"))
     assert (reaction.level, reaction.at_least) == ("error", REJECTED_RETRY_SECONDS)
+
+
+async def test_stale_cache_is_a_warning_only_after_eight_seconds_of_retries() -> None:
+    async def handle(_: WorkItem) -> None:
+        raise StaleCacheError("the API server contradicts it")
+
+    loop = WorkerLoop(WorkQueue(), {EVICTOR: handle}, Metrics())
+    with structlog.testing.capture_logs() as logs:
+        for _ in range(5):
+            await loop._process_item(WorkItem(EVICTOR, Key("default", "a"), ""))
+    lines = [(each["log_level"], each["retry_seconds"]) for each in logs]
+    assert lines == [("info", 2)] * 4 + [("warning", 4)]
 
 
 def test_conflict_and_connection_error_are_retried_soon() -> None:

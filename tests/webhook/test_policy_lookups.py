@@ -92,6 +92,19 @@ def test_slow_read_of_the_api_mode_replaces_the_last_one_when_it_arrives():
     run(test)
 
 
+@pytest.mark.parametrize(("seconds", "levels"), [(1, {"info"}), (30, {"info", "warning"})])
+def test_slow_reads_are_a_warning_only_if_none_is_answered(log, seconds, levels):
+    async def test(lookups):
+        await lookups.find(NATIVE_RESPONDERS)
+        lookups.cluster.seconds = seconds
+        for _ in range(3):
+            await asyncio.sleep(MODE_SECONDS + 2)
+            await lookups.find(NATIVE_RESPONDERS)
+
+    run(test)
+    assert {json.loads(line)["level"] for line in log.getvalue().splitlines()} == levels
+
+
 def test_slow_first_read_is_an_answer():
     async def test(lookups):
         lookups.cluster.seconds = 2

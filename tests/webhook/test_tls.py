@@ -16,6 +16,7 @@ from cryptography.x509.oid import NameOID
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
 from cli._terminal import logs
+from rules.evaluate import Policy
 from tests.builders.reviews import creation, encoded
 from tests.webhook.running import (
     HOST,
@@ -31,6 +32,7 @@ from tests.webhook.running import (
     trusting,
     write_pair,
 )
+from webhook.app import Server
 from webhook.settings import WebhookSettings
 from webhook.tls import CertificateError, ServingCertificate
 
@@ -190,6 +192,22 @@ def test_the_last_good_pair_stays_when_the_next_is_broken(
     good = issued(authority)
     write_pair(tmp_path, good)
     eventually(lambda: served(server) == serial(good))
+
+
+def test_emptied_key_pair_is_rejected_only_if_it_stays_empty(authority, tmp_path, log, monkeypatch):
+    seconds = 0
+    monkeypatch.setattr("cluster._process.grace.monotonic", lambda: seconds)
+    write_pair(tmp_path, issued(authority))
+    settings = WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
+    server = Server(settings, Policy(), ServingCertificate(settings), today)
+    for empty_seconds, rejections in ((15, 0), (15, 0), (30, 1)):
+        write_pair(tmp_path, PemKeyPair(b"", b""))
+        for _ in range(empty_seconds):
+            server._reload_certificate()
+            seconds += 1
+        assert log.getvalue().count("new certificate rejected") == rejections
+        write_pair(tmp_path, issued(authority))
+        server._reload_certificate()
 
 
 def test_missing_key_file_keeps_the_current_certificate(

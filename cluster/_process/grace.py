@@ -1,0 +1,33 @@
+"""Tells a condition that passes by itself from one that lasts, and deserves a warning."""
+
+from collections.abc import Callable
+from math import inf
+from time import monotonic
+from typing import Final
+
+GRACE_SECONDS: Final = 5.0
+"""An API server needs less to load a new CRD or role, and its first cache of a resource."""
+CERTIFICATE_GRACE_SECONDS: Final = 20.0
+"""A new certificate needs less to be issued, written and served, even by a starting webhook."""
+
+
+class GracePeriod:
+    def __init__(
+        self, seconds: float = GRACE_SECONDS, clock: Callable[[], float] | None = None
+    ) -> None:
+        self._clock = clock or monotonic
+        self._seconds = seconds
+        self._began = inf
+
+    def start(self) -> None:
+        """Start the period, unless it has started."""
+        self._began = min(self._began, self._clock())
+
+    def is_over(self) -> bool:
+        """Note that the condition holds, and return whether it has lasted for the period."""
+        self.start()
+        return self._clock() - self._began >= self._seconds
+
+    def reset(self) -> None:
+        """Note that the condition has passed."""
+        self._began = inf
