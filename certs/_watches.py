@@ -29,6 +29,8 @@ _log = structlog.get_logger()
 _WATCH_SECONDS: Final = 300
 """Longer than an informer's watch: the agent's reads already show whether one has stalled."""
 _OVERDUE_SECONDS: Final = _WATCH_SECONDS + 30
+_MIN_SAVED_PASSES: Final = 2
+"""Opening the watches costs as much as one pass, and the next attempt may save nothing."""
 _FIRST_BACKOFF_SECONDS: Final = 15.0
 _MAX_BACKOFF_SECONDS: Final = 750.0
 """With jitter, a permission that is granted later is used within 15 minutes."""
@@ -50,7 +52,7 @@ class Watches:
         self._objects = (*dict.fromkeys(map(_configuration, targets)), self._secret)
         self._versions: dict[_Watched, str] = {}
         """What each established watch has last reported."""
-        self._have_saved_reads = False
+        self._saved_passes = 0
         self._logged_failures: set[type[ClusterFailure]] = set()
 
     def confirm(
@@ -64,20 +66,16 @@ class Watches:
             read[self._secret] = _version_of(secret)
         if read != self._versions:
             return False
-        self._have_saved_reads = True
+        self._saved_passes += 1
         return True
 
     async def run(self) -> None:
-        """Watch until cancelled.
-
-        Opening the watches takes as many requests as reading the objects once. They are opened
-        again at once only if they have saved those reads, so they never add a steady load.
-        """
+        """Watch until cancelled. Back off unless the watches save more requests than they cost."""
         backoff = _FIRST_BACKOFF_SECONDS
         while True:
-            self._have_saved_reads = False
+            self._saved_passes = 0
             await self._watch_until_one_ends()
-            if self._have_saved_reads:
+            if self._saved_passes >= _MIN_SAVED_PASSES:
                 backoff = _FIRST_BACKOFF_SECONDS
             else:
                 await asyncio.sleep(jittered(backoff))

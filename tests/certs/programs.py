@@ -51,10 +51,14 @@ main()
 class Program:
     """One long-running ``usher`` command."""
 
-    def __init__(self, folder: Path, *arguments: str, hours_ahead: int = 0) -> None:
-        """Start the command, with its clock the given number of hours ahead."""
+    def __init__(
+        self, folder: Path, *arguments: str, hours_ahead: int = 0, prelude: str = ""
+    ) -> None:
+        """Start the command, with its clock some hours ahead or after the code ``prelude``."""
         self._process = UsherProcess(f"usher {arguments[0]}", folder / f"{uuid.uuid4()}.log")
         program = ("-c", _AHEAD, str(hours_ahead)) if hours_ahead else ("-m", "cli.main")
+        if prelude:
+            program = ("-c", f"{prelude}\nfrom cli.main import main\nmain()")
         command = (sys.executable, *program, *arguments, "--log-format", "json")
         self._process.start(command, os.environ)
 
@@ -111,15 +115,15 @@ class Site:
             self.plane.request("DELETE", path)
             self.call("POST", path.rpartition("/")[0], _configuration(kind, port))
 
-    def agent(self, *flags: str, hours_ahead: int = 0) -> Program:
+    def agent(self, *flags: str, **options: Any) -> Program:
         arguments = (*PLACE, *self.as_agent(), *_NAMES, *flags)
-        return self.run("certs", "agent", *arguments, hours_ahead=hours_ahead)
+        return self.run("certs", "agent", *arguments, **options)
 
     def as_agent(self) -> tuple[str, str]:
         return ("--kubeconfig", str(self.plane.kubeconfig(IDENTITY)))
 
-    def run(self, *arguments: str, hours_ahead: int = 0) -> Program:
-        program = Program(self.folder, *arguments, hours_ahead=hours_ahead)
+    def run(self, *arguments: str, **options: Any) -> Program:
+        program = Program(self.folder, *arguments, **options)
         self._programs.append(program)
         return program
 

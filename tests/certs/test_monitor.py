@@ -68,3 +68,16 @@ async def test_repair_is_logged_although_it_passes_through_another_fault():
         await monitor.check()
         await monitor.check()
     assert [each["log_level"] for each in logs] == ["error", "info"]
+
+
+async def test_fault_in_the_agents_reads_is_confirmed_only_by_fresh_reads():
+    client, reports = UnreachableGate(), []
+    client.result = Probe.ANSWERED
+    target = ConfigurationRef(next(iter(KINDS)), "usher-gate")
+    metrics = SimpleNamespace(record_faults=reports.append)
+    monitor = RegistrationMonitor(client, [target], (), metrics, SimpleNamespace(last_read=[]))
+    with patch.object(client, "get", wraps=client.get) as get:
+        for _ in range(8):
+            await monitor.check()
+    assert reports == [set()] * 8
+    assert get.call_count == 4

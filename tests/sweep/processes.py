@@ -87,9 +87,9 @@ async def run_webhook(admission, ready, gate_mode=GateMode.HOLD):
         ready.set()
 
 
-async def run_controller(*, has_surge):
+async def run_controller(*, has_surge, identity="controller"):
     surges = SurgeSettings(SURGE_STATE, surge_responder.run) if has_surge else None
-    settings = Settings(None, "controller", LEASE, workers=2, surges=surges)
+    settings = Settings(None, identity, LEASE, workers=2, surges=surges)
     async with Cluster(None, CONTROLLER) as cluster:
         await Controller(cluster, settings, Metrics()).watch_and_reconcile()
 
