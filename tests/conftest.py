@@ -40,6 +40,7 @@ _LONGEST_FIRST = (
     "chart/test_e2e_helm.py",
     "chart/test_e2e_broken_registration.py",
     "chart/test_e2e_topology.py",
+    "chart/test_e2e_quiet_logs.py",
     "outage/test_e2e_pool_upgrade.py",
     "outage/test_e2e_troubled_drains.py",
     "outage/test_e2e_owner_changes.py",
