@@ -172,12 +172,22 @@ class Proxy:
                     response.headers[name] = value
             response.headers[_DATE] = _later(answer.headers[_DATE], self.ahead)
             await response.prepare(request)
-            async for piece in answer.content.iter_any():
-                if seen.is_watch and self.mutes(seen):
-                    self._muted.add(answer)
-                    continue
-                await asyncio.sleep(self.delay if seen.is_watch else 0)
-                await response.write(piece)
+            try:
+                await self._copy_body(answer, seen, response)
+            finally:
+                # The TLS shutdown of an open watch could outlast the loop, and leak its socket.
+                if seen.is_watch and answer.connection and answer.connection.transport:
+                    answer.connection.transport.abort()
+
+    async def _copy_body(
+        self, answer: aiohttp.ClientResponse, seen: SeenRequest, response: web.StreamResponse
+    ) -> None:
+        async for piece in answer.content.iter_any():
+            if seen.is_watch and self.mutes(seen):
+                self._muted.add(answer)
+                continue
+            await asyncio.sleep(self.delay if seen.is_watch else 0)
+            await response.write(piece)
 
 
 def _later(date: str, span: timedelta) -> str:
