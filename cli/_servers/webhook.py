@@ -77,8 +77,15 @@ def _cluster_connector(options: ServeOptions) -> tuple[Connect, Kubeconfig | Non
     mode = options.mode.value
     if options.offline:
         disabled = [name for name, needs in NEEDS.items() if needs != (USER,)]
-        disabled += [name for name, mutation in MUTATIONS.items() if mutation.asks]
-        _log.info("cluster", mode=mode, offline=True, off=[*disabled, "gate"])
+        # On an update, these restore a value of the stored object, which needs no lookup.
+        partly_off = [name for name, mutation in MUTATIONS.items() if mutation.asks]
+        _log.info(
+            "cluster",
+            mode=mode,
+            offline=True,
+            off=[*disabled, "gate"],
+            off_for_new_objects=partly_off,
+        )
         return nullcontext, None
     try:
         kubeconfig = options.load_kubeconfig()
