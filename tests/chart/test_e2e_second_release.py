@@ -53,6 +53,7 @@ def test_second_release_is_refused_with_the_names_of_the_first(installer, has_ur
                 refused = cluster.helm(*command, *flags({}), program=program, check=False)
                 assert refused.status == 1
                 assert advice in refused.errors
+                assert "#if-you-deleted-the-namespace-without-uninstalling" in refused.errors
         helm_4(cluster, values)
         assert len(cluster.call("GET", "/apis/apps/v1/deployments")["items"]) == 1
 
