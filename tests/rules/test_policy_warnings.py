@@ -170,7 +170,9 @@ def test_pod_template_gets_the_responder_warnings():
 
 def test_surge_label_belongs_on_the_template():
     label = {"usher.dev/surge": "true"}
-    assert [each.reason for each in surge_label_warnings(label, {})] == ["SurgeLabelMisplaced"]
+    (warning,) = surge_label_warnings(label, {})
+    assert warning.reason == "SurgeLabelMisplaced"
+    assert warning.remedy.startswith("once they can stop without their policies and responders")
     assert not any(surge_label_warnings(label, label))
     assert not any(surge_label_warnings({"usher.dev/surge": "false"}, {}))
 

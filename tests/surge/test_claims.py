@@ -22,7 +22,7 @@ from tools.generate.check_scene import cluster, node, pdb, pod, policy
 
 WEB, OLD_POD = "shop/Deployment/web", "web-rs-1"
 ONCE, MANY = ["ReadWriteOnce"], ["ReadWriteMany"]
-ONE_NODE = "PersistentVolumeClaim data cannot be mounted on a second node"
+ONE_NODE = "PersistentVolumeClaim data allows only one node to write"
 UNREADABLE = "PersistentVolumeClaim data is missing, or Usher may not read it"
 with_and_without_pdb = pytest.mark.parametrize("has_pdb", [True, False], ids=["PDB", "no PDB"])
 

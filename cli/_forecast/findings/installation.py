@@ -129,13 +129,17 @@ def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
 def _other_mode(forecast: Forecast) -> Iterator[Occurrence]:
     """The gate is not in the mode `hold`, so it admits every eviction.
 
-    Remedy: Set the chart values `gate=hold` and `audit=false`. If drains are not meant to wait,
-    pass `--ignore gate-not-holding`.
+    Remedy: Set the chart values `gate=hold` and `audit=false`. The latter also enforces the guards,
+    so on a shared cluster, see docs/guards.md#roll-out-the-guards first. If drains are not meant to
+    wait, pass `--ignore gate-not-holding`.
     See docs/gate.md#configuration.
     """
     if (mode := forecast.state.gate.mode) != "hold":
         message = f"is in mode {mode}, so it does not hold kubectl drain"
-        remedy = "set the chart values gate=hold and audit=false"
+        remedy = (
+            "set the chart values gate=hold and audit=false, which also enforces the guards "
+            "(docs/guards.md#roll-out-the-guards)"
+        )
         yield Occurrence(GATE, message, _unless_intended(remedy, _GATE_NOT_HOLDING))
 
 

@@ -18,6 +18,9 @@ _MINUTE: Final = timedelta(minutes=1)
 _MARGIN: Final = _MINUTE
 """For the platform's first call, and for its retry after the hold."""
 _DRAIN_FIRST: Final = "drain the nodes with 'usher drain' before the upgrade"
+_NEW_GRACE_PERIOD: Final = (
+    "A new grace period starts a rollout, which skips policies and responders"
+)
 
 
 def _queues(forecast: Forecast) -> Iterator[tuple[str, QueueTime, timedelta]]:
@@ -60,7 +63,8 @@ def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
     """A node's policies and grace periods can take longer than `--limit`.
 
     Remedy: Drain the node yourself before the upgrade. Or, if its pods may be stopped sooner, lower
-    `atMost` or `terminationGracePeriodSeconds`.
+    `atMost` or `terminationGracePeriodSeconds`. Changing the latter starts a rollout, which skips
+    policies and responders.
     """
     for node, queue, limit in _queues(forecast):
         if (total := _waits_and_grace(queue)) <= limit:
@@ -68,20 +72,21 @@ def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
         parts = {"wait.atMost": queue.slowest.wait, "terminationGracePeriodSeconds": queue.grace}
         fields = [field for field, span in parts.items() if span > total - limit] or parts
         setting = f"its {' or '.join(fields)}"
+        warning = f". {_NEW_GRACE_PERIOD}" if "terminationGracePeriodSeconds" in fields else ""
         if (awaited := queue.slowest.result.wait.after) and "wait.atMost" in fields:
-            setting = f"the wait.atMost of pod {awaited}"
+            setting, warning = f"the wait.atMost of pod {awaited}", ""
         yield Occurrence(
             node,
             f"can take {format_duration(total)} for {queue.slowest.subject}, which exceeds the "
             f"limit of {format_duration(limit)}",
-            f"lower {setting}, or drain the node before the upgrade",
+            f"lower {setting}, or drain the node before the upgrade{warning}",
         )
     for node, message in _excess_of_groups(forecast, _waits_and_grace):
         yield Occurrence(
             node,
             message,
             "lower their wait.atMost or terminationGracePeriodSeconds, or drain the node before "
-            "the upgrade",
+            f"the upgrade. {_NEW_GRACE_PERIOD}",
         )
 
 
@@ -197,7 +202,10 @@ def _safe_wait_limit(queues: Sequence[_HeldQueue]) -> timedelta:
 
 def _shorter_hold(queue: _HeldQueue, wait_limit: timedelta) -> str:
     if queue.room < _MINUTE:
-        return "lower its terminationGracePeriodSeconds, which leaves no time for a hold"
+        return (
+            "lower its terminationGracePeriodSeconds, which leaves no time for a hold. "
+            f"{_NEW_GRACE_PERIOD}"
+        )
     value = format_duration(wait_limit)
     remedy = (
         f"lower wait.atMost to {value} and set controller.waitLimit={value}, which shortens the "

@@ -8,6 +8,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platform_drains import doubtful_holds
 from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of, find_skips
 from cli._forecast.prediction.pods import PodForecast
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
 from cli._forecast.scheduling.pools import EXPENDABLE_BELOW
 from rules._drain.node import Node
 
@@ -37,7 +38,8 @@ def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, Node]]:
 def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
     """A protected pod runs on a spot node, which can be reclaimed while the pod is held.
 
-    Remedy: Move work that must finish to other nodes.
+    Remedy: Once the pods can stop without their policies and responders, move work that must finish
+    to other nodes.
     See docs/drain-tools.md#spot-nodes.
     """
     for each, node in _protected_pods(forecast):
@@ -45,7 +47,8 @@ def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 "has pods on spot nodes, which are reclaimed even while the pods are held",
-                "move work that must finish to other nodes; see docs/drain-tools.md#spot-nodes",
+                f"{ONCE_IT_CAN_STOP}, move work that must finish to other nodes; see "
+                "docs/drain-tools.md#spot-nodes",
             )
 
 
@@ -56,7 +59,8 @@ def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
     Usher cannot hold such a pod. It ends with its node, or Cluster API waits until it has finished.
 
     Remedy: Change the label, toleration, priority or platform setting that the report names, or
-    drain the node with `usher drain` before it is replaced.
+    drain the node with `usher drain` before it is replaced. Change a pod template only once its
+    pods can stop without their policies and responders.
     See docs/drain-tools.md.
     """
     for each, platform in doubtful_holds(forecast):
@@ -82,9 +86,9 @@ def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
 def _expendable(each: PodForecast, autoscaler: Autoscaler) -> Iterator[Occurrence]:
     if autoscaler is Autoscaler.KARPENTER:
         return
-    remedy = "raise its priority"
+    remedy = f"{ONCE_IT_CAN_STOP}, raise its priority"
     if autoscaler is Autoscaler.SELF_MANAGED:
-        remedy += ", or if you run the autoscaler, lower its --expendable-pods-priority-cutoff"
+        remedy += ". Or, if you run the autoscaler, lower its --expendable-pods-priority-cutoff"
     yield Occurrence(
         each.subject,
         f"has a priority below {EXPENDABLE_BELOW}, so cluster-autoscaler would remove its node "

@@ -33,13 +33,16 @@ _WARNINGS: Final = {
     ),
     "surge-not-last": (
         "Surge removes the pod before another responder gets its turn.",
-        "Give surge the lowest priority.",
+        (
+            "Give surge the lowest priority. Change a pod template only once its pods can stop "
+            "without their policies and responders."
+        ),
     ),
     "unknown-responder": (
         "The name of a built-in responder is misspelled, so evictions wait until it times out.",
         (
-            "Correct the name in the policy or the pod template. Once the pods can stop without "
-            "their policies and responders, recreate them."
+            "Once the pods can stop without their policies and responders, correct the name in the "
+            "policy or the pod template, and recreate them."
         ),
     ),
     "wait-above-limit": (
@@ -52,7 +55,10 @@ _WARNINGS: Final = {
     ),
     "invalid-label": (
         "The label `usher.dev/surge` is neither `true` nor `false`, so it has no effect.",
-        "Set it to one of those two strings.",
+        (
+            "Set it to one of those two strings. Change a pod template only once its pods can stop "
+            "without their policies and responders."
+        ),
     ),
 }
 """The reasons in rules/_drain/warnings/policies.py that are problems, with meaning and remedy."""
@@ -97,8 +103,10 @@ def _unprotected_single_replicas(forecast: Forecast) -> Iterator[Occurrence]:
 
     Surge is off, or Kubernetes' own eviction controller runs.
 
-    Remedy: Set the chart value `surge.enabled=true`. Beside Kubernetes' own controller, give those
-    Deployments that can run twice the surge responder, or a second replica.
+    Remedy: Once the workloads that must never run twice have opted out, set the chart value
+    `surge.enabled=true`. Beside Kubernetes' own controller, give those Deployments that can run
+    twice a second replica, or the surge responder. Adding a responder starts a rollout, which skips
+    policies and responders.
     See docs/surge.md#enable-surge.
     """
     for name in ("surge-off", "upstream-controller"):

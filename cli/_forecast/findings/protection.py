@@ -7,8 +7,9 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
 from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, selects_by_responders
-from rules._drain.disruption.workload_protection import SURGE_LABEL
+from rules._drain.disruption.workload_protection import BEFORE_SURGE, SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
 from rules.api import MAX_POD_RESPONDERS
@@ -28,9 +29,9 @@ def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
 
     Drain tools then do not wait for the pod, or it does not get its policy's responders.
 
-    Remedy: Move the workload, or change the `namespaceSelector` under the chart value
-    `registration.gate` or `registration.pods`. Usher always skips `kube-system`, `kube-node-lease`
-    and its own namespace.
+    Remedy: Change the `namespaceSelector` under the chart value `registration.gate` or
+    `registration.pods`. Usher always skips `kube-system`, `kube-node-lease` and its own namespace.
+    Or, once the pods can stop without their policies and responders, move the workload.
     """
     state = forecast.state
     for each in forecast.evictions:
@@ -46,8 +47,8 @@ def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
         yield Occurrence(
             each.subject,
             f"is not protected as declared, because {webhook} excludes its namespace",
-            f"move it to another namespace, or change the chart value {values}.namespaceSelector "
-            "(kube-system and Usher's namespace are always excluded)",
+            f"change the chart value {values}.namespaceSelector (kube-system and Usher's namespace "
+            f"are always excluded). Or, {ONCE_IT_CAN_STOP}, move it to another namespace",
         )
 
 
@@ -127,7 +128,8 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
     """The value of a do-not-disrupt or safe-to-evict annotation protects nothing.
 
     Remedy: Set `do-not-disrupt` to `true` or to a duration such as `24h`. Set `safe-to-evict` to
-    `false` or `on-completion`.
+    `false` or `on-completion`. Annotate the running pods, and change their template only once they
+    can stop without their policies and responders.
     See docs/policies.md#annotated-pods.
     """
     now = forecast.state.context.now
@@ -136,17 +138,22 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             value = each.pod.metadata.annotations.get(key, harmless)
             if value.lower() != harmless and not any(holding_annotations({key: value}, None, now)):
                 message = f"is annotated {key}={value}, a value that protects nothing"
-                yield Occurrence(each.subject, message, f"set it to {valid}")
+                remedy = f"set it to {valid}. Change the pod template only {ONCE_IT_CAN_STOP}"
+                yield Occurrence(each.subject, message, remedy)
 
 
 @FINDINGS.problem("surge-off")
 def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
     """A pod has surge's label or responder, but surge is off, so it gets no replacement.
 
-    Remedy: Set the chart values `surge.enabled=true` and `registration.pods.policies=true`.
+    Remedy: Once the workloads that must never run twice have opted out, set the chart values
+    `surge.enabled=true` and `registration.pods.policies=true`.
     See docs/surge.md#enable-surge.
     """
-    remedy = "set Usher's chart values surge.enabled=true and registration.pods.policies=true"
+    remedy = (
+        f"{BEFORE_SURGE}, set Usher's chart values surge.enabled=true and "
+        "registration.pods.policies=true"
+    )
     for each in forecast.gated:
         if _lacks_surge(each, forecast.state):
             yield Occurrence(each.subject, "asks for surge, which is off", remedy)
@@ -179,6 +186,7 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
     remedy = "label its namespace usher.dev/fail-closed=true"
     if all(map(selects_by_responders, closed)):
         remedy = f"upgrade Usher's chart to 0.11 or newer, and {remedy}"
+    remedy = f"if every eviction in its namespace may fail while Usher is down, {remedy}"
     for each in forecast.gated:
         is_protected = each.pod.responders or each.declared.wait.limit
         is_covered = state.is_called_for(

@@ -10,6 +10,7 @@ from cli._forecast.prediction.nodes import longest_drain, pods_by_node
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.pods import PodForecast, subject_of
 from cli._forecast.prediction.switchovers import StuckSwitchover
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, RECREATE
 from cli._forecast.preflight.closed_pdbs import why_unscheduled
 from cli._forecast.preflight.operators import Operator, known_operator
 from cli._forecast.preflight.predicted_protection import keeps_available
@@ -35,7 +36,7 @@ def _awaited(forecast: Forecast) -> Iterator[Occurrence]:
         if shortage.predecessor or shortage.missing:
             continue
         is_bare = each.pod.controller is None
-        remedy = "recreate each pod on another node" if is_bare else _remedy(shortage.need)
+        remedy = f"{RECREATE} on another node" if is_bare else _remedy(shortage.need)
         yield Occurrence(each.subject, f"{_message(shortage)}. Its PDB waits for them", remedy)
     for each in forecast.evictions:
         if stuck := forecast.switchovers.get(each.pod.key):
@@ -135,10 +136,15 @@ def _remedy(need: NodeNeed, operator: Operator | None = None) -> str:
     if need.is_pinned:
         return "move the pods and their data yourself, or keep the node"
     if need.counts_drained_nodes:
-        return "add a node, delete each node once it is drained, or set nodeTaintsPolicy: Honor"
+        return (
+            f"add a node, or delete each node once it is drained. Or, {ONCE_IT_CAN_STOP}, set "
+            "nodeTaintsPolicy: Honor"
+        )
     if need.is_physical:
         return "add a node that fits"
-    return "add a node that fits, or relax the constraint" if need.text else "add a node"
+    if need.text:
+        return f"add a node that fits. Or, {ONCE_IT_CAN_STOP}, relax the constraint"
+    return "add a node"
 
 
 def _shortages(forecast: Forecast) -> Iterator[tuple[PodForecast, Shortage]]:

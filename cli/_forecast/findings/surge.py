@@ -13,7 +13,10 @@ from rules._drain.disruption.workload_protection import can_surge
 from rules.policies import SURGE_RESPONDER
 
 _REMEDIES: Final = {
-    ObstacleReason.SHARED_VOLUME: "use a ReadWriteMany volume, or let its pods go down together",
+    ObstacleReason.SHARED_VOLUME: (
+        "if the storage supports it, add ReadWriteMany to the claim's PersistentVolume, and do not "
+        "recreate the claim. Otherwise, let its pods go down together"
+    ),
     ObstacleReason.QUOTA: "raise the quota before the drain",
     ObstacleReason.PLACEMENT: "add a node that fits a second pod",
     ObstacleReason.OWNER: "if it can run twice, ask for a second replica in its owner's spec",
@@ -50,7 +53,8 @@ def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Raise the quota, or add a node that fits a second pod. If the Deployment has an owner
     and can run twice, ask for a second replica in the owner's spec. Replicas that share a volume
-    need one that two nodes can mount.
+    need one that two nodes can mount: if the storage supports that, add `ReadWriteMany` to the
+    PersistentVolume. Do not recreate the claim, which can delete its data.
     See docs/surge.md#when-surge-hands-over.
     """
     obstacles = forecast.surge_obstacles

@@ -10,6 +10,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
 from cli._forecast.scheduling.constraints import tolerations_of
 from cli._forecast.scheduling.filters import is_tolerated
 from rules._drain.node import Node, Taint
@@ -98,7 +99,7 @@ def _karpenter_skip(pod: DrainedPod) -> Skip | None:
     return Skip(
         f"tolerates the taint {_KARPENTER_TAINT.key}, so Karpenter removes its node without "
         "evicting it, and Usher cannot hold it",
-        "narrow its tolerations",
+        f"{ONCE_IT_CAN_STOP}, narrow its tolerations",
     )
 
 
@@ -116,7 +117,8 @@ def _cluster_api_skip(pod: DrainedPod) -> Skip | None:
     else:
         return None
     message = f"has the label {_CLUSTER_API_LABEL}={value}, so Cluster API {effect}"
-    return Skip(message, "remove the label", waits_for_pod)
+    remedy = f"remove the label from its pods, and from its template {ONCE_IT_CAN_STOP}"
+    return Skip(message, remedy, waits_for_pod)
 
 
 def _talos_skip(pod: DrainedPod) -> Skip | None:

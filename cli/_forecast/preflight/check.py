@@ -17,8 +17,9 @@ from rules._drain.hold.record import EvictionHold
 from rules._rule_parts.mutation import ApiMode
 from rules.policies import AnyPolicy
 
-RECREATE: Final = "once it can stop without its policies and responders, recreate it"
+ONCE_IT_CAN_STOP: Final = "once it can stop without its policies and responders"
 """A rollout or a deletion is no eviction, so a remedy that needs a new pod warns first."""
+RECREATE: Final = f"{ONCE_IT_CAN_STOP}, recreate it"
 
 
 class DrainEffect(StrEnum):

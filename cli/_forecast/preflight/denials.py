@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import DeniedReplacement, PreflightContext
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, DeniedReplacement, PreflightContext
 from cli._forecast.preflight.templates import Replacement, Templates
 from cluster._installation.registration.webhooks import Webhook
 from cluster.key import Key
@@ -125,7 +125,7 @@ def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
     elif pod.workload.startswith("Job/"):
         remedy = "let the Job finish, because its pod template cannot be changed"
     else:
-        remedy = "correct its pod template, and roll that out before you drain"
+        remedy = f"{ONCE_IT_CAN_STOP}, correct its pod template, and roll that out before you drain"
     if denial.violation.rule in GUARDS:
         value = f"enforceIn.{pod.key.namespace}.{denial.violation.rule}"
         return f"{remedy}, or set the chart value {value}=warn"

@@ -176,7 +176,10 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
             yield from layout.labeled(label, style, layout.names(subjects, _MAX_VERDICT_NAMES))
     yield from _outages(verdict, layout)
     if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
-        text = f'{names}. The pod label {SURGE_LABEL}: "false" accepts an outage instead.'
+        text = (
+            f'{names}. The pod label {SURGE_LABEL}: "false" accepts an outage instead, but adding '
+            "it starts a rollout; see docs/surge.md#opt-out."
+        )
         yield from layout.labeled("Will briefly run twice:", "bold", text)
     yield from layout.wrap(_duration(verdict))
 

@@ -116,7 +116,7 @@ def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
 
 
 def describe_exclusive_claim(name: str) -> str:
-    return f"PersistentVolumeClaim {name} cannot be mounted on a second node"
+    return f"PersistentVolumeClaim {name} allows only one node to write"
 
 
 def describe_unreadable_claim(name: str) -> str:

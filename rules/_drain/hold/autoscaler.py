@@ -137,8 +137,8 @@ def scale_down_remedy(
     if decision.is_lasting:
         return "" if can_pause else f"set Usher's chart value {CHART_VALUE}=true"
     remedy = (
-        "lower the policy's atMost, or run the pod on nodes that are not scaled down; Usher pauses "
-        "no scale-down for a label, an annotation, a probe or keepAvailable"
+        "lower the policy's atMost or, once the pod can stop, run it on nodes that are not scaled "
+        "down; Usher pauses no scale-down for a label, an annotation, a probe or keepAvailable"
     )
     if is_managed:
         return remedy

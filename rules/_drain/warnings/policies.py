@@ -8,7 +8,7 @@ from datetime import timedelta
 from difflib import get_close_matches
 from typing import Any, Final
 
-from rules._drain.disruption.workload_protection import SURGE_LABEL
+from rules._drain.disruption.workload_protection import BEFORE_SURGE, SURGE_LABEL
 from rules._drain.hold.windows import longest_gap
 from rules._drain.wait.table import conditions_of
 from rules._drain.warnings.slips import EMPTY_FIELD, find_slips
@@ -157,7 +157,7 @@ def _disabled_feature_warnings(
         remedy = "if they can run twice, give them the surge responder or a second replica"
         yield _warning("UpstreamController", _KEEP_AVAILABLE, consequence, remedy)
     elif wait.keep_available and not installation.surge:
-        remedy = f"{_ASK_TO_SET} value surge.enabled=true"
+        remedy = f"{BEFORE_SURGE}, {_ASK_TO_SET} value surge.enabled=true"
         yield _warning("SurgeOff", _KEEP_AVAILABLE, f"{_NO_SURGE}: surge is off", remedy)
 
 
@@ -237,7 +237,10 @@ def surge_label_warnings(
     ):
         path = Path("metadata.labels").key(SURGE_LABEL)
         consequence = "has no effect here: surge selects pods"
-        remedy = "move it to spec.template.metadata.labels"
+        remedy = (
+            "once they can stop without their policies and responders, move it to "
+            "spec.template.metadata.labels"
+        )
         yield _warning("SurgeLabelMisplaced", path, consequence, remedy)
 
 

@@ -107,7 +107,7 @@ def single_permissions(rules):
         (
             lambda: chart_role("usher-drainer"),
             ["drain -l kubernetes.io/hostname={node} --dry-run=client"],
-            "cannot be mounted on a second node",
+            "allows only one node to write",
         ),
     ],
     ids=["check", "status", "audit", "drain"],

@@ -101,8 +101,8 @@ def scale(pool, replicas):
 
 
 def with_policy_for_pdb(pool):
-    pool.call("DELETE", pool.path("poddisruptionbudgets", "web"))
     pool.policy("web", wait={"atMost": "1s"})
+    pool.call("DELETE", pool.path("poddisruptionbudgets", "web"))
 
 
 def with_second_pdb(pool):
@@ -271,13 +271,18 @@ CASES = [
         *("strategy Recreate.*maxUnavailable: 1$", ONE),
     ),
     Case("spent-budget", web(pdb={"minAvailable": 1}, responder=FIRST), "unblock=true", unblock),
-    Case("spent-budget", job(minAvailable=1), "a policy that sets wait", with_policy_for_pdb),
+    Case("spent-budget", job(minAvailable=1), "wait.atMost and then delete", with_policy_for_pdb),
     Case(
         "spent-budget",
         web(pdb={"minAvailable": "80%", "owners": [owner("acme.io/v1", "Installer", "web")]}),
         *(r"a setting in Installer/web.*run (\d+) replicas", scale),
     ),
     Case("spent-budget", with_pdb_of_a_pod, "wait until Pod/.* or delete the PDB", delete_pdb),
+    Case(
+        *("spent-budget", web(pdb={"maxUnavailable": 0}, responder=FIRST)),
+        "maxUnavailable: 1 and set unhealthyPodEvictionPolicy: AlwaysAllow",
+        set_pdb(maxUnavailable=1, unhealthyPodEvictionPolicy="AlwaysAllow"),
+    ),
     Case("spent-budget", with_one_disk, "lower minAvailable to 0$", set_pdb(minAvailable=0)),
     Case(
         *("spent-budget", with_full_autoscaler),

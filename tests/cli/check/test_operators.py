@@ -24,7 +24,7 @@ CLOSED = pdb(DB, 1, 1)
 ACME = "acme.io/v1"
 CNPG_PDB = owned(CLOSED, CNPG, "Cluster", "db")
 SPILO = {"app": "db", "application": "spilo"}
-PDB_EDITS = ("minAvailable", "maxUnavailable", "AlwaysAllow", "annotate", "replace the PDB")
+PDB_EDITS = ("minAvailable", "maxUnavailable", "AlwaysAllow", "annotate", "then delete the PDB")
 
 
 @pytest.mark.parametrize(

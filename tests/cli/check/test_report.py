@@ -172,7 +172,10 @@ def test_remedy_for_an_exceeded_limit_names_the_field_that_causes_it(
     policies = [policy(workload, wait={"atMost": wait})] if wait else []
     state = cluster(*pods, pdb(workload, 2, 1), *policies)
     remedies = [each.remedy for each in build_report(state, (), timedelta(minutes=15)).problems]
-    assert remedies == [f"lower its {fields}, or drain the node before the upgrade"] * bool(fields)
+    remedy = f"lower its {fields}, or drain the node before the upgrade"
+    if fields and "terminationGracePeriodSeconds" in fields:
+        remedy += ". A new grace period starts a rollout, which skips policies and responders"
+    assert remedies == [remedy] * bool(fields)
 
 
 def test_selected_nodes_limit_the_workloads_and_their_problems():
@@ -316,8 +319,9 @@ def test_namespace_label_is_the_remedy_only_if_the_chart_registers_its_webhook()
 
     name = "namespaces.closed.gate.usher.dev"
     (old_chart,), (unlabeled,) = notes(), notes(Webhook(name, FAIL_CLOSED))
-    assert old_chart.remedy.startswith("upgrade Usher's chart")
-    assert unlabeled.remedy == "label its namespace usher.dev/fail-closed=true"
+    warning = "if every eviction in its namespace may fail while Usher is down"
+    assert old_chart.remedy.startswith(f"{warning}, upgrade Usher's chart")
+    assert unlabeled.remedy == f"{warning}, label its namespace usher.dev/fail-closed=true"
     assert unlabeled.subjects == (JOB,)
     assert notes(Webhook(name)) == ()
 

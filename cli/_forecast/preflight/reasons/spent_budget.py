@@ -1,12 +1,14 @@
 """A pod cannot be evicted while its PodDisruptionBudget allows no disruption.
 
 An unready pod may be exempt, depending on ``unhealthyPodEvictionPolicy``. A pod gets only a
-warning if its responders start anyway: it has surge, it is a primary that is alone under the PDB,
-or the PDB has the annotation ``usher.dev/responders-unblock``. A PDB that an operator may lift is
-``operator-budget`` instead.
+warning if its responders start anyway: surge can start a replacement for it, it is a primary that
+is alone under the PDB, or the PDB has the annotation ``usher.dev/responders-unblock``. A PDB that
+an operator may lift is ``operator-budget`` instead.
 
 Remedy: Fix the workload's unready pods. If all are ready, the report says whether another replica,
-surge or a change to the PDB would help.
+surge or a change to the PDB would help. The first two need a workload that can run twice. A PDB
+that lets the only pod go takes its workload down, and also needs
+``unhealthyPodEvictionPolicy: AlwaysAllow`` if a responder makes that pod unready.
 
 Why: the API server rejects the eviction. A PDB that requires all of its pods blocks it
 indefinitely.
@@ -21,6 +23,7 @@ from collections.abc import Iterator
 from cli._forecast.objects.pdb_index import pdb_key
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
+    ONCE_IT_CAN_STOP,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -36,6 +39,7 @@ from cli._forecast.preflight.spent_pdb import (
     find_spent_pdb,
     is_always_closed,
 )
+from cli._forecast.preflight.waits import selecting_policies
 from cli._forecast.preflight.workloads import can_add_replica
 from rules._drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
@@ -88,6 +92,8 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     is_editable = pdb_owner(budget) is None
     if budget.sync_error or status.expected_pods == 0 < status.current_healthy:
         edit = "change the PDB to an integer minAvailable below the number of its pods"
+        if pod.key in context.lone_pods:
+            edit = _for_only_pod(edit, spent)
         yield remedy_for_pdb(budget, edit)
     elif needs_always_allow(budget, spent.candidate.pod):
         yield remedy_for_pdb(budget, ALWAYS_ALLOW_REMEDY)
@@ -99,7 +105,7 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         else:
             edit = "change the PDB to maxUnavailable: 1"
         if status.expected_pods == 1:
-            edit = f"if its only pod may go down, {edit}"
+            edit = _for_only_pod(edit, spent)
         yield remedy_for_pdb(budget, edit)
         yield from _more_replicas(pod, budget, context)
         if spent.candidate.needs_slot and is_editable:
@@ -108,9 +114,24 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     is_owned = pod.workload_key in context.owners
     is_unsuited = pod.claims or is_owned or opts_out_of_surge(pod.metadata.labels)
     if spent.would_surge and not is_unsuited:
-        yield "use Usher's surge (pod label usher.dev/surge=true)"
+        remedy = "use Usher's surge (pod label usher.dev/surge=true)"
+        is_protected = pod.responders or selecting_policies(pod, context)
+        yield f"{ONCE_IT_CAN_STOP}, {remedy}" if is_protected else remedy
     if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
-        yield "replace the PDB with a policy that sets wait.atMost"
+        yield (
+            "if the pod may go at a time limit, apply a policy that sets wait.atMost and then "
+            "delete the PDB"
+        )
+
+
+def _for_only_pod(edit: str, spent: SpentPdb) -> str:
+    """Complete an edit after which the PDB requires no healthy pod.
+
+    Without ``AlwaysAllow``, such a PDB still refuses a pod that its responders have made unready.
+    """
+    if spent.candidate.needs_slot and not spent.budget.always_evicts_unready_pods:
+        edit = f"{edit} and {ALWAYS_ALLOW_REMEDY}"
+    return f"if its only pod may go down, {edit}"
 
 
 def _more_replicas(

@@ -2,8 +2,8 @@
 
 Such a pod was created before Usher's webhook was installed, or while it was unavailable.
 
-Remedy: Correct the pod's template or manifest. Once the pod can stop without its policies and
-responders, recreate it.
+Remedy: Once the pod can stop without its policies and responders, correct its template or manifest,
+and recreate it.
 
 Why: the pod's responders are unknown, so an EvictionRequest for it would be invalid.
 Source: Usher's own.
@@ -13,7 +13,7 @@ Refused: [{name: failover}]
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
-    RECREATE,
+    ONCE_IT_CAN_STOP,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -29,7 +29,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(
         DrainEffect.REFUSE,
         f"has an invalid responder list ({problem})",
-        f"correct its pod template or manifest and, {RECREATE} with a valid list. Or exclude it "
+        f"{ONCE_IT_CAN_STOP}, correct its pod template or manifest and recreate it. Or exclude it "
         "from 'usher drain' with --pod-selector",
     )
 
