@@ -30,7 +30,8 @@ def commands_of_the_manual():
 
 
 def resources_excluded_by_the_manual():
-    return commands_of_the_manual()[0]["--exclude-resources"]
+    (flags,) = (each for each in commands_of_the_manual() if "--include-namespaces" in each)
+    return flags["--exclude-resources"]
 
 
 def selects(flags, resource, namespace=""):
