@@ -40,7 +40,8 @@ gate: hold
 # Start a replacement before a Deployment's pod is evicted, so that a single replica drains without
 # an outage.
 surge:
-  # Enable the surge responder.
+  # Enable the surge responder. The old and the new pod then run at the same time, so first opt out
+  # the workloads that must never run twice: see docs/surge.md#opt-out.
   enabled: false
   # Labels of the pods to surge, as `key=value,key=value`. They need `registration.pods.policies`.
   # If empty, assign the responder `surge.usher.dev/replace` with your own policies. A policy with
@@ -307,7 +308,8 @@ controller:
   # Upper limit for a policy's `wait.atMost`. With 0, policies hold no pod.
   waitLimit: 86400
   # Let policies use `wait.until.httpGet`: the controller then calls held pods on their own IP. This
-  # also allows that traffic in the chart's NetworkPolicy.
+  # also allows that traffic in the chart's NetworkPolicy. First read the risks in
+  # docs/security.md#probes-of-pods.
   waitProbes: false
   # Pause cluster-autoscaler's scale-down of a node after a policy has denied its call. Grants
   # `patch` on nodes, which an admission policy limits to Usher's two annotations and its taint.
@@ -328,7 +330,8 @@ controller:
     # Requester name for the EvictionRequests.
     requester: node-health.usher.dev/controller
     # For pods with responders, request eviction this long before `tolerationSeconds`
-    # expires. The pod goes when they finish, so add the lead to its `tolerationSeconds`.
+    # expires. The pod goes when they finish, so add the lead to its `tolerationSeconds`. That
+    # starts a rollout, which skips policies and responders: see docs/node-health.md#enable-it.
     lead: 0
     # Delete a pod, ignoring PDBs, this long after requesting its eviction. 0 disables
     # deletion. Only a cluster without taint eviction needs it.
@@ -382,7 +385,8 @@ revisionHistoryLimit: 3
 # Must exceed `webhook.drainSeconds`.
 terminationGracePeriodSeconds: 60
 podDisruptionBudget:
-  # Create a PDB for each Deployment with more than one replica.
+  # Create a PDB for each Deployment with more than one replica. Without it, a drain can evict all
+  # of Usher's pods at once, which leaves the pods that are not held yet unprotected.
   enabled: true
   # A number or a percentage.
   maxUnavailable: 1
