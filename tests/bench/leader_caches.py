@@ -48,7 +48,8 @@ def _permissions():
 def _event_series():
     recorder = EventRecorder(None, EventLevel.ALL, None, "")
     for uid in _uids():
-        recorder._series_to_send(uid, Event("EvictionHeld", uid * 5), None)
+        reference = {"namespace": "shop", "uid": uid}
+        recorder._series_to_send(reference, Event("EvictionHeld", uid * 5), None)
     return recorder
 
 
