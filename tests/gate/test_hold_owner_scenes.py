@@ -5,21 +5,26 @@ The model's judges check that no pod goes early, and that a whole workload gives
 
 import re
 from itertools import pairwise
+from unittest.mock import AsyncMock
 
 import pytest
 
 from cluster.failures import Forbidden, NotFound, ServerFailure
+from controller._add_ons.hold_records.causes import ReplacementCauses
 from tests.fakes.hold_cluster import BEGIN
+from tests.fakes.lagging_watch import CONTROLLER, Lag
 from tests.fakes.stateful_set_cluster import HOLDS
 from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import ClusterApi
 from tests.gate.model.availability_scenes import NODE, drain
 from tests.gate.model.availability_schedules import (
     LONG_LIMIT,
+    NEVER,
     SPARE,
     Action,
     Change,
     DrainSpec,
+    Fault,
     Moment,
     Scene,
     WorkloadSpec,
@@ -106,10 +111,10 @@ def test_new_leader_learns_of_a_scale_down_that_no_leader_saw():
     assert evictions(after)[1] < 40
 
 
-def test_pods_of_a_stateful_set_that_is_scaled_to_zero_get_turns():
-    """Its controller deletes one pod in each grace period."""
-    spec = web("StatefulSet", scale(Moment.GRACE, 0), grace=600)
-    assert len(evictions(drain(spec, **LAST_POD_FIRST)["web"])) >= 3
+def test_stateful_set_that_is_scaled_to_zero_and_back_loses_no_further_pod_meanwhile():
+    changes = scale(Moment.GRACE, 0), scale(Moment.GRACE, 4, after=52)
+    after = drain(web("StatefulSet", *changes, grace=55), **LAST_POD_FIRST)["web"]
+    assert evictions(after)[1] > 55
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet", "StatefulSet"])
@@ -123,12 +128,12 @@ def test_replacement_that_a_quota_denies_keeps_its_place_after_a_scale_down(kind
     assert not any(ADVICE in each for each in denials(after))
 
 
-def test_pod_that_a_rollout_deletes_keeps_its_place_while_a_quota_denies_the_new_one():
-    """Of the two places, the first turn takes one, and the rollout the other."""
-    restart = Change(Moment.GRACE, 1, Action.RESTART)
-    spec = web("Deployment", restart, nodes=(NODE,) * 8, quota_seconds=200)
-    after = drain(spec, drains=(DrainSpec(NODE, "round robin"),), period=40)["web"]
-    assert len(after.ready_pods(BEGIN + 199)) == 6
+def test_pod_that_a_rollout_deletes_does_not_stall_the_drain_while_a_quota_denies_the_new_one():
+    """At ``atMost``, all pods would go together."""
+    restart = Change(Moment.ANY_TIME, 1, Action.RESTART)
+    spec = web("Deployment", restart, quota_seconds=200)
+    after = drain(spec, lag=Lag(CONTROLLER, HOLDS, BEGIN - 5, BEGIN + 2))["web"]
+    assert evictions(after)[0] < 30
 
 
 def test_scale_up_that_a_quota_denies_does_not_stall_the_drain(monkeypatch):
@@ -155,6 +160,22 @@ def test_failed_read_frees_no_place(monkeypatch, failure):
     assert any(ADVICE in each for each in denials(after))
 
 
+def test_scale_down_that_needs_no_answer_is_no_slower_without_the_permission():
+    spec = web("Deployment", scale(Moment.GRACE, 7, after=4), nodes=(NODE,) * 8)
+    ends = [evictions(drain(spec, may_read_scale=each)["web"])[-1] for each in (True, False)]
+    assert ends[1] <= ends[0] + 5
+
+
+def test_advice_does_not_displace_the_cause_of_an_unready_pod(monkeypatch):
+    monkeypatch.setattr(ReplacementCauses, "of_unready_pod", AsyncMock(return_value="no node"))
+    nodes, faults = (NODE,) * 7 + (SPARE,), (Fault(7, 12, is_lasting=True),)
+    spec = web("Database", nodes=nodes, at_most=100, recreation=NEVER, faults=faults)
+    after = availability_model.run(0, Scene((spec,), (DrainSpec(NODE),))).cluster.workloads["web"]
+    advised = [each for each in denials(after) if ADVICE in each]
+    assert advised
+    assert all("no node" in each for each in advised)
+
+
 class AdvisedPlay(availability_model.UsherPlay):
     """Its user deletes the EvictionHolds that a denial names."""
 
@@ -179,5 +200,5 @@ def test_where_usher_cannot_ask_the_named_command_frees_one_place(kind, may_read
     play = usher.play(0, AdvisedPlay(scene))
     after = play.cluster.workloads["web"]
     assert (play.violations, play.deleted) == ([], ["web-3"])
-    assert 15 < evictions(after)[1] < 40
+    assert 30 < evictions(after)[1] < 55
     assert min(len(after.ready_pods(BEGIN + time)) for time in evictions(after)) == 2

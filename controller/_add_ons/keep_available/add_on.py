@@ -313,8 +313,7 @@ class AvailabilityAddOn(AddOn):
         opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
         unseen = {each.uid for each in replicas if each.is_available}
         unseen -= {pod.uid for pod in cached if pod.value.health.is_ready}
-        recent = len(cached) + self._index.missing(key)
-        expected = max(recent, self._sizes.unrecorded_size(key), *sizes)
+        expected = max(len(cached) + self._index.missing(key), *sizes)
         if facts.desired is not None:
             expected = min(expected, facts.desired)
         return Workload(
@@ -336,10 +335,10 @@ class AvailabilityAddOn(AddOn):
     def _count_pods(self, key: Key) -> PodCount:
         pods = self._index.replicas(key)
         is_rolling_out = replaces_early(key.name) and len(set(map(template_of, pods))) > 1
+        recorded = _recorded_size(key, self._holds_of(key), {pod.uid for pod in pods})
         return PodCount(
             existing=len(pods),
-            recorded=_recorded_size(key, self._holds_of(key), {pod.uid for pod in pods}),
-            recent=len(pods) + self._index.missing(key),
+            expected=max(len(pods) + self._index.missing(key), recorded),
             has_terminating_pod=any(pod.value.health.is_deleted for pod in pods),
             may_have_extra_pods=is_rolling_out and bool(_unready_pods_that_delay_turns(pods)),
         )

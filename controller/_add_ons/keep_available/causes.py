@@ -31,7 +31,7 @@ async def find_causes(
         waits.causes.note_no_missing_pod(workload)
         return []
     pods, causes = index.replicas(workload), []
-    size = max(sizes.unrecorded_size(workload), *(hold.status.workload.size for hold in holds))
+    size = max(hold.status.workload.size for hold in holds)
     limit = min(filter(None, (hold.status.limit_time for hold in waiting)), default=None)
     if error := waits.causes.of_surge(workload):
         causes.append(error)
@@ -41,11 +41,11 @@ async def find_causes(
         Key(workload.namespace, waiting[0].spec.pod.name), waiting[0].metadata.name
     ):
         causes.append(await waits.causes.of_missing_pod(workload, owner, limit))
-    if sizes.may_be_scaled_down(workload):
-        causes.append(_scale_down_advice(workload, holds, {pod.uid for pod in pods}))
     unready = sorted((pod.key, pod.uid) for pod in pods if is_unready(pod))
     for key, uid in unready[: _MAX_CAUSES - len(causes)]:
         causes.append(await waits.causes.of_unready_pod(key, uid, limit))
+    if sizes.may_be_scaled_down(workload):
+        causes.append(_scale_down_advice(workload, holds, {pod.uid for pod in pods}))
     return list(filter(None, causes))
 
 

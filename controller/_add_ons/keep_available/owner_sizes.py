@@ -1,8 +1,8 @@
 """Asks a workload's owner how many pods it wants, while pods seem to be missing or extra.
 
 Usher may only get the ``scale`` subresource, so it has to poll. A pod that is replaced in the usual
-time causes no read. An answer only lowers the number of pods that Usher expects: a scale-up that
-a quota denies would otherwise stall the drain.
+time causes no read. An answer only lowers the number of pods that Usher expects. A pod that a quota
+denies would otherwise stall the drain, although no turn has cost the workload that pod.
 """
 
 from dataclasses import dataclass
@@ -27,8 +27,8 @@ _OWNERS: Final = {
 _POLL_SECONDS: Final = 40.0
 """Longer than a default grace period, and short enough to give a turn within a minute."""
 _RETRY_SECONDS: Final = 10.0
-_UNEXPLAINED_SECONDS: Final = 15.0
-"""An operator usually replaces a pod sooner."""
+_UNEXPLAINED_SECONDS: Final = 30.0
+"""An operator usually replaces a pod sooner, and each new message costs a write per waiting pod."""
 
 _log = structlog.get_logger()
 
@@ -52,10 +52,8 @@ class PodCount(NamedTuple):
     """What the pod cache and the records say about a workload's size."""
 
     existing: int
-    recorded: int
-    """The largest size in the records of its evicted pods."""
-    recent: int
-    """Its pods, and those that were deleted a moment ago."""
+    expected: int
+    """Its pods, and those that have left and may get a replacement."""
     has_terminating_pod: bool
     """Only an owner that replaces a pod after its end counts such a pod."""
     may_have_extra_pods: bool
@@ -70,9 +68,7 @@ class _Inquiry:
     since: float
     next_read: float
     desired: int | None = None
-    """None before the first read, and after a failed one."""
-    unrecorded_size: int = 0
-    """The size before a pod left without a turn, which no record has."""
+    """None before the first read, and after one without an answer."""
 
 
 class OwnerSizes:
@@ -82,19 +78,14 @@ class OwnerSizes:
 
     async def follow(self, workload: Key, count: PodCount) -> int | None:
         """Ask the owner if that is due. Return its last answer, if Usher expects more pods."""
-        expected = max(count.recorded, count.recent, self.unrecorded_size(workload))
-        if (mismatch := _find_mismatch(count, expected)) is None:
+        if (mismatch := _find_mismatch(count)) is None:
             self.forget(workload)
             return None
         inquiry = self._note_mismatch(workload, mismatch)
-        if count.recent > max(count.recorded, count.existing) and _resource_of(workload):
-            inquiry.unrecorded_size = max(inquiry.unrecorded_size, count.recent)
         if monotonic() >= inquiry.next_read:
             await self.read(workload)
-        if inquiry.desired is None or inquiry.desired >= expected:
-            return None
-        inquiry.unrecorded_size = min(inquiry.unrecorded_size, inquiry.desired)
-        return inquiry.desired
+        desired = inquiry.desired
+        return desired if desired is not None and desired < count.expected else None
 
     async def read(self, workload: Key) -> int | None:
         """Ask the owner of a followed workload now. Return None if it does not answer."""
@@ -107,15 +98,7 @@ class OwnerSizes:
             _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
             if not is_refusal_final(failure):
                 inquiry.next_read = monotonic() + _RETRY_SECONDS
-                return None
-        if inquiry.desired is None:
-            inquiry.unrecorded_size = 0  # nothing would ever free its place
         return inquiry.desired
-
-    def unrecorded_size(self, workload: Key) -> int:
-        """A pod that has left without a turn counts as missing until the owner says otherwise."""
-        inquiry = self._inquiries.get(workload)
-        return inquiry.unrecorded_size if inquiry else 0
 
     def may_be_scaled_down(self, workload: Key) -> bool:
         """Whether a pod has been missing for a while, and its owner cannot be asked."""
@@ -139,8 +122,8 @@ class OwnerSizes:
         return inquiry
 
 
-def _find_mismatch(count: PodCount, expected: int) -> _Mismatch | None:
-    if expected > count.existing:
+def _find_mismatch(count: PodCount) -> _Mismatch | None:
+    if count.expected > count.existing:
         return _Mismatch.MISSING
     if count.may_have_extra_pods:
         return _Mismatch.ROLLOUT
@@ -153,14 +136,11 @@ async def _read_replicas(cluster: Cluster, workload: Key) -> int | None:
     A missing owner does not mean zero, because an orphaned ReplicaSet still replaces its pods.
     An owner without pods is another one with the same name, such as an operator's predecessor.
     """
-    if (resource := _resource_of(workload)) is None:
+    kind, _, name = workload.name.partition("/")
+    if kind not in _OWNERS:
         return None
-    key = Key(workload.namespace, workload.name.partition("/")[2])
-    scale = await get_or_none(cluster, resource, key, subresource="scale")
+    key = Key(workload.namespace, name)
+    scale = await get_or_none(cluster, _OWNERS[kind], key, subresource="scale")
     if scale is None or not scale.get("status", {}).get("replicas"):
         return None
     return int(scale.get("spec", {}).get("replicas", 0))  # zero is omitted
-
-
-def _resource_of(workload: Key) -> Resource | None:
-    return _OWNERS.get(workload.name.partition("/")[0])

@@ -72,8 +72,8 @@ class Workload(NamedTuple):
 
     @property
     def wanted_size(self) -> int:
-        """Its size without extra pods. Those of a workload that is scaled to zero take turns."""
-        return self.size if self.desired is None else min(self.size, max(self.desired, 1))
+        """Its size without extra pods."""
+        return self.size if self.desired is None else min(self.size, self.desired)
 
     @property
     def available(self) -> frozenset[str]:

@@ -61,23 +61,21 @@ class SizeJudge(Judge):
             if size == 1 and self._scene.has_surge and workload.spec.kind == "Deployment":
                 needed = 1
             ready = len(workload.ready_pods(time))
-            unseen = sum(self._may_be_unseen(each, since, time) for each in workload.pods)
+            unseen = sum(_may_be_unseen(each, since, time) for each in workload.pods)
             message = f"{pod.name} {EARLY}: {ready} of {size} are ready"
             self.check(ready + unseen >= needed, time, message)
 
-    def _may_be_unseen(self, pod, since, time):
-        """Whether its owner has deleted the pod, and Usher cannot know that it is missing.
 
-        A leader needs a moment to withdraw a turn. And while a pod has no replacement, only a
-        leader that was following the drain at its deletion counts it.
-        """
-        if pod.is_evicted or pod.deleted > time:
-            return False
-        pods, scene = pod.workload.pods, self._scene
-        first_call = min(each.calls[0].began for each in pods if each.calls)
-        was_followed = first_call < pod.deleted and not (scene.restarts or scene.leaderless_seconds)
-        is_replaced = any(pod.deleted < each.created <= time for each in pods)
-        return pod.deleted >= since or not (was_followed or is_replaced)
+def _may_be_unseen(pod, since, time):
+    """Whether its owner has deleted the pod, and Usher does not count it as unavailable.
+
+    A leader needs a moment to withdraw a turn. And it keeps no place for a pod that has had no
+    turn, until the replacement exists.
+    """
+    if pod.is_evicted or pod.deleted > time:
+        return False
+    is_replaced = any(pod.deleted < each.created <= time for each in pod.workload.pods)
+    return pod.deleted >= since or not is_replaced
 
 
 def _covers(spans, start, end):
