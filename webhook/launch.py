@@ -62,11 +62,13 @@ def _wait_for_certificate(settings: WebhookSettings) -> None:
     if not is_key_pair_empty(settings):
         return
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # PID 1 ignores unhandled signals
+    message, path = "the key pair is empty; waiting for a certificate", str(settings.certificate)
+    _log.info(message, path=path)
     grace, has_warned = GracePeriod(CERTIFICATE_GRACE_SECONDS), False
     while is_key_pair_empty(settings):
         if not has_warned and grace.is_over():
-            path, has_warned = str(settings.certificate), True
-            _log.warning("the key pair is empty; waiting for a certificate", path=path)
+            has_warned = True
+            _log.warning(message, path=path)
         time.sleep(1)
 
 

@@ -29,6 +29,8 @@ _WAIT_SECONDS: Final = 0.4
 _RETRY_SECONDS: Final = 1.0
 """A read that has failed, or has not answered, is repeated at most this often."""
 _MAX_FAILURES: Final = 1024
+_SLOW_READ_SECONDS: Final = 60.0
+"""Two slow reads that are further apart are no lasting fault."""
 
 _log = structlog.get_logger()
 
@@ -52,7 +54,9 @@ class PolicyLookups:
         self._failures: TTLCache[PolicyLookup, None] = TTLCache(
             _MAX_FAILURES, _RETRY_SECONDS, monotonic
         )
-        self._slow_reads = GracePeriod()
+        self._slow_reads: TTLCache[PolicyLookup, GracePeriod] = TTLCache(
+            _MAX_FAILURES, _SLOW_READ_SECONDS, monotonic
+        )
 
     async def watch(self) -> None:
         """Run a cache until cancelled, unless the gate shares its own.
@@ -93,6 +97,7 @@ class PolicyLookups:
             )
             for task in done:
                 if task.exception() is None:
+                    self._slow_reads.pop(lookup, None)
                     return task.result()
             error = done.pop().exception() if done else None
             if (last := self.recall(lookup, inf)) is not None:
@@ -112,10 +117,7 @@ class PolicyLookups:
     def _end_read(self, lookup: PolicyLookup, task: asyncio.Task[LookupResult]) -> None:
         if (latest := self._reads.get(lookup)) is not None and latest.task is task:
             del self._reads[lookup]
-        failed = task.cancelled() or task.exception() is not None
-        self._count_read(failed=failed)
-        if not failed:
-            self._slow_reads.reset()
+        self._count_read(failed=task.cancelled() or task.exception() is not None)
 
     async def _ask(self, lookup: PolicyLookup) -> LookupResult:
         if isinstance(lookup, NativeApiLookup):
@@ -133,7 +135,8 @@ class PolicyLookups:
     def _note_failure(self, lookup: PolicyLookup, error: BaseException | None) -> None:
         if lookup not in self._failures:
             self._failures[lookup] = None
-            is_fault = error is not None or self._slow_reads.is_over()
+            grace = self._slow_reads[lookup] = self._slow_reads.get(lookup) or GracePeriod()
+            is_fault = error is not None or grace.is_over()
             (_log.warning if is_fault else _log.info)(
                 "lookup failed; using its last result",
                 question=repr(lookup),

@@ -21,7 +21,7 @@ def test_refused_limit_on_open_files_is_only_a_warning(monkeypatch):
     assert [(line["log_level"], line["limit"]) for line in lines] == [("warning", 256)]
 
 
-@pytest.mark.parametrize(("empty_seconds", "levels"), [(15, []), (30, ["warning"])])
+@pytest.mark.parametrize(("empty_seconds", "levels"), [(15, ["info"]), (30, ["info", "warning"])])
 def test_wait_for_a_certificate_is_a_warning_only_if_it_lasts(monkeypatch, empty_seconds, levels):
     sleeps = []
     monkeypatch.setattr(launch, "time", SimpleNamespace(sleep=sleeps.append))

@@ -92,12 +92,16 @@ def test_slow_read_of_the_api_mode_replaces_the_last_one_when_it_arrives():
     run(test)
 
 
-@pytest.mark.parametrize(("seconds", "levels"), [(1, {"info"}), (30, {"info", "warning"})])
-def test_slow_reads_are_a_warning_only_if_none_is_answered(log, seconds, levels):
+@pytest.mark.parametrize(
+    ("durations", "levels"),
+    [((1, 0, 1), {"info"}), ((1, 1), {"info", "warning"}), ((30, 30), {"info", "warning"})],
+    ids=["slow twice", "always slow", "no answer"],
+)
+def test_slow_reads_are_a_warning_only_if_they_last(log, durations, levels):
     async def test(lookups):
         await lookups.find(NATIVE_RESPONDERS)
-        lookups.cluster.seconds = seconds
-        for _ in range(3):
+        for seconds in durations:
+            lookups.cluster.seconds = seconds
             await asyncio.sleep(MODE_SECONDS + 2)
             await lookups.find(NATIVE_RESPONDERS)
 
