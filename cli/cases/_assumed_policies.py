@@ -38,6 +38,8 @@ def assumption_warnings(
         # A copy that does not select the workload, as in another namespace, is of no use to it.
         others = set(deployments.targets_with(policy.path)) - copies
         of_policy = [each for each in users(policy.path) if each not in others]
+        if not _parents(of_workload, users).isdisjoint(of_policy):
+            continue  # the workload is not deployed without this kustomization either
         missing: Path | None = policy.target.kustomization.directory
         if _applications(of_policy):
             missing = _omitted_application(of_policy, of_workload, users)

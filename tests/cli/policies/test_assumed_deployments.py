@@ -100,6 +100,9 @@ ORDINARY = {
     "Flux object that a script applies": FLUX_BOTH
     | listing("prod", "apps.yaml")
     | {"deploy.sh": "kubectl apply -f prod/rules.yaml\n"},
+    "beside the workload's Flux object, in a root that is synced from outside": RULES
+    | FLUX
+    | listing("prod", "apps.yaml", "../infra/rules"),
     "Applications": ARGO_BOTH,
     "directory source": ARGO | argo("argo/infra.yaml", "infra", directory={"recurse": True}),
     "directory generator": RULES | generated("*/*"),
