@@ -154,7 +154,9 @@ def _disabled_feature_warnings(
         yield _warning("ProbesOff", path, "is never called: probes are off", remedy)
     if wait.keep_available and installation.has_upstream_controller:
         consequence = f"{_NO_SURGE}: Kubernetes' own eviction controller adds no responder to a pod"
-        remedy = "if they can run twice, give them the surge responder or a second replica"
+        remedy = (
+            "if they can run twice, give them a second replica, or the surge responder in a rollout"
+        )
         yield _warning("UpstreamController", _KEEP_AVAILABLE, consequence, remedy)
     elif wait.keep_available and not installation.surge:
         remedy = f"{BEFORE_SURGE}, {_ASK_TO_SET} value surge.enabled=true"
