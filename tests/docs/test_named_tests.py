@@ -21,7 +21,7 @@ def is_defined(path, name):
 
 def test_every_promise_names_a_test():
     text = section("architecture.md", "What Usher promises")
-    promises = re.split(r"^\d+\. ", text, flags=re.MULTILINE)[1:]
+    promises = re.split(r"^\*\*\d+\. ", text, flags=re.MULTILINE)[1:]
     assert promises
     assert [each for each in promises if not _NAMED_TEST.search(each)] == []
 
