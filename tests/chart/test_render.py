@@ -662,11 +662,13 @@ _POLICIES: Final = {
 }
 _BUNDLES: Final = {
     ("get", "validatingwebhookconfigurations", "admissionregistration.k8s.io"),
+    ("watch", "validatingwebhookconfigurations", "admissionregistration.k8s.io"),
     ("patch", "validatingwebhookconfigurations", "admissionregistration.k8s.io"),
     ("get", "mutatingwebhookconfigurations", "admissionregistration.k8s.io"),
+    ("watch", "mutatingwebhookconfigurations", "admissionregistration.k8s.io"),
     ("patch", "mutatingwebhookconfigurations", "admissionregistration.k8s.io"),
 }
-_SECRETS: Final = {(verb, "secrets", "") for verb in ("create", "get", "update")}
+_SECRETS: Final = {(verb, "secrets", "") for verb in ("create", "get", "watch", "update")}
 _LEASES: Final = {(verb, "leases", "coordination.k8s.io") for verb in ("create", "get", "update")}
 _NODES: Final = {(verb, "nodes", "") for verb in ("get", "list", "watch")}
 _SURGE: Final = {

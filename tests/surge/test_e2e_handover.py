@@ -146,7 +146,7 @@ def volume(scene, *, mode):
     if mode == "ReadWriteMany":
         scene.expect_replacement(eviction)
     else:
-        scene.expect_handover(eviction, "PersistentVolumeClaim data cannot be mounted")
+        scene.expect_handover(eviction, "PersistentVolumeClaim data allows only one node")
 
 
 def volume_under_pdb(scene, *, tool):
