@@ -155,7 +155,8 @@ def _disabled_feature_warnings(
     if wait.keep_available and installation.has_upstream_controller:
         consequence = f"{_NO_SURGE}: Kubernetes' own eviction controller adds no responder to a pod"
         remedy = (
-            "if they can run twice, give them a second replica, or the surge responder in a rollout"
+            "if they can run twice, give them a second replica or the surge responder. Adding a "
+            "responder starts a rollout, which skips policies and responders"
         )
         yield _warning("UpstreamController", _KEEP_AVAILABLE, consequence, remedy)
     elif wait.keep_available and not installation.surge:
