@@ -130,14 +130,13 @@ class Kubelet:
         while True:
             with suppress(aiohttp.ClientError, OSError):
                 _, listed = await self._api.call("GET", pods)
-                if "items" in listed:
-                    await self._look_at_services()  # pods are told their names
+                _, services = await self._api.call("GET", "services?resourceVersion=0")
+                # An API server that is starting can refuse either list.
+                if "items" in listed and "items" in services:
+                    # The Services come first, because pods are told their names.
+                    await self._proxy.follow(services["items"], self._endpoints)
                     await self._look(listed["items"])
             await asyncio.sleep(_POLL_SECONDS)
-
-    async def _look_at_services(self) -> None:
-        _, services = await self._api.call("GET", "services?resourceVersion=0")
-        await self._proxy.follow(services["items"], self._endpoints)
 
     def _endpoints(
         self, namespace: str, selector: Mapping[str, str], port: int | str
