@@ -7,7 +7,7 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, selects_by_responders
 from rules._drain.disruption.workload_protection import BEFORE_SURGE, SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
@@ -138,7 +138,7 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             value = each.pod.metadata.annotations.get(key, harmless)
             if value.lower() != harmless and not any(holding_annotations({key: value}, None, now)):
                 message = f"is annotated {key}={value}, a value that protects nothing"
-                remedy = f"set it to {valid}. Change the pod template only {ONCE_IT_CAN_STOP}"
+                remedy = f"set it to {valid}. Change the pod template only {ONCE_ITS_PODS_CAN_STOP}"
                 yield Occurrence(each.subject, message, remedy)
 
 

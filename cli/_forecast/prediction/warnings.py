@@ -7,7 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from cli._forecast.prediction.pods import PodForecast
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
+from cli._forecast.preflight.check import ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.state import POD_WEBHOOKS, ClusterState
 from rules._drain.warnings.policies import (
     FieldWarning,
@@ -66,5 +66,5 @@ def _of_pods(pods: Iterable[PodForecast]) -> Iterator[tuple[str, FieldWarning]]:
         }
         for warning in pod_warnings(each.pod, Path()):
             if warning.reason not in inherited:
-                remedy = f"{warning.remedy} (change the pod template only {ONCE_IT_CAN_STOP})"
+                remedy = f"{warning.remedy} (change the pod template only {ONCE_ITS_PODS_CAN_STOP})"
                 yield each.subject, replace(warning, remedy=remedy)

@@ -19,6 +19,8 @@ from rules.policies import AnyPolicy
 
 ONCE_IT_CAN_STOP: Final = "once it can stop without its policies and responders"
 """A rollout or a deletion is no eviction, so a remedy that needs a new pod warns first."""
+ONCE_ITS_PODS_CAN_STOP: Final = "once its pods can stop without their policies and responders"
+"""The same warning for a sentence about a pod template."""
 RECREATE: Final = f"{ONCE_IT_CAN_STOP}, recreate it"
 
 

@@ -128,7 +128,7 @@ def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
         remedy = f"{ONCE_IT_CAN_STOP}, correct its pod template, and roll that out before you drain"
     if denial.violation.rule in GUARDS:
         value = f"enforceIn.{pod.key.namespace}.{denial.violation.rule}"
-        return f"{remedy}, or set the chart value {value}=warn"
+        return f"{remedy}. Or set the chart value {value}=warn"
     return remedy
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
+from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
@@ -217,7 +217,7 @@ def test_wait_limit_is_not_advised_for_responders():
 def test_cluster_api_does_not_evict_a_pod_with_its_label(value, effect):
     job = pod(JOB, labels={"app": "train", "cluster.x-k8s.io/drain": value})
     (note,) = findings(CLUSTER_API, job, holds(JOB, "4h"), limit=600)
-    remedy = f"remove the label from its pods, and from its template {ONCE_IT_CAN_STOP}"
+    remedy = f"remove the label from its pods, and from its template {ONCE_ITS_PODS_CAN_STOP}"
     assert (note.name, note.remedy) == ("never-evicted", remedy)
     assert f"so Cluster API {effect}" in note.message
     assert names(CLUSTER_API, job) == (["never-evicted"] if "waits" in effect else [])

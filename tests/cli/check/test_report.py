@@ -8,7 +8,7 @@ import pytest
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.leadership import Leadership, read_leader_status
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
+from cli._forecast.preflight.check import ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cluster._installation.registration.probe import GateAnswer, Probe, read_gate_answer
@@ -94,7 +94,7 @@ def test_misspelled_responder_is_reported_where_it_was_written():
     source = policy(WEB, responders=[{"name": typo, "priority": 1000}])
     for objects, subject, caution in (
         ((source,), "shop/ResponderPolicy/web", ""),
-        ((), WEB, f" (change the pod template only {ONCE_IT_CAN_STOP})"),
+        ((), WEB, f" (change the pod template only {ONCE_ITS_PODS_CAN_STOP})"),
     ):
         (problem,) = build_report(cluster(pod(WEB, 0, typo), *objects)).problems
         assert (problem.name, problem.subjects) == ("unknown-responder", (subject,))

@@ -69,7 +69,7 @@ def test_policy_is_applied_before_the_pdb_that_it_replaces_is_deleted():
 @pytest.mark.parametrize("policies", [[], [policy(WEB, wait={"atMost": "1h"})]])
 def test_surge_label_warns_of_its_rollout_if_the_pod_is_protected(policies):
     text = remedy("spent-budget", pod(WEB), pdb(WEB, 1, 1), *policies)
-    assert "use Usher's surge" in text
+    assert "use Usher's surge if it can run twice" in text
     assert (f"{ROLLOUT}use Usher's surge" in text) == bool(policies)
 
 

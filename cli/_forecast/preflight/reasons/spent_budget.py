@@ -102,6 +102,8 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     else:
         if isinstance(budget.spec.min_available, int):
             edit = f"lower minAvailable to {status.expected_pods - 1}"
+        elif budget.spec.max_unavailable is not None:
+            edit = "set maxUnavailable: 1"
         else:
             edit = "change the PDB to maxUnavailable: 1"
         if status.expected_pods == 1:
@@ -114,7 +116,7 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     is_owned = pod.workload_key in context.owners
     is_unsuited = pod.claims or is_owned or opts_out_of_surge(pod.metadata.labels)
     if spent.would_surge and not is_unsuited:
-        remedy = "use Usher's surge (pod label usher.dev/surge=true)"
+        remedy = "use Usher's surge if it can run twice (pod label usher.dev/surge=true)"
         is_protected = pod.responders or selecting_policies(pod, context)
         yield f"{ONCE_IT_CAN_STOP}, {remedy}" if is_protected else remedy
     if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
