@@ -5,7 +5,7 @@ The model's judges check that no pod goes early, and that a whole workload gives
 
 import re
 from itertools import pairwise
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
@@ -35,6 +35,7 @@ pytestmark = pytest.mark.slow
 ADVICE = "a scale-down may be the cause"
 LAST_POD_FIRST = {"drains": (DrainSpec(NODE, "one pod at a time"),), "order": 0}
 """The first pod to go is the one that a StatefulSet's scale-down removes."""
+TWO_DRAINS = (DrainSpec(NODE, boot_seconds=60), DrainSpec("node-1"))
 FAILURES = [
     ServerFailure("etcd is unavailable"),
     Forbidden("forbidden", permission="get scale"),
@@ -126,6 +127,46 @@ def test_replacement_that_a_quota_denies_keeps_its_place_after_a_scale_down(kind
     assert evictions(after)[1] < 10
     assert evictions(after)[2] > 200
     assert not any(ADVICE in each for each in denials(after))
+
+
+@pytest.mark.parametrize("leaderless_seconds", [0, 1])
+@pytest.mark.parametrize(
+    ("change", "options"),
+    [
+        (scale(Moment.GRACE, 2, after=10), {"grace": 30, "is_ordered": False}),
+        (scale(Moment.ANY_TIME, 2, after=0), {"grace": 90, "quick_pods": 2}),
+    ],
+    ids=["after the eviction", "before the turn"],
+)
+def test_terminating_pod_of_a_scale_down_does_not_count_as_a_replacement(
+    change, options, leaderless_seconds
+):
+    """It outlasts the evicted pod, whose replacement a quota denies."""
+    spec = web("StatefulSet", change, nodes=(NODE, NODE, SPARE), quota_seconds=200, **options)
+    after = drain(spec, order=1, leaderless_seconds=leaderless_seconds)["web"]
+    assert not after.outages
+    assert 200 < evictions(after)[1] < 260
+
+
+def test_ready_surplus_pod_does_not_count_as_a_replacement():
+    """An ordered StatefulSet keeps that pod while a lower ordinal is missing."""
+    changes = scale(Moment.GRACE, 2), scale(Moment.GRACE, 3, after=30)
+    nodes = (NODE, "node-1", "node-1")
+    spec = web("StatefulSet", *changes, nodes=nodes, grace=5, quota_seconds=200)
+    after = drain(spec, drains=TWO_DRAINS)["web"]
+    assert 200 < evictions(after)[1] < 260
+
+
+def test_broken_pod_does_not_keep_the_record_of_a_pod_that_was_scaled_away(monkeypatch):
+    """So one answer is enough for the next drain too."""
+    answer = {"spec": {"replicas": 7}, "status": {"replicas": 7}}
+    read = Mock(return_value=answer)
+    monkeypatch.setattr(ClusterApi, "read_scale", read)
+    nodes, faults = (SPARE, *("node-1",) * 6, NODE), (Fault(0, -5, is_lasting=True),)
+    change = scale(Moment.GRACE, 7)
+    spec = web("StatefulSet", change, nodes=nodes, grace=5, faults=faults, is_ordered=False)
+    after = drain(spec, drains=TWO_DRAINS)["web"]
+    assert (len(evictions(after)), read.call_count) == (7, 1)
 
 
 def test_pod_that_a_rollout_deletes_does_not_stall_the_drain_while_a_quota_denies_the_new_one():

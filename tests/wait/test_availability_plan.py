@@ -168,3 +168,23 @@ def test_ten_times_the_pods_cost_at_most_twelve_times_the_calls():
         assert turns(passes[0]) != turns(passes[-1]) != ""  # the first turns have become overdue
 
     assert count_calls(drain, 200) <= 12 * count_calls(drain, 20)
+
+
+@pytest.mark.parametrize(
+    ("kind", "ordinals", "evicted", "is_lacking"),
+    [
+        ("StatefulSet", (0,), 1, True),
+        ("StatefulSet", (0, 1), 0, False),
+        ("StatefulSet", (0, 1), 2, False),
+        ("StatefulSet", (1, 2), 0, True),
+        ("StatefulSet", (8, 9), 10, False),
+        ("StatefulSet", (8, 10), 9, True),
+        ("Deployment", (1, 2), 0, False),
+    ],
+)
+def test_only_its_own_ordinal_replaces_a_pod_that_a_stateful_set_still_wants(
+    kind, ordinals, evicted, is_lacking
+):
+    pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in ordinals]
+    scaled = Workload(f"{kind}/web", pods, size=2, has_surge=False)
+    assert scaled.lacks_replacement(f"web-{evicted}", size_at_turn=3) == is_lacking

@@ -366,15 +366,15 @@ class AvailabilityAddOn(AddOn):
         workload = plan.workload
         if not (evicted := [e for e in plan.evicted if e.status.workload.name == workload.name]):
             return
-        replicas, available = len(workload.replicas), len(workload.available)
+        available = len(workload.available)
         virtual_pods = virtual_cluster_pods(key, self._core.view.pods)
         for hold in evicted:
             before = hold.status.workload
             if virtual_pods:
                 await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
-            elif not replicas:
+            elif not workload.replicas:
                 await self._holds.update(hold, record_replacement)
-            elif replicas >= min(before.size, workload.size):
+            elif not workload.lacks_replacement(hold.spec.pod.name, before.size):
                 is_ready = available >= min(before.ready, workload.size)
                 await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
 

@@ -95,6 +95,24 @@ class Workload(NamedTuple):
         """
         return self.size == _PAIR and self.is_rolling_out and self.has_newly_ready_pod
 
+    def lacks_replacement(self, pod_name: str, size_at_turn: int) -> bool:
+        """Whether the replacement of a pod that has left may still come.
+
+        A StatefulSet's surplus pods can outlast that pod, but they do not replace it. A scale-down
+        removes the highest ordinals, so the pod may return for as long as a higher one exists.
+        """
+        if len(self.replicas) < min(size_at_turn, self.size):
+            return True
+        names = {each.name for each in self.replicas}
+        if not self.name.startswith("StatefulSet/") or pod_name in names:
+            return False
+        return any(_by_ordinal(each) > _by_ordinal(pod_name) for each in names)
+
+
+def _by_ordinal(pod_name: str) -> tuple[int, str]:
+    """Return a sort key for a StatefulSet's pods, whose names differ only in their ordinals."""
+    return len(pod_name), pod_name
+
 
 def plan_answers(
     workload: Workload, applicants: Collection[Applicant], turn: WorkloadTurn, now: datetime

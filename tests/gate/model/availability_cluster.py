@@ -100,7 +100,8 @@ class Cluster:
             return
         spec = pod.spec
         pod.deleted = self.seconds
-        pod.gone = pod.deleted + (spec.grace if pod.node else 0) + 0.01
+        uses_grace = pod.node and pod.place >= spec.quick_pods
+        pod.gone = pod.deleted + (spec.grace if uses_grace else 0) + 0.01
         self.log(pod, why)
         self.at(pod.gone, self.reconcile)
         if spec.is_service and not spec.changes:

@@ -123,6 +123,8 @@ class WorkloadSpec:
     """With ``changes``, whether a StatefulSet's pod management policy is ``OrderedReady``."""
     quota_seconds: float = 0
     """With ``changes``, for how long a quota denies its new pods."""
+    quick_pods: int = 0
+    """How many of its first places have pods that stop at once, despite their grace period."""
 
     @property
     def size(self):

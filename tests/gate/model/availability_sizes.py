@@ -69,13 +69,14 @@ class SizeJudge(Judge):
 def _may_be_unseen(pod, since, time):
     """Whether its owner has deleted the pod, and Usher does not count it as unavailable.
 
-    A leader needs a moment to withdraw a turn. And it keeps no place for a pod that has had no
-    turn, until the replacement exists.
+    A leader needs a moment to withdraw a turn. And it keeps no place for a pod that a rollout has
+    deleted, until the replacement exists. A pod that was scaled away has lowered the size instead.
     """
     if pod.is_evicted or pod.deleted > time:
         return False
     is_replaced = any(pod.deleted < each.created <= time for each in pod.workload.pods)
-    return pod.deleted >= since or not is_replaced
+    is_outdated = pod.revision < pod.workload.revision
+    return pod.deleted >= since or (is_outdated and not is_replaced)
 
 
 def _covers(spans, start, end):
