@@ -247,6 +247,13 @@ def test_dashboard_shows_the_share_of_errors_even_if_it_is_zero(requests, errors
     assert metrics.label_values(labeled, "shown") == {"yes"}
 
 
+def test_dashboard_shows_no_share_of_errors_if_no_webhook_is_scraped():
+    (query,) = dashboard_queries("Errors")
+    query = re.sub(r"\$(namespace|job)", "not-scraped", query)
+    labeled = f'label_replace(absent({query}), "empty", "yes", "", "")'
+    assert Metrics().label_values(labeled, "empty") == {"yes"}
+
+
 def test_api_server_alerts_and_panels_cover_every_webhook_of_the_chart_and_no_other():
     (group,) = rules({})["groups"]
     queries = [each["expr"] for each in group["rules"]] + dashboard_queries("Failed webhook calls")
