@@ -188,3 +188,10 @@ def test_only_its_own_ordinal_replaces_a_pod_that_a_stateful_set_still_wants(
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in ordinals]
     scaled = Workload(f"{kind}/web", pods, size=2, has_surge=False)
     assert scaled.lacks_replacement(f"web-{evicted}", size_at_turn=3) == is_lacking
+
+
+def test_stateful_set_that_skips_an_ordinal_lacks_no_pod_once_as_many_are_ready():
+    """OpenKruise's ``reserveOrdinals`` does that, and so does a raised ``spec.ordinals.start``."""
+    pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in (1, 2, 3)]
+    whole = Workload("StatefulSet/web", pods, size=3, has_surge=False)
+    assert not whole.lacks_replacement("web-0", size_at_turn=3)

@@ -100,7 +100,10 @@ class Workload(NamedTuple):
 
         A StatefulSet's surplus pods can outlast that pod, but they do not replace it. A scale-down
         removes the highest ordinals, so the pod may return for as long as a higher one exists.
+        An owner can also skip an ordinal, so a full number of ready pods ends the wait.
         """
+        if len(self.available) >= size_at_turn:
+            return False
         if len(self.replicas) < min(size_at_turn, self.size):
             return True
         names = {each.name for each in self.replicas}
