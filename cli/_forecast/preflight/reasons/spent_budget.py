@@ -100,12 +100,7 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     elif not is_always_closed(pod, budget):
         yield UNREADY_REMEDY
     else:
-        if isinstance(budget.spec.min_available, int):
-            edit = f"lower minAvailable to {status.expected_pods - 1}"
-        elif budget.spec.max_unavailable is not None:
-            edit = "set maxUnavailable: 1"
-        else:
-            edit = "change the PDB to maxUnavailable: 1"
+        edit = _edit_for_one_disruption(budget)
         if status.expected_pods == 1:
             edit = _for_only_pod(edit, spent)
         yield remedy_for_pdb(budget, edit)
@@ -124,6 +119,14 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
             "if the pod may go at a time limit, apply a policy that sets wait.atMost and then "
             "delete the PDB"
         )
+
+
+def _edit_for_one_disruption(budget: DisruptionBudget) -> str:
+    if isinstance(budget.spec.min_available, int):
+        return f"lower minAvailable to {budget.status.expected_pods - 1}"
+    if budget.spec.max_unavailable is not None:
+        return "set maxUnavailable: 1"
+    return "change the PDB to maxUnavailable: 1"
 
 
 def _for_only_pod(edit: str, spent: SpentPdb) -> str:
