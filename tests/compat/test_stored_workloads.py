@@ -48,6 +48,7 @@ Format 12 and later also have this one:
 
 import asyncio
 from contextlib import asynccontextmanager
+from copy import deepcopy
 from datetime import timedelta
 
 import pytest
@@ -77,6 +78,7 @@ from tests.compat.recorded_workloads import (
     since_format_8,
 )
 from tests.controller.program import states
+from tests.fakes.api_server import PODS
 from tests.fakes.surge_cluster import STATE_CONFIG_MAP
 
 FORMAT_7 = Snapshot("a20ca2d8/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-28T04:10:08Z"))
@@ -139,6 +141,15 @@ async def test_stored_place_is_freed_after_an_upgrade_if_the_workload_was_scaled
         drain.world.put(f"{kind}s", name, spec=size, status=size)
         await asyncio.sleep(2 * RETRY_SECONDS)
         assert sorted([await drain.admits(pod) for pod in drain.pods]) == [False, True]
+
+        # The evicted pod had the lowest ordinal, so its record ends only when it has returned.
+        assert drain.world.hold_status(drain.uids[gone])["workload"]["size"] == 3
+        kept, surplus = sorted(drain.pods)
+        drain.world.end_pod(surplus, timedelta())
+        with drain.world.change(PODS, gone) as store:
+            store.pods[gone] = deepcopy(store.pods[kept])
+            store.pods[gone]["metadata"] |= {"name": gone, "uid": "replacement"}
+        await asyncio.sleep(2 * RETRY_SECONDS)
         assert not drain.world.hold_status(drain.uids[gone])["workload"].get("size")
 
 
