@@ -74,7 +74,10 @@ def _may_be_unseen(pod, since, time):
     """
     if pod.is_evicted or pod.deleted > time:
         return False
-    is_replaced = any(pod.deleted < each.created <= time for each in pod.workload.pods)
+    candidates = pod.workload.pods
+    if pod.spec.kind == "StatefulSet":
+        candidates = [each for each in candidates if each.name == pod.name]
+    is_replaced = any(pod.deleted < each.created <= time for each in candidates)
     is_outdated = pod.revision < pod.workload.revision
     return pod.deleted >= since or (is_outdated and not is_replaced)
 

@@ -32,8 +32,11 @@ class ScheduleJudge(ClockJudge):
         """Whether ``usher pause`` may be in effect. A resumed prober waits for 15 seconds."""
         return self.pause[0] <= time <= self.pause[1] + LEASE_RETRY + 15 + self.delay
 
-    def call(self, time, *, is_held, is_certain=True):
-        """Count a call, or a moment of an open request or of a paused scale-down."""
+    def call(self, time, *, is_held, is_certain=True, sent=math.inf):
+        """Count a call, or a moment of an open request or of a paused scale-down.
+
+        The gate may have missed a change of the pod that came after the call was ``sent``.
+        """
         if not is_certain and self.is_paused(time):
             self.earliest.call(time, may_defer=False)
             self.free_since = math.inf
@@ -45,7 +48,8 @@ class ScheduleJudge(ClockJudge):
             self.latest.give_up()
         if time - self.earliest.last_call > PATIENCE + UNRECORDED + REVIEW + SLACK + self.delay:
             self.earliest.give_up()
-        self.earliest.call(time, is_denied=is_held, may_defer=is_certain)
+        has_changed = any(sent < flip <= time for flip in self.pod.flips)
+        self.earliest.call(time, is_denied=is_held, may_defer=is_certain and not has_changed)
         is_held = is_held and bool(self.latest.holding(time))
         is_free = self.latest.call(time, is_denied=is_held) is None
         if is_free and time >= self.schedule.refused_until and not self.is_paused(time):

@@ -141,6 +141,7 @@ class Model:
         world, schedule = self.world, judge.schedule
         if schedule.left:
             return False
+        sent = world.seconds
         message = await self.usher.answer(user, schedule.name)
         time, is_held = world.seconds, "holds the pod" in message
         if message and not is_held:  # a lost call costs a retry
@@ -150,7 +151,7 @@ class Model:
             schedule.left = time
             world.end_pod(schedule.name, timedelta())
             return False
-        judge.call(time, is_held=is_held)
+        judge.call(time, is_held=is_held, sent=sent)
         if limit := limit_in(message):
             judge.show(time, limit)
         return True
@@ -237,9 +238,12 @@ def violations(seed):
 def violations_under_wrong_date(seed):
     """A jump may prolong a hold, which must end once the API servers agree again.
 
-    ``minAge`` and windows name a time of day, so they follow the jump.
+    ``minAge`` and windows name a time of day, so they follow the jump, and the next policy's clock
+    may start with it.
     """
     model = Model(seed, has_wrong_date=True)
+    for judge in model.judges.values():
+        judge.earliest.jump = model.world.wrong_date.start
     play(seed, model)
     faults = [f"{EARLY}: {kind}" for kind in ("job", "label", "annotation", "probe")]
     if model.world.wrong_date.end < math.inf:

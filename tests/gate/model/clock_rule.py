@@ -101,6 +101,8 @@ class Clock:
     first_probe: float | None = None
     last_call: float = -math.inf
     is_overridden: bool = False
+    jump: float = math.inf
+    """When the API server's time jumps, which may end the wait for an age or a window."""
 
     def call(self, time, *, is_denied=True, may_defer=True):
         """Count a call. Return when the hold ends as things stand, or None if the pod is free."""
@@ -166,7 +168,10 @@ class Clock:
         self.first_probe = time if self.first_probe is None else self.first_probe
         ends = {}
         for order in (TIME, WORK, PROBE):
-            earlier = dict(ends)
+            earlier = {
+                (index, kind): min(end, self.jump) if ORDER[kind] == TIME else end
+                for (index, kind), end in ends.items()
+            }
             for index, policy in enumerate(self.pod.policies):
                 kinds = [kind for kind in policy.kinds if ORDER[kind] == order]
                 if not kinds:
