@@ -72,9 +72,10 @@ def test_holds_end_at_the_time_that_the_documented_clock_rules_predict(seed):
 
 @pytest.mark.parametrize("seed", JUMP_SEEDS)
 def test_jump_of_the_api_servers_clock_ends_no_hold_early(seed, request):
+    violations = clock_model.violations_under_wrong_date(seed)
     if seed in expected_failures.CLOCK_MODEL:
-        expected_failures.expect(request, expected_failures.CLOCK_MODEL[seed])
-    assert clock_model.violations_under_wrong_date(seed) == []
+        expected_failures.CLOCK_MODEL[seed].mark(request, violations)
+    assert violations == []
 
 
 @pytest.mark.parametrize(
@@ -101,8 +102,7 @@ def test_workloads_stay_available_and_every_wait_ends(seed):
 def test_surge_wastes_no_node_or_pod_and_leaves_no_trace(seed, theme, request):
     result = availability_model.run(seed, theme=theme)
     if theme == "clocks" and seed in expected_failures.CLOCKS_THEME:
-        assert availability_downtime.WORSE not in str(result.violations), result.report()
-        expected_failures.expect(request, expected_failures.CLOCKS_THEME[seed])
+        expected_failures.CLOCKS_THEME[seed].mark(request, result.violations)
     assert not result.violations, result.report()
 
 

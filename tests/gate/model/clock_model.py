@@ -242,8 +242,9 @@ def violations_under_wrong_date(seed):
     may start with it.
     """
     model = Model(seed, has_wrong_date=True)
-    for judge in model.judges.values():
-        judge.earliest.jump = model.world.wrong_date.start
+    if model.world.wrong_date.ahead > 0:
+        for judge in model.judges.values():
+            judge.earliest.jump = model.world.wrong_date.start
     play(seed, model)
     faults = [f"{EARLY}: {kind}" for kind in ("job", "label", "annotation", "probe")]
     if model.world.wrong_date.end < math.inf:

@@ -102,7 +102,7 @@ class Clock:
     last_call: float = -math.inf
     is_overridden: bool = False
     jump: float = math.inf
-    """When the API server's time jumps, which may end the wait for an age or a window."""
+    """When the API server's time jumps forward, which may end the wait for an age or a window."""
 
     def call(self, time, *, is_denied=True, may_defer=True):
         """Count a call. Return when the hold ends as things stand, or None if the pod is free."""
