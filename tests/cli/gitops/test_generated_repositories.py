@@ -17,6 +17,7 @@ COUNT = int(os.environ.get("USHER_REPOSITORIES", "120"))
 RARE = (314, 515, 688, 845)
 """A patch after an added component, Flux's patch without a kustomization, and a base that Flux's
 parent directory or an ApplicationSet deploys. The first seeds have none of these."""
+ONLY_A_POLICY_FILE = 1434
 
 
 def selections(repository, seed):
@@ -82,7 +83,20 @@ def test_deployed_error_fails_and_valid_repository_passes(usher, standalone_kust
                 assert code != 0 or report["summary"]["unchecked"], (path, report)
 
 
-@pytest.mark.parametrize("seed", range(0, COUNT, 3))
+def has_only_plain_policies_that_scripts_deploy():
+    """The command says nothing about the selectors of such an input."""
+    for app in Path("apps").iterdir():
+        if not Path(f"hack/deploy-{app.name}.sh").exists():
+            return False
+    files = [each for each in Path("apps").rglob("*") if each.is_file()]
+    return all(each.name == "app.yaml" and is_policy(each) for each in files)
+
+
+def is_policy(file):
+    return "kind: ResponderPolicy" in file.read_text("utf-8")
+
+
+@pytest.mark.parametrize("seed", sorted({*range(0, COUNT, 3), ONLY_A_POLICY_FILE}))
 def test_policy_without_a_workload_is_noted_or_named(usher, standalone_kustomize, seed):
     """These seeds have no error, and no application has both a policy and a Deployment."""
     repository = generate(seed)
@@ -91,8 +105,11 @@ def test_policy_without_a_workload_is_noted_or_named(usher, standalone_kustomize
     notes = [each for each in report["findings"] if each["rule"] == "selected-workloads"]
     notices = [each for each in report["notices"] if each.startswith("selectors not judged")]
     bases = Path("apps").glob("*/**/app.yaml")
-    has_policy = any("kind: ResponderPolicy" in each.read_text("utf-8") for each in bases)
-    assert notes or notices or not has_policy, report
+    has_policy = any(map(is_policy, bases))
+    if has_policy and has_only_plain_policies_that_scripts_deploy():
+        assert (notes, notices) == ([], []), report
+    else:
+        assert notes or notices or not has_policy, report
 
 
 @pytest.mark.parametrize("seed", range(COUNT // 6))
