@@ -4,6 +4,7 @@ import base64
 import json
 from collections.abc import Mapping
 from typing import Any, Final
+from uuid import uuid4
 
 from certs.contents import decode_bundle
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Cluster, Result
@@ -149,7 +150,7 @@ class Release:
     def write(self) -> str:
         """Write an Eviction; why that was refused, or ""."""
         document = eviction()
-        document["metadata"] = {"generateName": "written-"}
+        document["metadata"] = {"name": f"written-{uuid4()}"}
         status, answer = self.cluster.plane.request(
             "POST", _EVICTIONS, document, identity=SUPERUSER
         )

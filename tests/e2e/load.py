@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from http.client import HTTPException
 from typing import Final
+from uuid import uuid4
 
 from tests.e2e.cluster import Cluster
 from tests.e2e.objects import request
@@ -43,9 +44,9 @@ def load(cluster: Cluster, namespace: str) -> Iterator[Load]:
     load = Load()
 
     def write() -> None:
-        document = request(generateName="load-")
-        del document["metadata"]["name"]
         while not load.stopped.is_set():
+            # With generateName, Kubernetes 1.30 fails a write whose random name is taken.
+            document = request(f"load-{uuid4()}")
             try:
                 answer = cluster.create(namespace, document)
             except (OSError, HTTPException) as error:
