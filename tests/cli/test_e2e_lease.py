@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from cli._cluster.controller_settings import read_controller_settings
 from cli._cluster.running_controller import pause
 from cluster._leases.controller_lease import PAUSED
 from cluster._leases.leader_election import format_micro_time
@@ -16,6 +17,7 @@ from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
 from rules.api import RESPONDERS_ANNOTATION
 from tests.controller.program import running
 from tests.e2e import rbac
+from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import running_cluster
 from tests.e2e.waiting import eventually
 from tools.controlplane import Mode
@@ -126,6 +128,21 @@ def test_commands_use_the_running_controller_and_not_a_leftover_lease(cluster, c
         assert wrong.exit_code == 1
         assert f"controller {OWN} is still paused" in wrong.stderr
         assert annotations_of(cluster, LEFTOVER) == {}
+
+
+@pytest.mark.parametrize("is_takeover", [False, True], ids=["new Lease", "other settings before"])
+def test_leader_publishes_its_settings_before_its_first_renewal(cluster, tmp_path, is_takeover):
+    if is_takeover:
+        create_lease(cluster, LEFTOVER, SETTINGS)
+        path, released = LEASES.path(*LEFTOVER.split("/")), {"spec": {"holderIdentity": ""}}
+        assert cluster.api("PATCH", path, released, content_type=MERGE_PATCH).ok
+    no_renewal = ("--retry-period", "20m", "--renew-deadline", "40m", "--lease-duration", "1h")
+    flags = ("--lease-namespace", "usher-system", "--wait-limit", "5m", *no_renewal)
+    with running(cluster, tmp_path, *flags, identity="admin") as program:
+        program.wait_for_lead()
+        settings = read_controller_settings(annotations_of(cluster, LEFTOVER))
+    assert settings.wait_limit == timedelta(minutes=5)
+    assert (settings.has_probes, settings.has_surge) == (False, False)
 
 
 def test_two_running_controllers_are_both_paused(cluster, command, tmp_path):
