@@ -245,6 +245,7 @@ def violations_under_wrong_date(seed):
     if model.world.wrong_date.ahead > 0:
         for judge in model.judges.values():
             judge.earliest.jump = model.world.wrong_date.start
+            judge.earliest.ahead = model.world.wrong_date.ahead
     play(seed, model)
     faults = [f"{EARLY}: {kind}" for kind in ("job", "label", "annotation", "probe")]
     if model.world.wrong_date.end < math.inf:

@@ -103,6 +103,8 @@ class Clock:
     is_overridden: bool = False
     jump: float = math.inf
     """When the API server's time jumps forward, which may end the wait for an age or a window."""
+    ahead: float = 0.0
+    """How far it jumps. Such a wait gets at most that much shorter."""
 
     def call(self, time, *, is_denied=True, may_defer=True):
         """Count a call. Return when the hold ends as things stand, or None if the pod is free."""
@@ -162,6 +164,9 @@ class Clock:
         self.first = self.first if orders - {PROBE} else None
         self.first_probe = self.first_probe if PROBE in orders else None
 
+    def _end_after_jump(self, end):
+        return min(end, max(self.jump, end - self.ahead))
+
     def _run(self, time, *, may_defer=True):
         """Start the clocks, and return the end of each condition that holds the pod."""
         self.first = time if self.first is None else self.first
@@ -169,7 +174,7 @@ class Clock:
         ends = {}
         for order in (TIME, WORK, PROBE):
             earlier = {
-                (index, kind): min(end, self.jump) if ORDER[kind] == TIME else end
+                (index, kind): self._end_after_jump(end) if ORDER[kind] == TIME else end
                 for (index, kind), end in ends.items()
             }
             for index, policy in enumerate(self.pod.policies):
