@@ -132,3 +132,27 @@
   user: admin
   groups: [system:masters]
   wanted: []
+- name: finalizers in another order
+  base: eviction-active
+  subresource: ""
+  old: {set: {metadata.finalizers: [acme.io/wait, acme.io/hold]}}
+  set: {metadata.finalizers: [acme.io/hold, acme.io/wait]}
+  user: jane
+  wanted: []
+- name: one of two finalizers leaves a deleted eviction
+  base: eviction-active
+  subresource: ""
+  old: &deleted_with_two
+    set: {metadata.deletionTimestamp: "2026-07-01T11:59:00Z", metadata.finalizers: [acme.io/wait, acme.io/hold]}
+  set: {metadata.finalizers: [acme.io/hold]}
+  user: jane
+  wanted: []
+- name: a new finalizer replaces two on a deleted eviction
+  base: eviction-active
+  subresource: ""
+  old: *deleted_with_two
+  set: {metadata.finalizers: [acme.io/keep]}
+  user: jane
+  wanted:
+    - {type: Forbidden, field: metadata.finalizers}
+    - {type: Forbidden, field: metadata.finalizers, rule: object-metadata}

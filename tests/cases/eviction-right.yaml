@@ -90,3 +90,140 @@
   user: system:serviceaccount:acme:drainer
   may: {request: [nodes.acme.io/drain]}
   wanted: [{type: Invalid, field: spec.target, rule: one-target}]
+- name: a renewal by a user who may evict the pod
+  base: request
+  subresource: ""
+  old: {set: {spec.intent: Withdrawn}}
+  set: {spec.intent: Eviction}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain], create: [web-0]}
+  wanted: []
+- name: a deadline on an active request
+  base: request
+  subresource: ""
+  set: &deadline {"metadata.annotations[usher.dev/deadline]": "2026-07-01T12:30:00Z"}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: []
+- name: a deadline on a withdrawn request
+  base: request
+  subresource: ""
+  old: {set: {spec.intent: Withdrawn}}
+  set: *deadline
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: []
+- name: the gate's request becomes a background request, whose pod the controller evicts
+  base: request
+  subresource: ""
+  old: {set: {spec.requester: gate.usher.dev/eviction}}
+  set: &background {"metadata.annotations[usher.dev/background]": "true"}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: a background request by a user who may evict the pod
+  base: request
+  subresource: ""
+  old: {set: {spec.requester: gate.usher.dev/eviction}}
+  set: *background
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction], create: [web-0]}
+  wanted: []
+- name: a withdrawal of a background request
+  base: request
+  subresource: ""
+  old: &in_background
+    set: {<<: *background, spec.requester: gate.usher.dev/eviction}
+  set: {spec.intent: Withdrawn}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: []
+- name: a background request loses its annotation
+  base: request
+  subresource: ""
+  old: *in_background
+  unset: [metadata.annotations]
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: []
+- name: a withdrawal that also queues the request
+  base: request
+  subresource: ""
+  old: {set: {spec.requester: gate.usher.dev/eviction}}
+  set: &queued
+    spec.intent: Withdrawn
+    metadata.annotations[usher.dev/queued-time]: "2026-07-01T11:59:00Z"
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: a request is queued by a user who may evict the pod
+  base: request
+  subresource: ""
+  old: {set: {spec.requester: gate.usher.dev/eviction}}
+  set: *queued
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction], create: [web-0]}
+  wanted: []
+- name: a deadline on a queued request
+  base: request
+  subresource: ""
+  old: &in_queue
+    set: {<<: *queued, spec.requester: gate.usher.dev/eviction}
+  set: *deadline
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: []
+- name: a request leaves the queue and stays withdrawn
+  base: request
+  subresource: ""
+  old: *in_queue
+  unset: [metadata.annotations]
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: []
+- name: a queued request is activated
+  base: request
+  subresource: ""
+  old: *in_queue
+  set: {spec.intent: Eviction}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: a queue time on a request that asks for no slot
+  base: request
+  subresource: ""
+  set: *queued
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: []
+- name: a request with a queue time asks for a slot
+  base: request
+  subresource: ""
+  old: {set: *queued}
+  set: {"metadata.annotations[usher.dev/slots]": "true"}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: delete options on an active request
+  base: request
+  subresource: ""
+  set: &no_grace {"metadata.annotations[usher.dev/delete-options]": '{"gracePeriodSeconds": 0}'}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: delete options on a withdrawn request
+  base: request
+  subresource: ""
+  old: {set: {spec.intent: Withdrawn}}
+  set: *no_grace
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: []
+- name: delete options on a queued request
+  base: request
+  subresource: ""
+  old: *in_queue
+  set: *no_grace
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: [{type: Forbidden, field: spec.target.pod}]

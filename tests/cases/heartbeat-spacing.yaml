@@ -8,3 +8,13 @@
   old: {set: {"status.responders[0].heartbeatTime": "2026-07-01T11:59:55Z"}}
   set: {"status.responders[0].heartbeatTime": "2026-07-01T12:00:00Z"}
   wanted: [{type: Invalid, field: "status.responders[0].heartbeatTime", enforcement: warn}]
+- name: 20 seconds apart
+  base: eviction-active
+  old: {set: {"status.responders[0].heartbeatTime": "2026-07-01T11:59:40Z"}}
+  set: {"status.responders[0].heartbeatTime": "2026-07-01T12:00:00Z"}
+  wanted: []
+- name: 19 seconds apart
+  base: eviction-active
+  old: {set: {"status.responders[0].heartbeatTime": "2026-07-01T11:59:41Z"}}
+  set: {"status.responders[0].heartbeatTime": "2026-07-01T12:00:00Z"}
+  wanted: [{type: Invalid, field: "status.responders[0].heartbeatTime", enforcement: warn}]

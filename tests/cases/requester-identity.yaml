@@ -176,3 +176,62 @@
   user: jane
   may: {}
   wanted: []
+- name: an annotation of a similar domain by another
+  base: request
+  subresource: ""
+  set: {"metadata.annotations[usher.dev.acme.io/seen]": "true"}
+  user: jane
+  may: {}
+  wanted: []
+- name: a controller activates a request that asks for a slot
+  base: request
+  subresource: ""
+  old: &waits_for_slot
+    set: {spec.intent: Withdrawn, "metadata.annotations[usher.dev/slots]": "true"}
+  set: {spec.intent: Eviction}
+  user: system:serviceaccount:kube-system:evictionrequest-controller
+  may: {create: [web-0]}
+  wanted: []
+- name: another activates a request that asks for a slot
+  base: request
+  subresource: ""
+  old: *waits_for_slot
+  set: {spec.intent: Eviction}
+  user: jane
+  may: {create: [web-0]}
+  wanted: [{type: Forbidden, field: spec.requester}]
+- name: a controller makes a request ask for a slot
+  base: request
+  subresource: ""
+  set: {"metadata.annotations[usher.dev/slots]": "true"}
+  user: system:serviceaccount:kube-system:evictionrequest-controller
+  may: {create: [web-0]}
+  wanted: [{type: Forbidden, field: spec.requester}]
+- name: a controller creates a request that asks for a slot
+  base: request
+  operation: CREATE
+  set: {"metadata.annotations[usher.dev/slots]": "true"}
+  user: system:serviceaccount:kube-system:evictionrequest-controller
+  may: {create: [web-0]}
+  wanted: [{type: Forbidden, field: spec.requester}]
+- name: a withdrawal by the garbage collector
+  base: request
+  subresource: ""
+  set: {spec.intent: Withdrawn}
+  user: system:serviceaccount:kube-system:generic-garbage-collector
+  may: {}
+  wanted: [{type: Forbidden, field: spec.requester}]
+- name: a deletion by the controller
+  base: request
+  operation: DELETE
+  user: system:serviceaccount:kube-system:evictionrequest-controller
+  may: {}
+  wanted: []
+- name: a finalizer taken away by another
+  base: request
+  subresource: ""
+  old: {set: {metadata.finalizers: [acme.io/wait]}}
+  unset: [metadata.finalizers]
+  user: jane
+  may: {}
+  wanted: [{type: Forbidden, field: spec.requester}]

@@ -89,3 +89,45 @@
   groups: [system:masters]
   may: {}
   wanted: []
+- name: a responder completes the default evictor's turn
+  base: eviction-ended
+  old: &evicting
+    set:
+      status.targetResponders[0].state: Active
+      status.conditions[0].status: "False"
+    unset: ["status.responders[0].completionTime"]
+  set: {"status.responders[0].completionTime": "2026-07-01T12:00:00Z"}
+  user: system:serviceaccount:acme:db
+  may: {respond: [db.acme.io/failover]}
+  wanted: [{type: Forbidden, field: "status.responders[0]"}]
+- name: a user with permission for the default evictor's name
+  base: eviction-ended
+  old: *evicting
+  set: {"status.responders[0].completionTime": "2026-07-01T12:00:00Z"}
+  user: jane
+  may: {respond: [imperative-eviction.k8s.io/evictor]}
+  wanted: []
+- name: a responder starts another
+  base: eviction-active
+  old: {unset: ["status.responders[0].startTime"]}
+  set: {"status.responders[0].startTime": "2026-07-01T12:00:00Z"}
+  user: system:serviceaccount:acme:mesh
+  may: {respond: [mesh.example.com/drain]}
+  wanted: [{type: Forbidden, field: "status.responders[0]"}]
+- name: a controller starts the next one and writes its message
+  base: eviction-active
+  old: {set: {"status.responders[0].completionTime": "2026-07-01T11:59:55Z"}}
+  set:
+    status.targetResponders[0].state: Completed
+    status.targetResponders[1].state: Active
+    status.responders[1].startTime: "2026-07-01T12:00:00Z"
+    status.responders[1].message: drained
+  user: system:serviceaccount:kube-system:evictionrequest-controller
+  may: {}
+  wanted: [{type: Forbidden, field: "status.responders[1]"}]
+- name: an entry behind one that is unchanged
+  base: eviction-second
+  set: {"status.responders[1].completionTime": "2026-07-01T12:00:00Z"}
+  user: system:serviceaccount:acme:db
+  may: {respond: [db.acme.io/failover]}
+  wanted: [{type: Forbidden, field: "status.responders[1]"}]

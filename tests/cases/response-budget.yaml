@@ -9,3 +9,10 @@
     metadata.annotations:
       usher.dev/eviction-responders: '[{"name":"a.io/0","priority":1000},{"name":"a.io/1","priority":1000},{"name":"a.io/2","priority":1000},{"name":"a.io/3","priority":1000},{"name":"a.io/4","priority":1000},{"name":"a.io/5","priority":1000}]'
   wanted: [{type: Forbidden, field: "metadata.annotations[usher.dev/eviction-responders]", enforcement: warn}]
+- name: five responders
+  base: pod
+  operation: CREATE
+  set:
+    metadata.annotations:
+      usher.dev/eviction-responders: '[{"name":"a.io/0","priority":1000},{"name":"a.io/1","priority":1000},{"name":"a.io/2","priority":1000},{"name":"a.io/3","priority":1000},{"name":"a.io/4","priority":1000}]'
+  wanted: []

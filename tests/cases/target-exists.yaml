@@ -44,3 +44,8 @@
   unset: [spec.target]
   pods: {}
   wanted: [{type: Invalid, field: spec.target, rule: one-target}]
+- name: another pod of that name, which has ended
+  base: request
+  operation: CREATE
+  pods: {web-0: {uid: 0c3f3a5e-5f0c-4b52-9f0c-6f2a1f0e7d11, is_terminal: true}}
+  wanted: [{type: Invalid, field: spec.target.pod.uid, rule: target-pair}]

@@ -57,3 +57,14 @@
   set: *ended
   pods: {web-0: {uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11, is_terminal: true}}
   wanted: []
+- name: a stored claim is not checked again
+  base: eviction-ended
+  set: {"status.conditions[1].message": done}
+  pods: {web-0: {uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}
+  wanted: []
+- name: the pod lives, and the claim replaces Unknown
+  base: request-reported
+  old: {set: {"status.conditions[0].status": Unknown}}
+  set: {"status.conditions[0].status": "True", "status.conditions[0].reason": PodDeleted}
+  pods: {web-0: {uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}
+  wanted: [{type: Forbidden, field: "status.conditions[0].status"}]
