@@ -1,0 +1,127 @@
+"""The requests that the guards' lookups send to the API server, and how they read the answers."""
+
+from typing import Any, Final
+
+import pytest
+
+from cluster._admission.lookups import LookupClient
+from cluster.client import Page
+from cluster.failures import Forbidden, NotFound, ServerFailure
+from cluster.key import Key
+from cluster.resources import PODS
+from rules.api import MIRROR_ANNOTATION
+from rules.facts import (
+    LivePod,
+    PodLookup,
+    evict_permission,
+    requester_permission,
+    responder_permission,
+)
+from rules.request import User
+from tests.builders.served_objects import NAMESPACE, pod, uid
+from tests.cases import change
+
+JANE: Final = User("jane", ("devs",), uid="7", extra=(("scopes", ("a",)),))
+WEB: Final = PodLookup(NAMESPACE, "web-0")
+DAEMON_SET: Final = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "web", "uid": uid(9)}
+
+
+class Server:
+    """Has some pods, but none in its watch cache, and allows every SubjectAccessReview."""
+
+    def __init__(self, *pods, failure=None):
+        self._pods = {Key(NAMESPACE, each["metadata"]["name"]): each for each in pods}
+        self._failure = failure
+        self.reviews = []
+
+    async def get(self, resource, key, *, is_cache_enough=False):
+        assert resource == PODS
+        if self._failure:
+            raise self._failure
+        if is_cache_enough or key not in self._pods:
+            raise NotFound("not found")
+        return self._pods[key]
+
+    async def pages(self, resource, namespace, *, is_metadata_enough=False):
+        assert (resource, is_metadata_enough) == (PODS, True)
+        for key, each in self._pods.items():
+            if key.namespace == namespace:
+                yield Page([{"metadata": each["metadata"]}], "1")
+
+    async def create(self, resource, namespace, review):
+        assert (resource.name, namespace) == ("subjectaccessreviews", "")
+        self.reviews.append(review["spec"])
+        return {"status": {"allowed": True}}
+
+
+def client(server: Any) -> LookupClient:
+    return LookupClient(server)
+
+
+@pytest.mark.parametrize(
+    ("fields", "properties"),
+    [
+        ({}, {}),
+        ({"status.phase": "Pending"}, {}),
+        ({"metadata.deletionTimestamp": "2026-07-01T12:00:00Z"}, {}),
+        ({"status.phase": "Succeeded"}, {"is_terminal": True}),
+        ({"status.phase": "Failed"}, {"is_terminal": True}),
+        ({"spec.schedulingGroup": {"podGroupName": "web"}}, {"is_grouped": True}),
+        ({"metadata.annotations": {MIRROR_ANNOTATION: "1"}}, {"is_mirror": True}),
+        ({"metadata.ownerReferences": [DAEMON_SET | {"controller": True}]}, {"is_daemon": True}),
+        ({"metadata.ownerReferences": [DAEMON_SET]}, {}),
+    ],
+    ids=str,
+)
+async def test_pod_is_found_with_an_uncached_read(fields, properties):
+    server = Server(change(pod("web-0", 1), fields))
+    assert await client(server).find_pod(WEB) == LivePod(uid(1), **properties)
+
+
+@pytest.mark.parametrize("lookup", [WEB._replace(name="web-1"), WEB._replace(namespace="shop")])
+async def test_pod_with_another_name_or_namespace_is_not_found(lookup):
+    assert await client(Server(pod("web-0", 1))).find_pod(lookup) is None
+
+
+@pytest.mark.parametrize("failure", [Forbidden("no", "get pods"), ServerFailure("no leader")])
+async def test_failed_read_is_not_a_missing_pod(failure):
+    with pytest.raises(type(failure)):
+        await client(Server(failure=failure)).find_pod(WEB)
+
+
+async def test_list_has_the_pods_of_every_page_by_uid():
+    lookups = client(Server(pod("web-0", 1), pod("db-0", 2)))
+    assert await lookups.list_pods(NAMESPACE) == {uid(1): "web-0", uid(2): "db-0"}
+    assert await lookups.list_pods("shop") == {}
+
+
+@pytest.mark.parametrize(
+    ("build", "verb", "group", "resource", "subresource"),
+    [
+        (responder_permission, "respond", "lifecycle.k8s.io", "evictionresponders", ""),
+        (requester_permission, "request", "lifecycle.k8s.io", "evictionrequesters", ""),
+        (evict_permission, "create", "", "pods", "eviction"),
+    ],
+)
+async def test_access_review_names_the_whole_user_and_the_whole_permission(
+    build, verb, group, resource, subresource
+):
+    server = Server()
+    assert await client(server).has_permission(JANE, build("a.io/b", "db"), "a.io/*") is True
+    (review,) = server.reviews
+    assert review.pop("resourceAttributes") == {
+        "verb": verb,
+        "group": group,
+        "resource": resource,
+        "subresource": subresource,
+        "namespace": "db",
+        "name": "a.io/*",
+    }
+    assert review == {"user": "jane", "groups": ("devs",), "uid": "7", "extra": {"scopes": ("a",)}}
+
+
+async def test_user_without_a_name_has_no_permission():
+    server, nameless = Server(), JANE._replace(name="")
+    permission = evict_permission("web-0", "db")
+    assert await client(server).has_permission(nameless, permission, "web-0") is False
+    assert server.reviews == []
