@@ -24,6 +24,7 @@ RELEASES = (
     "cb082fc9",
     "18b351e7",
     "1cfe26c3",
+    "3b6c93fa",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

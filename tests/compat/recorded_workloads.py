@@ -15,10 +15,20 @@ FORMAT_11 = Snapshot.load("6dac9bea/workloads.jsonl")
 FORMAT_12 = Snapshot.load("cb082fc9/workloads.jsonl")
 FORMAT_13 = Snapshot.load("18b351e7/workloads.jsonl")
 FORMAT_13_BY_0_12 = Snapshot.load("1cfe26c3/workloads.jsonl")
+FORMAT_13_BY_0_13 = Snapshot.load("3b6c93fa/workloads.jsonl")
 RETRY_SECONDS = 5
 since_format_8 = pytest.mark.parametrize(
     "snapshot",
-    [FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13, FORMAT_13_BY_0_12],
+    [
+        FORMAT_8,
+        FORMAT_9,
+        FORMAT_10,
+        FORMAT_11,
+        FORMAT_12,
+        FORMAT_13,
+        FORMAT_13_BY_0_12,
+        FORMAT_13_BY_0_13,
+    ],
     ids=lambda each: each.release,
 )
 

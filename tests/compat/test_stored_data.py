@@ -328,6 +328,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("cb082fc9", 76),
         ("18b351e7", 76),
         ("1cfe26c3", 76),
+        ("3b6c93fa", 76),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):

@@ -73,6 +73,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_12,
     FORMAT_13,
     FORMAT_13_BY_0_12,
+    FORMAT_13_BY_0_13,
     RETRY_SECONDS,
     Drain,
     since_format_8,
@@ -88,16 +89,27 @@ FAILURES = (
     Snapshot.load("cb082fc9/failure.jsonl"),
     Snapshot.load("18b351e7/failure.jsonl"),
     Snapshot.load("1cfe26c3/failure.jsonl"),
+    Snapshot.load("3b6c93fa/failure.jsonl"),
 )
 
 every_format = pytest.mark.parametrize(
     "snapshot",
-    [FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13, FORMAT_13_BY_0_12],
+    [
+        FORMAT_7,
+        FORMAT_8,
+        FORMAT_9,
+        FORMAT_10,
+        FORMAT_11,
+        FORMAT_12,
+        FORMAT_13,
+        FORMAT_13_BY_0_12,
+        FORMAT_13_BY_0_13,
+    ],
     ids=lambda each: each.release,
 )
 since_format_10 = pytest.mark.parametrize(
     "snapshot",
-    [FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13, FORMAT_13_BY_0_12],
+    [FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13, FORMAT_13_BY_0_12, FORMAT_13_BY_0_13],
     ids=lambda each: each.release,
 )
 every_failure = pytest.mark.parametrize("snapshot", FAILURES, ids=lambda each: each.release)
@@ -317,7 +329,7 @@ async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gon
 
 
 @in_virtual_time
-@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7", "1cfe26c3"])
+@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7", "1cfe26c3", "3b6c93fa"])
 async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upgrade(release):
     drain = Drain(Snapshot.load(f"{release}/forced.jsonl"), "forced")
     store = drain.world.store

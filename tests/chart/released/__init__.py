@@ -23,6 +23,7 @@ CHART_6DAC9BEA: Final = _FOLDER / "6dac9bea.tgz"
 CHART_CB082FC9: Final = _FOLDER / "cb082fc9.tgz"
 CHART_18B351E7: Final = _FOLDER / "18b351e7.tgz"
 CHART_1CFE26C3: Final = _FOLDER / "1cfe26c3.tgz"
+CHART_3B6C93FA: Final = _FOLDER / "3b6c93fa.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -38,5 +39,6 @@ RELEASED: Final = (
     CHART_CB082FC9,
     CHART_18B351E7,
     CHART_1CFE26C3,
+    CHART_3B6C93FA,
 )
 """Oldest first."""
