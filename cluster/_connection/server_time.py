@@ -119,23 +119,26 @@ class ServerTime:
     def restore_last_clock_jump(self, told: datetime, steady_since: datetime | None) -> None:
         """Infer the last clock jump from the previous leader's Lease, last renewed at ``told``.
 
-        A new process has seen no jumps. A large gap since ``told`` counts as one, although the
-        previous leader may simply have stopped long ago.
+        A new process has seen no jumps. A large gap between ``told`` and its first response counts
+        as one, although the previous leader may simply have stopped long ago. A later gap hides
+        nothing, because this process has followed the clock itself.
         """
         now = self.now()
         if self.is_known and self._has_no_jump_since(max(self._first_response, self._steady_since)):
             return  # our own history is long enough
-        before = self._steady_since
-        if abs(now - told) >= CLOCK_SKEW:
-            self._steady_since = self._monotonic()
+        was_suspended = not self._has_no_jump_since(self._steady_since)
+        start = self._first_response if self.is_known else self._monotonic()
+        followed = timedelta(seconds=self._monotonic() - start)
+        if not -CLOCK_SKEW < now - told < followed + CLOCK_SKEW:
+            since = start
             cause = "a gap in the Lease's renewals could hide a jump of the API server's clock"
         elif steady_since is not None:
             since = self._monotonic() - (now - steady_since).total_seconds()
-            self._steady_since = max(self._steady_since, since)
             cause = "the previous leader could not rule out a jump of the API server's clock"
         else:
             return
-        if self._steady_since > before and not self.is_settled:
+        self._steady_since = max(self._steady_since, since)
+        if not was_suspended and not self.is_settled:
             left = SETTLING.total_seconds() - (self._monotonic() - self._steady_since)
             _log.warning(
                 f"{cause}; suspending timeouts, deadlines and cleanup", settling_seconds=round(left)

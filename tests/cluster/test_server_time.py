@@ -190,6 +190,27 @@ def test_new_leader_logs_the_suspension_that_it_starts(
     assert [each["settling_seconds"] for each in logs] == pytest.approx(expected, abs=2)
 
 
+def test_gap_during_which_the_process_has_followed_the_clock_is_no_jump(clocks: Clocks) -> None:
+    renewed = _now(clocks) - 20 * SECOND
+    clocks.go_on(300)
+    clocks.time.restore_last_clock_jump(renewed, None)
+    assert clocks.time.is_settled
+
+
+@pytest.mark.parametrize("gap", [35, -300])
+def test_repeated_takeovers_neither_prolong_a_suspension_nor_log_it_again(
+    clocks: Clocks, gap: int
+) -> None:
+    renewed = _now(clocks) - gap * SECOND
+    with capture_logs() as logs:
+        for _ in range(120):
+            clocks.time.restore_last_clock_jump(renewed, None)
+            assert not clocks.time.is_settled
+            clocks.go_on(10)
+    assert clocks.time.is_settled
+    assert len(logs) == 1
+
+
 def test_long_running_process_ignores_a_recorded_clock_jump(clocks: Clocks) -> None:
     clocks.ask()
     clocks.go_on(SETTLING.total_seconds())
