@@ -2,16 +2,14 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from contextlib import suppress
 from time import monotonic
-from typing import Any, Final, TypeAlias
+from typing import Any, TypeAlias
 
 import structlog
 from prometheus_client import Gauge
 
 from cluster._leases.controller_lease import LeaderRole, Pause
 
-_RELEASE_SECONDS: Final = 5.0
 _Work: TypeAlias = Callable[[], Coroutine[Any, Any, None]]
 
 _log = structlog.get_logger()
@@ -44,9 +42,7 @@ class LeaderLifecycle:
 
     async def release(self) -> None:
         """Release the Lease at shutdown, unless the API server is too slow."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(_RELEASE_SECONDS):
-                await self._leader.release()
+        await self._leader.release()
 
     async def _work_unless_paused(self) -> None:
         while True:

@@ -6,7 +6,7 @@ so it stops writing before another replica can start.
 """
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from math import ceil
@@ -18,12 +18,13 @@ import structlog
 from cluster._connection.renewal_priority import RenewalPriority, reserved_connection
 from cluster.backoff import jittered
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
+from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Unreachable
 from cluster.key import Key
 from cluster.resources import LEASES
 
-ATTEMPTS: Final = 3
-"""How many hanging attempts fit into the renew deadline. client-go allows two."""
+ATTEMPTS: Final = 2
+"""How many hanging requests fit into the renew deadline, as in client-go."""
+_TIMED_OUT: Final = "the request timed out; check for a slow API server or admission webhook"
 
 _log = structlog.get_logger()
 
@@ -41,6 +42,7 @@ class ElectionTimings:
 
     @property
     def attempt_timeout(self) -> float:
+        """The timeout of each request for the Lease."""
         return self.renew / ATTEMPTS
 
 
@@ -131,16 +133,31 @@ class LeaderElector:
 
     async def hold(self) -> None:
         """Renew the Lease until it is lost."""
+        last_attempt = self._renew_deadline - self.timings.renew
         while self.held_lease is not None:
             self.beat = monotonic()
-            pause = min(jittered(self.timings.retry), max(0.0, self._renew_deadline - monotonic()))
+            pause = self._pause_after(last_attempt)
             with self.renewals.attempt(pause):
                 await asyncio.sleep(pause)
-                await self.try_renew()
+                last_attempt = monotonic()
+                if self.leads():
+                    await self.try_renew()
             if monotonic() >= self._renew_deadline:
                 self.held_lease = None
         _log.warning("lost the Lease; stopping all writes", lease=self.key.name)
         self._on_change(False)  # noqa: FBT003 - see acquire
+
+    def _pause_after(self, last_attempt: float) -> float:
+        """Return the seconds until the next renewal, given when the last attempt began.
+
+        The pause shrinks so that the next request gets its whole timeout before the deadline. It
+        shrinks no further, because a write as slow as ours, such as that of ``usher pause``, can
+        only succeed between two renewals. Attempts never begin more often than the interval.
+        """
+        now, interval = monotonic(), jittered(self.timings.retry)
+        latest = self._renew_deadline - self.timings.attempt_timeout
+        due = max(last_attempt + interval, min(now + interval, latest))
+        return max(0.0, min(due, self._renew_deadline) - now)
 
     async def try_renew(self) -> bool:
         """Renew the Lease once, and return whether that succeeded."""
@@ -155,7 +172,7 @@ class LeaderElector:
         lease = self._updated_lease(held, released=True)
         try:
             with reserved_connection():
-                await self.cluster.replace(LEASES, self.key, lease)
+                await self._in_time(self.cluster.replace(LEASES, self.key, lease))
         except ClusterFailure as failure:
             _log.warning("cannot release the Lease; it will expire", error=str(failure))
         else:
@@ -164,18 +181,38 @@ class LeaderElector:
     async def _try_lease_update(self, step: Callable[[], Any]) -> bool:
         """Run ``step`` and return whether it acquired or renewed the Lease in time."""
         async with self._lock:
-            left = self._renew_deadline - monotonic() if self.held_lease else self.timings.renew
             try:
-                async with asyncio.timeout(min(max(left, 0.0), self.timings.attempt_timeout)):
-                    with reserved_connection():
-                        await self._run_with_conflict_retry(step)
-            except (TimeoutError, Conflict):
+                with reserved_connection():
+                    await self._run_with_conflict_retry(step)
+            except Conflict:
                 return False
             except ClusterFailure as failure:
                 self._log_failure(failure)
                 return False
             self._last_logged = ""
             return self.held_lease is not None
+
+    async def _in_time(self, request: Awaitable[Document]) -> Document:
+        """Await one request, as a leader only until the renew deadline. Raises ClusterFailure."""
+        seconds = self.timings.attempt_timeout
+        if self.held_lease is not None:
+            seconds = min(seconds, self._renew_deadline - monotonic())
+        try:
+            async with asyncio.timeout(seconds):
+                return await request
+        except TimeoutError:
+            raise Unreachable(_TIMED_OUT, is_slow=True) from None
+
+    async def _read(self) -> Document:
+        return self.after_read(await self._in_time(self.cluster.get(LEASES, self.key)))
+
+    async def _write(self, request: Awaitable[Document]) -> None:
+        """Await a write that acquires or renews the Lease, and move the renew deadline."""
+        # Count from before the request: no candidate can have observed the renewal earlier.
+        deadline = monotonic() + self.timings.renew
+        self.held_lease = lease = await self._in_time(request)
+        self._renew_deadline = deadline
+        self.after_write(lease)
 
     async def _run_with_conflict_retry(self, step: Callable[[], Any]) -> None:
         """Run ``step``, and retry once after a conflict if this candidate still holds the Lease.
@@ -193,20 +230,18 @@ class LeaderElector:
     async def _reread_own_lease(self) -> Document | None:
         """Read the Lease again, and return None if it was deleted or has another holder."""
         try:
-            async with asyncio.timeout(max(self._renew_deadline - monotonic(), 0.0)):
-                lease = self.after_read(await self.cluster.get(LEASES, self.key))
+            lease = await self._read()
         except NotFound:
             _log.warning("the Lease was deleted", lease=self.key.name)
             return None
-        except (ClusterFailure, TimeoutError):
+        except ClusterFailure:
             return self.held_lease
         holder = (lease.get("spec") or {}).get("holderIdentity")
         return lease if holder == self._identity else None
 
     async def _try_acquire(self) -> None:
-        started = monotonic()
         try:
-            lease = self.after_read(await self.cluster.get(LEASES, self.key))
+            lease = await self._read()
         except NotFound:
             if not can_acquire(self._observed, self._identity, monotonic()):
                 return  # its holder may still be writing, and knows best what it stored
@@ -217,14 +252,13 @@ class LeaderElector:
             }
             body = self._updated_lease(self.after_read(body))
             body["spec"]["leaseTransitions"] = 0
-            stored = await self.cluster.create(LEASES, self.key.namespace, body)
+            await self._write(self.cluster.create(LEASES, self.key.namespace, body))
         else:
             self._observed = observe_lease(self._observed, lease, monotonic())
             if not can_acquire(self._observed, self._identity, monotonic()):
                 return
             self.before_takeover(lease)
-            stored = await self.cluster.replace(LEASES, self.key, self._updated_lease(lease))
-        self._record_renewal(stored, started)
+            await self._write(self.cluster.replace(LEASES, self.key, self._updated_lease(lease)))
 
     def _updated_lease(self, lease: Document, *, released: bool = False) -> Document:
         now = self.cluster.time.now()
@@ -232,16 +266,9 @@ class LeaderElector:
         return self.before_write(lease, is_leader=released or self.held_lease is not None)
 
     async def _renew(self) -> None:
-        started = monotonic()
         if self.held_lease is not None:
             lease = self._updated_lease(self.held_lease)
-            self._record_renewal(await self.cluster.replace(LEASES, self.key, lease), started)
-
-    def _record_renewal(self, lease: Document, started: float) -> None:
-        self.held_lease = lease
-        # Count from before the request: no candidate can have observed the renewal earlier.
-        self._renew_deadline = started + self.timings.renew
-        self.after_write(lease)
+            await self._write(self.cluster.replace(LEASES, self.key, lease))
 
     def _log_failure(self, failure: ClusterFailure) -> None:
         event = "cannot read or update the Lease"

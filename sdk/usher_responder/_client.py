@@ -205,7 +205,8 @@ def raise_as_cluster_error() -> Iterator[None]:
     # Timeouts are OSErrors, oversized lines ValueErrors, and empty token files ConfigExceptions.
     except (aiohttp.ClientError, OSError, ValueError, config.ConfigException) as error:
         notes = getattr(error, "__notes__", ())
-        raise ClusterError(" ".join([f"{type(error).__name__}: {error}", *notes])) from None
+        cause = str(error) or ("the request timed out" if isinstance(error, TimeoutError) else "")
+        raise ClusterError(" ".join([f"{type(error).__name__}: {cause}", *notes])) from None
 
 
 def _status_message(error: client.ApiException) -> str:

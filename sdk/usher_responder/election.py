@@ -26,8 +26,8 @@ _LEASE_SECONDS: Final = 15
 _RENEW_DEADLINE_SECONDS: Final = 10.0
 _RETRY_SECONDS: Final = 2.0
 _FAILED_RENEWAL_SECONDS: Final = 0.5
-_REQUEST_SECONDS: Final = 3.0
-"""Leaves time for a whole second attempt, on a new connection, before the renew deadline."""
+_REQUEST_SECONDS: Final = _RENEW_DEADLINE_SECONDS / 2
+"""As in client-go. It leaves time for a second attempt, on a new connection."""
 _STOP_SECONDS: Final = 3.0
 """Time for handlers to clean up between the renew deadline and the expiry of the Lease."""
 _GROUP: Final = "coordination.k8s.io"
@@ -52,7 +52,9 @@ class LeaseElection:
         self._path = (_GROUP, "v1", namespace, "leases")
         self._identity = f"{socket.gethostname()}_{uuid4()}"
         self._observed: Document | None = None
-        self._observed_at = self._renewed_at = 0.0
+        self._observed_at = self._attempted_at = self._renewed_at = 0.0
+        self._written: Document | None = None
+        """The Lease as the last attempt has stored it, or None if that attempt has failed."""
         self.is_leader = False
         self.permissions = [
             RequiredPermission(verb, _GROUP, "leases", namespace, name)
@@ -83,21 +85,27 @@ class LeaseElection:
     async def _renew(self) -> None:
         """Renew the Lease, and return when it is lost."""
         is_renewed = True
-        with suppress(TimeoutError):
+        try:
             while self.is_leader:
                 remaining = self._renewed_at + _RENEW_DEADLINE_SECONDS - monotonic()
                 async with asyncio.timeout(remaining):
-                    await asyncio.sleep(_RETRY_SECONDS if is_renewed else _FAILED_RENEWAL_SECONDS)
-                    is_renewed = await self._acquire_or_renew()
+                    interval = _RETRY_SECONDS if is_renewed else _FAILED_RENEWAL_SECONDS
+                    pause = self._attempted_at + interval - monotonic()
+                    await asyncio.sleep(pause)
+                    # A slow attempt is followed at once, so its response is as good as a read.
+                    is_renewed = await self._acquire_or_renew(None if pause > 0 else self._written)
+        except TimeoutError:
+            _log.warning("cannot renew Lease %s within %g s", self._key, _RENEW_DEADLINE_SECONDS)
 
-    async def _acquire_or_renew(self) -> bool:
+    async def _acquire_or_renew(self, current: Document | None = None) -> bool:
+        self._attempted_at, self._written = monotonic(), None
         try:
-            lease = await self._read()
+            lease = current or await self._read()
             if self._is_held_by_other(lease["spec"]):
                 self.is_leader = False
                 return False
             sent_at = monotonic()
-            await self._write(lease, self._identity)
+            self._written = await self._write(lease, self._identity)
         except ClusterError as error:
             _log.warning("cannot update Lease %s: %s", self._key, error)
             return False
@@ -130,16 +138,18 @@ class LeaseElection:
             )
         return lease
 
-    async def _write(self, lease: Document, holder: str) -> None:
+    async def _write(self, lease: Document, holder: str) -> Document:
         now = datetime.now(UTC).isoformat(timespec="microseconds")  # noqa: TID251 - never compared
         spec = {"holderIdentity": holder, "leaseDurationSeconds": _LEASE_SECONDS, "renewTime": now}
         body = lease | {"spec": spec}
+        stored: Document
         with raise_as_cluster_error():
             if "resourceVersion" in lease["metadata"]:
-                await self._api.replace_namespaced_custom_object(
+                stored = await self._api.replace_namespaced_custom_object(
                     *self._path, self._name, body, _request_timeout=_REQUEST_SECONDS
                 )
             else:
-                await self._api.create_namespaced_custom_object(
+                stored = await self._api.create_namespaced_custom_object(
                     *self._path, body, _request_timeout=_REQUEST_SECONDS
                 )
+        return stored

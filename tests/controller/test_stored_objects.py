@@ -210,3 +210,32 @@ def test_busy_workers_do_not_cost_the_leader_its_lease(monkeypatch):
         assert max(later - earlier for earlier, later in pairs) < 4
 
     run(scenario)
+
+
+def test_workers_do_not_wait_for_a_slow_renewal(monkeypatch):
+    class SlowWrites(Cluster):
+        async def replace(self, *arguments):
+            await asyncio.sleep(4)
+            return await self.create(*arguments)
+
+    class Ticker(AddOn):
+        def __init__(self, core):
+            self._core, self.times = core, []
+            self.handlers = {"tick": self._tick}
+
+        async def run(self):
+            while True:
+                self._core.enqueue(WorkItem("tick", POD, "x"), 0)
+                await asyncio.sleep(1)
+
+        async def _tick(self, _item):
+            self.times.append(asyncio.get_running_loop().time())
+
+    monkeypatch.setattr(app, "create_enabled_add_ons", lambda _, core: [Ticker(core)])
+
+    async def scenario():
+        async with running(SlowWrites()) as controller:
+            await asyncio.sleep(60)
+            assert len(controller._add_ons[0].times) > 50
+
+    run(scenario)
