@@ -1,9 +1,11 @@
 """Retries, heartbeats, handler threads and undo hooks, against in-memory Evictions."""
 
 import asyncio
+import logging
 import threading
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime, timedelta
+from functools import partial, wraps
 from itertools import repeat
 
 import pytest
@@ -302,3 +304,191 @@ async def test_turn_is_counted_as_completed_if_the_watch_event_precedes_the_writ
         evictions.add(responder)
     labels = {"responder": responder.name, "outcome": "completed"}
     assert REGISTRY.get_sample_value("usher_responder_turns_total", labels) == 1
+
+
+def generator(turn):
+    yield "promoting"
+
+
+async def async_generator(turn):
+    yield "promoting"
+
+
+class GeneratorObject:
+    def __call__(self, _turn):
+        yield "promoting"
+
+
+@pytest.mark.parametrize(
+    "work", [generator, async_generator, partial(async_generator), GeneratorObject()]
+)
+def test_generator_function_is_refused_as_a_handler_and_as_a_hook(work):
+    responder = Responder(NAME, returns)
+    for register in (partial(Responder, NAME), responder.on_cancel, responder.on_pod_stays):
+        with pytest.raises(TypeError, match=r"generator function.*turn\.report"):
+            register(work)
+
+
+def plain_wrapper(work):
+    return wraps(work)(lambda turn: work(turn))  # noqa: PLW0108
+
+
+def async_wrapper(work):
+    @wraps(work)
+    async def wrapper(turn):
+        return work(turn)
+
+    return wrapper
+
+
+def nested_wrappers(work):
+    return plain_wrapper(async_wrapper(async_wrapper(work)))
+
+
+WRAPPERS = [plain_wrapper, async_wrapper, nested_wrappers]
+
+
+async def take_turn(work):
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    await evictions.take_turn(responder, eviction)
+    return eviction
+
+
+@pytest.mark.parametrize("wrap", WRAPPERS)
+@pytest.mark.parametrize("work", [generator, async_generator])
+async def test_generator_that_a_wrapper_returns_fails_the_turn(wrap, work):
+    eviction = await take_turn(wrap(work))
+    assert eviction.outcome == "failed"
+    assert "turn.report" in eviction.messages[-1]
+    assert "completionTime" not in entry(eviction)
+
+
+async def test_wrapper_may_run_a_generator_itself():
+    @wraps(async_generator)
+    async def work(turn):
+        async for step in async_generator(turn):
+            await turn.report(step)
+
+    eviction = await take_turn(work)
+    assert (eviction.outcome, eviction.messages[-1]) == ("completed", "promoting")
+
+
+@pytest.mark.parametrize("wrap", WRAPPERS)
+@pytest.mark.parametrize("start", [lambda work: work, asyncio.ensure_future])
+async def test_work_that_a_wrapper_returns_is_awaited(wrap, start):
+    async def prepare(turn):
+        await settle()
+        await turn.report("done")
+
+    async def work(turn):
+        return start(prepare(turn))
+
+    eviction = await take_turn(wrap(work))
+    assert (eviction.outcome, eviction.messages[-1]) == ("completed", "done")
+
+
+async def awaits_cancelled_task(turn):
+    helper = asyncio.create_task(waits(turn))
+    helper.cancel()
+    await helper
+
+
+async def cancels_own_task(turn):
+    asyncio.current_task().cancel()
+    await waits(turn)
+
+
+def raises_cancelled_in_thread(turn):
+    raise asyncio.CancelledError
+
+
+LEAKS = [awaits_cancelled_task, cancels_own_task, raises_cancelled_in_thread]
+
+
+def fails_once(first, calls):
+    def work(turn):
+        calls.append("call")
+        return first(turn) if len(calls) == 1 else None
+
+    return work
+
+
+@pytest.mark.parametrize("work", LEAKS)
+async def test_cancelled_error_of_the_handler_is_reported_and_retried(work):
+    assert (await take_turn(work)).outcome == "failed"
+    responder, evictions = Responder(NAME, fails_once(work, calls := [])), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await until(lambda: "completionTime" in entry(eviction))
+    assert len(calls) == 2
+    assert any(each.startswith("Failed: CancelledError") for each in eviction.messages)
+
+
+@pytest.mark.parametrize("hook", [*LEAKS, generator, async_generator])
+async def test_undo_hook_that_did_not_run_to_its_end_is_retried(hook, caplog):
+    responder, evictions = Responder(NAME, returns), FakeEvictions()
+    responder.on_pod_stays(fails_once(hook, calls := []))
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        evictions.withdraw(eviction)
+        await until(lambda: len(calls) == 2)
+    assert "undo hook failed" in caplog.text
+
+
+async def swallows_cancellation(turn):
+    with suppress(asyncio.CancelledError):
+        await waits(turn)
+
+
+@pytest.mark.parametrize("work", [waits, swallows_cancellation])
+async def test_cancelled_test_helper_reports_neither_completion_nor_failure(work):
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    task = asyncio.create_task(evictions.take_turn(responder, eviction))
+    await settle()
+    task.cancel()
+    await asyncio.wait([task])
+    assert task.cancelled()
+    assert (eviction.outcome, eviction.messages) == ("", ["started"])
+
+
+def complete_elsewhere(evictions, eviction):
+    entry(eviction)["completionTime"] = format_time(evictions.now())
+    evictions.end(eviction, "Completed")
+
+
+@pytest.mark.parametrize(
+    ("end", "cause"),
+    [
+        (FakeEvictions.withdraw, "the eviction was withdrawn"),
+        (FakeEvictions.delete, "the Eviction was deleted"),
+        (partial(FakeEvictions.end, state="Interrupted"), "20 minutes without a heartbeat"),
+        (complete_elsewhere, "another replica has completed it"),
+        (partial(set_condition, kind="Failed", reason="DeadlineExceeded"), "DeadlineExceeded"),
+        (partial(set_condition, kind="TargetEvicted", reason="PodDeleted"), "the pod has ended"),
+        (lambda *_: None, "the responder is stopping"),
+    ],
+)
+@pytest.mark.parametrize("work", [waits, swallows_cancellation])
+async def test_log_says_why_a_turn_ended_early(work, end, cause, caplog):
+    caplog.set_level(logging.INFO, "usher_responder")
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        end(evictions, eviction)
+    (line,) = (each for each in caplog.messages if "ended early" in each)
+    assert cause in line
+
+
+async def test_log_has_the_cause_of_an_end_that_the_watch_has_missed(caplog):
+    async def work(turn):
+        eviction.document["status"]["targetResponders"][0]["state"] = "Canceled"
+        await waits(turn)
+
+    caplog.set_level(logging.INFO, "usher_responder")
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await until(lambda: "ended early" in caplog.text)
+    assert "the turn is over: the eviction was withdrawn" in caplog.text

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterable
 from datetime import datetime
 from operator import attrgetter
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from usher_responder._succession import Attempt, superseded_attempts
 from usher_responder.protocol import (
@@ -24,6 +24,8 @@ from usher_responder.protocol import (
     state_of,
 )
 
+DELETED: Final = "the Eviction was deleted"
+
 
 class Summary(NamedTuple):
     """One Eviction, as one responder sees it."""
@@ -39,6 +41,8 @@ class Summary(NamedTuple):
     end: datetime | None
     is_withdrawn: bool
     is_evicted: bool
+    end_cause: str
+    """Why a handler that is still running must stop, or "" while its turn is active."""
 
     def as_document(self, responder: str) -> Document:
         """Return the fields of the Eviction from which a Turn is created."""
@@ -90,7 +94,34 @@ def _summarize(eviction: Document, responder: str) -> Summary:
         end=end,
         is_withdrawn=state is State.CANCELED or is_withdrawn(eviction),
         is_evicted=has_condition(eviction, "TargetEvicted"),
+        end_cause=end_cause(eviction, responder),
     )
+
+
+def end_cause(eviction: Document, responder: str) -> str:
+    """Say why the responder's turn is not active, or return "" if it is."""
+    state = state_of(eviction, responder)
+    if state is State.ACTIVE:
+        return ""
+    conditions = (eviction.get("status") or {}).get("conditions") or []
+    failures = [each.get("reason") for each in conditions if _is_failure(each)]
+    if has_condition(eviction, "TargetEvicted"):
+        cause = "the pod has ended or is gone"
+    elif state is State.CANCELED or is_withdrawn(eviction):
+        cause = "the eviction was withdrawn"
+    elif state is State.WAITING:
+        cause = "the Eviction no longer shows its start, as after an etcd restore"
+    elif "completionTime" in responder_status(eviction, responder):
+        cause = "another replica has completed it"
+    elif failures:
+        cause = sys.intern(f"the Eviction has failed: {failures[0]}")
+    else:
+        cause = "it was interrupted, as happens after 20 minutes without a heartbeat"
+    return cause
+
+
+def _is_failure(condition: Document) -> bool:
+    return bool(condition["type"] == "Failed" and condition["status"] == "True")
 
 
 def oldest_first(summaries: Iterable[Summary | Unreadable]) -> list[Summary]:

@@ -11,7 +11,14 @@ from itertools import islice
 from typing import Final
 
 from usher_responder._interface import Event, UndecidedForbiddenError
-from usher_responder._summary import Summary, Unreadable, find_superseded, oldest_first, summarize
+from usher_responder._summary import (
+    DELETED,
+    Summary,
+    Unreadable,
+    find_superseded,
+    oldest_first,
+    summarize,
+)
 from usher_responder.evictions import ClusterError, Evictions, ForbiddenError, MissingError
 from usher_responder.metrics import ACTIVE, TURNS
 from usher_responder.protocol import SILENCE, Pod, State
@@ -42,11 +49,14 @@ class _TurnTask:
     """Whether the Eviction has ended, so that further updates are ignored."""
     is_over: bool = False
     """Whether the API server has shown or stored the end of the turn."""
+    end_cause: str = ""
+    """Why the task was cancelled."""
 
-    def cancel(self) -> None:
+    def cancel(self, cause: str) -> None:
         """Cancel the task only once: a second cancellation would interrupt its cleanup."""
         self.is_over = True
         if self.task and self.turn and self.turn.stop():
+            self.end_cause = cause
             self.task.cancel()
 
 
@@ -91,7 +101,7 @@ class ResponderRunner:
             pods = self._running.values()
             running = {task: job for pod in pods for task, job in pod.jobs.items()}
             for job in running.values():
-                job.cancel()
+                job.cancel("the responder is stopping")
             await asyncio.gather(*running, return_exceptions=True)
 
     async def _follow_until_interrupted(self) -> None:
@@ -109,7 +119,7 @@ class ResponderRunner:
         """Cancel a handler whose end the watch has not delivered, and doubt that watch."""
         if job.is_over:
             return
-        job.cancel()
+        job.cancel("a read has shown that it is over")
         is_open = getattr(self._evictions, "is_watch_open", True)  # a renewal can be slow
         if is_open and self._watch_limit and self._watch_limit.when() is None:
             self._watch_limit.reschedule(asyncio.get_running_loop().time() + _WATCH_LAG_SECONDS)
@@ -152,7 +162,7 @@ class ResponderRunner:
     def _forget_restored_turn(self, eviction: Summary, over: set[str]) -> None:
         """Let a turn run again if an etcd restore has taken back its start or its end."""
         if eviction.state is State.WAITING:
-            self._on_deleted(eviction.uid)
+            self._on_deleted(eviction.uid, eviction.end_cause)
         elif eviction.state is State.ACTIVE and eviction.uid in over:
             del self._jobs[eviction.uid]
 
@@ -181,7 +191,7 @@ class ResponderRunner:
         job.is_completed = eviction.is_completed
         job.is_final = eviction.is_withdrawn or eviction.end is not None
         if eviction.state is not State.ACTIVE:
-            job.cancel()
+            job.cancel(eviction.end_cause)
         self._undoable.pop(eviction.pod, None)
         if may_undo and (hook := self._undo_hook(eviction)):
             if eviction.is_withdrawn:
@@ -194,12 +204,12 @@ class ResponderRunner:
         self._undoable.pop(eviction.pod, None)
         if job := self._jobs.pop(eviction.uid, None):
             job.is_completed = eviction.is_completed
-            job.cancel()
+            job.cancel(eviction.end_cause)
 
-    def _on_deleted(self, uid: str) -> None:
+    def _on_deleted(self, uid: str, cause: str = DELETED) -> None:
         self._unreadable.discard(uid)
         if job := self._jobs.pop(uid, None):
-            job.cancel()
+            job.cancel(cause)
             latest = self._undoable.get(job.pod)
             if latest and latest[0].uid == uid:
                 self._start_undo(*self._undoable.pop(job.pod), is_deleted=True)
@@ -254,7 +264,8 @@ class ResponderRunner:
                 if turn.outcome and (job.is_completed or turn.outcome == "failed"):
                     outcome = turn.outcome
                 TURNS.labels(name, outcome).inc()
-                _log.info("%s: %s", turn, outcome)
+                is_cut_short = job.end_cause and outcome in ("ended early", "failed")
+                _log.info("%s: %s%s", turn, outcome, f" ({job.end_cause})" if is_cut_short else "")
 
 
 @asynccontextmanager

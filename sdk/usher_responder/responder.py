@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+from usher_responder._generators import refuse_generator_function
 from usher_responder.turn import Work
 
 __all__ = ["Responder", "Work", "responder"]
@@ -16,6 +17,7 @@ class Responder:
             raise ValueError(
                 f"invalid responder name {name!r}: use <domain>/<name>, such as db.acme.io/failover"
             )
+        refuse_generator_function(work)
         self.name = name
         self.work = work
         self.undo: Work | None = None
@@ -27,6 +29,7 @@ class Responder:
         The hook runs after the handler has stopped. It does not run for an interrupted turn,
         because the next responder may be working on the pod. It can run again after a restart.
         """
+        refuse_generator_function(undo)
         self.undo = undo
         return undo
 
@@ -35,6 +38,7 @@ class Responder:
 
         Use it to put the pod back into service. It can run again after a restart.
         """
+        refuse_generator_function(undo)
         self.undo_completed = undo
         return undo
 
@@ -44,7 +48,7 @@ def responder(name: str) -> Callable[[Work], Responder]:
 
     Returning or raising :class:`GiveUp` completes the turn. After any other exception, and after a
     restart, the function is called again, so it must be idempotent. A plain ``def`` runs in a
-    thread.
+    thread. A function that contains ``yield`` raises TypeError.
 
     ``name`` is the ``<domain>/<name>`` that pods declare. Any other form raises ValueError.
     """

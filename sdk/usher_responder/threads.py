@@ -9,6 +9,8 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Final, TypeVar
 
+from usher_responder._generators import refuse_generator
+
 _T = TypeVar("_T")
 
 _NO_EVENT_LOOP: Final = re.compile(r"no (running|current) event loop")
@@ -17,7 +19,7 @@ _NO_EVENT_LOOP: Final = re.compile(r"no (running|current) event loop")
 async def call_handler(
     handler: Callable[[_T], object], argument: _T, stopped: threading.Event
 ) -> None:
-    """Call ``handler`` and await its result if that is awaitable."""
+    """Call ``handler`` and await its result if that is awaitable. Refuses a generator."""
     if inspect.iscoroutinefunction(handler):
         result: object = handler(argument)
     else:
@@ -29,7 +31,12 @@ async def call_handler(
             # An asynchronous wrapper, such as ``lambda turn: asyncio.gather(...)``.
             result = handler(argument)
     if inspect.isawaitable(result):
-        await result
+        result = await result
+    # An ``async def`` wrapper may return the work instead of awaiting it. Other awaitables, such as
+    # a client that awaits to itself, are only values.
+    while inspect.iscoroutine(result) or asyncio.isfuture(result):
+        result = await result
+    refuse_generator(result)
 
 
 async def _call_in_thread(function: Callable[[], object], stopped: threading.Event) -> object:

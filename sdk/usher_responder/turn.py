@@ -7,8 +7,9 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
 from itertools import islice
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, cast
 
+from usher_responder._summary import DELETED, end_cause
 from usher_responder.evictions import ClusterError, Evictions, MissingError, PodReader
 from usher_responder.protocol import (
     Document,
@@ -134,7 +135,20 @@ class Turn:
     async def call(self, work: Work) -> None:
         """Call a handler or hook once, without writing status. Used by the SDK."""
         self._loop = asyncio.get_running_loop()
-        await call_handler(work, self, self._stopped)
+        caller = cast("asyncio.Task[object]", asyncio.current_task())
+        cancellations = caller.cancelling()
+
+        def is_over() -> bool:
+            return self._stopped.is_set() or caller.cancelling() > cancellations
+
+        try:
+            # In its own task, nothing that the handler cancels looks like the end of its turn.
+            await asyncio.create_task(call_handler(work, self, self._stopped))
+        except asyncio.CancelledError as error:
+            if not is_over():
+                raise RuntimeError("CancelledError, although the turn was not cancelled") from error
+        if is_over():  # also if the handler has swallowed the cancellation
+            raise asyncio.CancelledError
 
     async def run(self, work: Work, attempts: int = 1) -> str:
         """Run a handler, write its progress and result, and return the outcome. Used by the SDK."""
@@ -161,7 +175,7 @@ class Turn:
         finally:
             reporter.cancel()
         await asyncio.wait([reporter])
-        if self._stopped.is_set():  # the handler's cleanup swallowed the cancellation
+        if self._stopped.is_set():  # the handler's cleanup replaced the cancellation with an error
             raise asyncio.CancelledError
         if self.outcome != "failed":
             await self._write_status(completion_entry)
@@ -194,11 +208,14 @@ class Turn:
                 eviction = await self._evictions.get(self.pod.namespace, self.eviction)
                 is_same = eviction["metadata"]["uid"] == self._uid
                 if not is_same or state_of(eviction, self._responder) is not State.ACTIVE:
+                    cause = end_cause(eviction, self._responder) if is_same else DELETED
+                    _log.info("%s: the turn is over: %s", self, cause)
                     return False
                 entry = responder_status(eviction, self._responder)
                 report = build(entry, self._progress, self._evictions.now())
                 await self._evictions.report(eviction, report)
             except MissingError:
+                _log.info("%s: the turn is over: %s", self, DELETED)
                 return False
             except ClusterError as error:
                 _log.warning("%s: cannot update the status, retrying: %s", self, error)
