@@ -90,6 +90,8 @@ class Metrics:
         self.set("usher_webhook_gate_longest_hold_seconds", WEBHOOK, 600)
         self.set("usher_webhook_gate_longest_wait_seconds", WEBHOOK, 3600)
         self.set("usher_certs_ca_bundle_in_sync", AGENT, 1, name="usher")
+        self.set("usher_certs_ca_bundle_writes_total", AGENT, 9)
+        self.set("usher_certs_authorities", AGENT, 1)
         self.set("usher_certs_registration_broken", AGENT, 0, cause="missing")
         self.renew_as_the_agent("leaf", LEAF_LIFETIME.total_seconds())
         self.renew_as_the_agent("ca", AUTHORITY_LIFETIME.total_seconds())
@@ -139,6 +141,12 @@ class Metrics:
         """Return the names of the alerts that fire at any time, for a chart with these values."""
         query = f'present_over_time(ALERTS{{alertstate="firing"}}[{self.minutes}m])'
         series = self._input(_job(values or {}))
+        return self._evaluate(query, "alertname", series, rules(values or {}))
+
+    def firing(self, values=None):
+        """Return the names of the alerts that still fire at the end of the run."""
+        series = self._input(_job(values or {}))
+        query = 'ALERTS{alertstate="firing"}'
         return self._evaluate(query, "alertname", series, rules(values or {}))
 
     def label_values(self, query, label):

@@ -39,6 +39,10 @@ OLDEST_REQUEST = "usher_controller_node_health_oldest_request_seconds"
 STORED = "usher_controller_stored_objects"
 CONTROLLER_READS = "usher_controller_reading_failures_total"
 WEBHOOK_READS = "usher_webhook_gate_reading_failures_total"
+BUNDLE_WRITES = "usher_certs_ca_bundle_writes_total"
+AGENTS = [target(f"usher-{index}", "certs-health") for index in range(3)]
+CONFIGURATIONS = 9
+"""How many webhook configurations the chart has by default."""
 
 
 def series(metric, scraped, value, **labels):
@@ -110,6 +114,7 @@ FAULTS = [
         "UsherCaBundleOutOfSync",
         series("usher_certs_ca_bundle_in_sync", AGENT, appears(0), name="usher-gate"),
     ),
+    ("UsherCaBundleOutOfSync", series(BUNDLE_WRITES, AGENT, grows(12))),
     (
         "UsherRegistrationBroken",
         series("usher_certs_registration_broken", AGENT, appears(1), cause="no-answer"),
@@ -326,6 +331,72 @@ def test_rates_have_enough_samples_with_rare_scrapes():
     metrics.scrape_minutes = 5
     metrics.set("usher_webhook_shed_total", WEBHOOK, grows(1))
     assert metrics.fired(scraped_every("serviceMonitor", 5)) == {"UsherWebhookOverloaded"}
+
+
+def write_bundles(metrics, minutes, writes, restarts=()):
+    """Have three agents take turns to make ``writes`` in each of these ``minutes``.
+
+    Their counters start again in the minutes of ``restarts``.
+    """
+    for index, agent in enumerate(AGENTS):
+
+        def total(now, own=minutes[index :: len(AGENTS)]):
+            start = max((minute for minute in restarts if minute <= now), default=0)
+            return writes * sum(start <= minute <= now for minute in own)
+
+        metrics.set(BUNDLE_WRITES, agent, total)
+
+
+@pytest.mark.parametrize("restarts", [(), (20, 26, 50)], ids=["steady", "restarting"])
+@pytest.mark.parametrize(
+    ("period", "writes", "fires_after"),
+    [(1, 36, 16), (1, 1, 16), (4, 1, 16), (5, CONFIGURATIONS, 65), (10, 1, 65), (14, 1, 65)],
+)
+def test_overwritten_ca_bundle_raises_its_alert_although_it_looks_in_sync(
+    period, writes, fires_after, restarts
+):
+    metrics = Metrics(minutes=FAULT_MINUTE + fires_after)
+    write_bundles(metrics, range(FAULT_MINUTE, metrics.minutes + 1, period), writes, restarts)
+    assert metrics.firing() == {"UsherCaBundleOutOfSync"}
+
+
+def test_alert_for_an_overwritten_ca_bundle_ends_after_the_last_repair():
+    metrics = Metrics(minutes=120)
+    write_bundles(metrics, range(FAULT_MINUTE, 101), 36)
+    assert (metrics.fired(), metrics.firing()) == ({"UsherCaBundleOutOfSync"}, set())
+
+
+@pytest.mark.parametrize(
+    ("rollouts", "ca_changes"),
+    [
+        pytest.param([1, 2], [], id="installation-with-a-new-prometheus"),
+        pytest.param([15, 16, 20, 21], [], id="installation-and-upgrade"),
+        pytest.param([15, 29, 43, 57], [], id="several-upgrades"),
+        pytest.param([], [15, 19], id="rotation-that-distrusts-the-old-ca"),
+        pytest.param([15, 20], [25, 29, 33, 37], id="installation-upgrade-and-two-rotations"),
+        pytest.param([], range(5, 90, 10), id="short-lived-ca"),
+    ],
+)
+def test_expected_ca_bundle_writes_raise_no_alert(rollouts, ca_changes):
+    metrics = Metrics(minutes=90)
+    write_bundles(metrics, [*rollouts, *ca_changes], CONFIGURATIONS, restarts=rollouts[::2])
+    for agent in AGENTS:
+        metrics.set(
+            "usher_certs_authorities",
+            agent,
+            lambda now: 1 + sum(minute <= now for minute in ca_changes) % 2,
+        )
+    assert metrics.fired() == set()
+
+
+@pytest.mark.parametrize(
+    ("minutes", "expected"), [([15, 30], set()), (range(15, 90), {"UsherCaBundleOutOfSync"})]
+)
+def test_only_lasting_ca_bundle_writes_raise_the_alert_with_rare_scrapes(minutes, expected):
+    metrics = Metrics(minutes=90)
+    metrics.scrape_minutes = 5
+    write_bundles(metrics, minutes, CONFIGURATIONS)
+    assert metrics.fired(scraped_every("serviceMonitor", 5)) == expected
 
 
 @pytest.mark.parametrize("is_late", [False, True])

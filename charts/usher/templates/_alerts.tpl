@@ -23,6 +23,20 @@ or (({{ .counter }} unless {{ .counter }} offset {{ .range }}) and on (job, inst
 or increase({{ .counter }}[{{ .range }}])
 {{- end -}}
 
+{{/* A query for whether the certificate agents keep rewriting caBundles: for `ranges` times `range`,
+     no `range` was without a write. It measures how long the writes go on, because their number
+     depends on how many configurations are overwritten. A write after the CAs have changed belongs
+     to a rotation. Takes `release`, `range` and `ranges`. */}}
+{{- define "usher.keepsRewritingBundles" -}}
+{{- $stepsPerRange := 5 -}}
+{{- $step := div (include "usher.seconds" .range | float64 | int) $stepsPerRange -}}
+{{- $steps := mul .ranges $stepsPerRange -}}
+count_over_time((
+  sum(increase(usher_certs_ca_bundle_writes_total{ {{- .release }}}[{{ .range }}])) > 0
+    unless sum(changes(usher_certs_authorities{ {{- .release }}}[{{ .range }}])) > 0
+)[{{ mul $steps $step }}s:{{ $step }}s]) >= {{ $steps }}
+{{- end -}}
+
 {{/* The share of its validity that a certificate has left when its renewal is overdue: three
      quarters of the share at which it is due. Takes `leftWhenDue` and `validity`, in seconds. */}}
 {{- define "usher.overdueShare" -}}
@@ -226,11 +240,19 @@ or increase({{ .counter }}[{{ .range }}])
   summary: Usher's CA certificate expires soon.
   description: Renewal is overdue. Check the certs container's log.
 - alert: UsherCaBundleOutOfSync
-  expr: min by (resource, name) (usher_certs_ca_bundle_in_sync{ {{- $release }}}) == 0
+  # An agent reads again right after a repair, so a caBundle that another tool keeps overwriting
+  # looks in sync. The short range notices that soon, and the long one notices a slow tool.
+  {{- $quarterHour := include "usher.atLeast" (dict "duration" "15m" "seconds" $threeScrapes) }}
+  expr: |-
+    min by (resource, name) (usher_certs_ca_bundle_in_sync{ {{- $release }}}) == 0
+    or
+    {{- include "usher.keepsRewritingBundles" (dict "release" $release "range" $short "ranges" 2) | nindent 4 }}
+    or
+    {{- include "usher.keepsRewritingBundles" (dict "release" $release "range" $quarterHour "ranges" 4) | nindent 4 }}
   for: 5m
   severity: critical
-  summary: A webhook configuration's caBundle lacks Usher's CA.
-  description: API servers cannot call the webhook. Check the certs container's log.
+  summary: A webhook configuration's caBundle lacks Usher's CA, or keeps being overwritten.
+  description: API servers cannot call the webhook while it is wrong. Check the certs container's log.
 - alert: UsherRegistrationBroken
   expr: max by (cause) (usher_certs_registration_broken{ {{- $release }}}) == 1
   for: 5m
