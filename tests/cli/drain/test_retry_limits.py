@@ -12,6 +12,7 @@ from cluster.resources import PODS
 from tests.fakes import virtual_time
 
 CALL = RequestAttributes("list", PODS, "shop")
+STATUS = {"message": 'pods is forbidden: User "jane" cannot list resource "pods"'}
 
 
 async def seconds_until_final(code):
@@ -22,7 +23,7 @@ async def seconds_until_final(code):
     for seconds in range(600):
         await asyncio.sleep(1)
         with pytest.raises(ClusterFailure) as refusal, history.tracking(CALL):
-            raise failure_from_status(code, {"message": "no"}, None, CALL)
+            raise failure_from_status(code, STATUS, None, CALL)
         tracker.record("list pods", refusal.value)
         if tracker.is_final("list pods"):
             return seconds
