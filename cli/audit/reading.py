@@ -14,12 +14,13 @@ from cli.manifests.objects import Manifest
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport
 from cli.validation.responder_declarations import declared_responders
+from cluster._reads import if_permitted
 from cluster.client import Cluster
-from cluster.failures import NotFound
+from cluster.failures import ClusterFailure, NotFound
 from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
 from cluster.key import Key
-from cluster.resources import CLUSTER_POLICIES, PODS, Resource
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, Resource
 from rules._model_parts.pod_parts import StatusWithPhase
 from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.decode import KIND_SCHEMAS, KindSchema, load, read
@@ -126,6 +127,23 @@ class ClusterAudit:
                 reports = self._reports[claim.kind]
                 report = reports[claim.position]
                 reports[claim.position] = replace(report, findings=(*report.findings, *found))
+
+
+async def is_namespace_missing(cluster: Cluster, namespace: str) -> bool:
+    """Whether the API server says that there is no such namespace. False if it does not say.
+
+    A list in a missing namespace is merely empty. Roles grant ``get`` or ``list`` on namespaces,
+    and the audit requires neither.
+    """
+    with suppress(ClusterFailure):
+        try:
+            if await if_permitted(cluster.get(NAMESPACES, Key("", namespace)), []) is not None:
+                return False
+        except NotFound:
+            return True
+        pages = cluster.encoded_pages(NAMESPACES, fields=f"metadata.name={namespace}")
+        return not [item async for page in pages for item in page.items]
+    return False
 
 
 def _as_manifest(kind: _AuditedKind, value: dict[str, Any]) -> Manifest:

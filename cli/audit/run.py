@@ -3,6 +3,8 @@
 from collections.abc import Iterator
 from typing import Annotated
 
+import click
+
 from cli._cluster.clients import ClusterOptions, run
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.model import Option
@@ -18,6 +20,7 @@ from cli.validation.options import GuardOptions
 from cli.validation.run import validate_file
 from cluster import clock
 from cluster._connection.kubeconfig import Kubeconfig
+from rules._text.texts import printable
 
 
 class AuditOptions(ClusterOptions, GuardOptions, ReportOptions, CommonLabelsOptions):
@@ -68,7 +71,7 @@ def _audit_dump(options: AuditOptions) -> Report:
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
     # Importing the client takes longer than reading a small dump.
     from cli.audit.publishing import publish  # noqa: PLC0415
-    from cli.audit.reading import ClusterAudit  # noqa: PLC0415
+    from cli.audit.reading import ClusterAudit, is_namespace_missing  # noqa: PLC0415
     from cluster._own_objects import OwnObjectsClient  # noqa: PLC0415
 
     namespace = options.namespace or ""
@@ -83,6 +86,12 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
         settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
         with progress_counter("Auditing") as count:
             report.files += await ClusterAudit(cluster, namespace, settings, count).run()
+        may_be_mistyped = namespace and not report.files and not options.quiet
+        if may_be_mistyped and await is_namespace_missing(cluster, namespace):
+            # Not a Notice, which would change the machine-readable reports.
+            click.echo(
+                printable(f"nothing was audited: there is no namespace '{namespace}'"), err=True
+            )
         if options.report:
             await publish(cluster, report, namespace)
         return report

@@ -81,6 +81,29 @@ def test_audit_reports_invalid_stored_objects(
     assert summary == "2 kinds, 2 objects: 2 errors, 0 warnings, 0 skipped"
 
 
+@pytest.mark.parametrize(
+    ("identity", "verb"), [("responder-a", "get"), ("responder-b", "list"), ("drainer", None)]
+)
+def test_missing_namespace_is_named_if_the_user_may_read_namespaces(
+    usher: Usher, cluster: Cluster, identity: str, verb: str | None
+) -> None:
+    rules = yaml.safe_load(role_example("audit"))["rules"]
+    if verb:
+        rules.append({"apiGroups": [""], "resources": ["namespaces"], "verbs": [verb]})
+    rbac.grant_everywhere(cluster, identity, *rules)
+    message = "nothing was audited: there is no namespace 'mistyped'\n" if verb else ""
+    names = (cluster.new_namespace(), "mistyped")
+    for output in ("text", "json"):
+        flags = ("--fail-on-warnings", "--now", "2026-07-01T12:00:00Z", "-o", output)
+        empty, missing = (
+            run_audit(usher, cluster, "-n", name, *flags, identity=identity) for name in names
+        )
+        assert (empty.exit_code, missing.exit_code) == (0, 0)
+        assert (missing.stdout, missing.stderr) == (empty.stdout, message + empty.stderr)
+        assert "no namespace" not in empty.stderr
+    assert run_audit(usher, cluster, "-n", "mistyped", "-q", identity=identity).stderr == ""
+
+
 def test_progress_is_shown_on_a_terminal(cluster: Cluster, namespace: str) -> None:
     kubeconfig = str(cluster.plane.kubeconfig())
     command = [*usher_command(), "audit", "--kubeconfig", kubeconfig]
