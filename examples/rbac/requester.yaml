@@ -13,6 +13,14 @@ rules:
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
+  # To read the pod's UID.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+  # Optional: to see the responders' progress.
+  - apiGroups: [lifecycle.k8s.io]
+    resources: [evictions]
+    verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

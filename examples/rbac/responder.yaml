@@ -6,9 +6,10 @@ rules:
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions]
     verbs: [get, list, watch]
+  # Server-side apply needs only patch. `kubectl patch` also needs get, and UpdateStatus in Go update.
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions/status]
-    verbs: [patch]
+    verbs: [get, patch, update]
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionresponders]
     resourceNames: [db.acme.io/failover]

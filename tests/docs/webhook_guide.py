@@ -44,7 +44,7 @@ def _check_installation(terminal):
 
 def _check_eviction(terminal):
     states = "jsonpath={.status.targetResponders[0:2].state}"
-    assert terminal.run(f"kubectl get eviction pod-1-db-0 -o '{states}'") == "Completed Completed"
+    assert terminal.run(f"kubectl get -f eviction.yaml -o '{states}'") == "Completed Completed"
     eventually(lambda: "db-0" not in terminal.run("kubectl get pods"), "the pod is gone")
 
 

@@ -118,5 +118,6 @@ def test_documented_denial_messages_match_the_output(usher: Usher, text: str) ->
 
 def test_every_documented_denial_has_a_test_case() -> None:
     rows = re.findall(r"^\| `(.+?)` \|", PAGE.partition("| Error |")[2], re.MULTILINE)
-    told = [row for row in rows if "may not respond as" not in row]  # in test_e2e_responder.py
+    # test_e2e_responder.py and tests/docs/test_e2e_recipes.py provoke these on an API server.
+    told = [row for row in rows if not re.search("may not respond as|decreased or removed", row)]
     assert len(told) == len(REFUSALS)

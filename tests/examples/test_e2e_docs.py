@@ -23,7 +23,6 @@ python examples/responder.py --kubeconfig ~/.kube/config --namespace db \\
 """
     + blocks(page("requesters.md"), "sh")[0]
     + """
-kubectl wait evictionrequest/drain-db-0 -n db --for condition=TargetEvicted --timeout 2m
 kubectl get evictions -n db -l db.acme.io/failover -o yaml
 """
 )
