@@ -339,8 +339,9 @@ def write_bundles(metrics, minutes, writes, restarts=()):
     Their counters start again in the minutes of ``restarts``.
     """
     for index, agent in enumerate(AGENTS):
+        own = minutes[index :: len(AGENTS)]
 
-        def total(now, own=minutes[index :: len(AGENTS)]):
+        def total(now, own=own):
             start = max((minute for minute in restarts if minute <= now), default=0)
             return writes * sum(start <= minute <= now for minute in own)
 
