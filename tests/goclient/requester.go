@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	lifecycle "k8s.io/api/lifecycle/v1alpha1"
@@ -17,6 +18,7 @@ import (
 const requesterName = "nodes.acme.io/drain"
 
 // request creates a request for the pod, and prints the reason of the first outcome that it sees.
+// It succeeds only if the pod was evicted.
 func request(ctx context.Context, client kubernetes.Interface, namespace, name string) error {
 	pod, err := client.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
@@ -44,15 +46,25 @@ func request(ctx context.Context, client kubernetes.Interface, namespace, name s
 
 func printOutcome(event watch.Event) (bool, error) {
 	for _, condition := range event.Object.(*lifecycle.EvictionRequest).Status.Conditions {
-		if condition.Status == metav1.ConditionTrue {
+		if condition.Status != metav1.ConditionTrue {
+			continue
+		}
+		switch condition.Type {
+		case "TargetEvicted":
 			fmt.Println(condition.Reason)
 			return true, nil
+		case "Failed":
+			fmt.Println(condition.Reason)
+			return false, fmt.Errorf("the request failed: %s", condition.Message)
 		}
+	}
+	if event.Type == watch.Deleted {
+		return false, errors.New("the request was deleted")
 	}
 	return false, nil
 }
 
-// withdraw withdraws every request for the pod.
+// withdraw withdraws this requester's requests for the pod, and leaves those of others.
 func withdraw(ctx context.Context, client kubernetes.Interface, namespace, pod string) error {
 	requests := client.LifecycleV1alpha1().EvictionRequests(namespace)
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -61,7 +73,7 @@ func withdraw(ctx context.Context, client kubernetes.Interface, namespace, pod s
 			return err
 		}
 		for _, each := range found.Items {
-			if each.Spec.Target.Pod.Name != pod {
+			if each.Spec.Requester != requesterName || each.Spec.Target.Pod.Name != pod {
 				continue
 			}
 			each.Spec.Intent = lifecycle.EvictionRequestIntentWithdrawn
