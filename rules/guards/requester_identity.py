@@ -72,7 +72,7 @@ def _check(
     permission = _permission(new, old, context)
     if context.facts.permits(permission):
         return
-    if _writes_old_hold(new, old, context):
+    if _writes_old_hold(new, old):
         denied = f"write a hold of Usher 0.3 on a request of '{new.spec.requester}'"
         grant = "a ClusterRoleBinding"
     else:
@@ -87,13 +87,13 @@ def _check(
 
 
 def _permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> Permission:
-    namespace = "" if _writes_old_hold(new, old, context) else context.namespace
+    namespace = "" if _writes_old_hold(new, old) else context.namespace
     return requester_permission(new.spec.requester, namespace)
 
 
-def _writes_old_hold(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
+def _writes_old_hold(new: EvictionRequest, old: EvictionRequest | None) -> bool:
     """Whether the write adds or changes anything that would move into the pod's EvictionHold."""
-    if context.operation == Operation.DELETE or not is_gate_request(new):
+    if not is_gate_request(new):
         return False
     if new.metadata.annotations.keys().isdisjoint(HOLD_ANNOTATIONS):
         return False
@@ -103,7 +103,7 @@ def _writes_old_hold(new: EvictionRequest, old: EvictionRequest | None, context:
 def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
     caller = context.caller
     is_update = context.operation == Operation.UPDATE
-    is_delegated = is_update and old is not None and SLOTS_ANNOTATION in old.metadata.annotations
+    is_delegated = old is not None and SLOTS_ANNOTATION in old.metadata.annotations
     if caller.is_superuser or (caller.is_controller and is_delegated):
         return False
     if old is None or (is_update and _intent_and_annotations(new) != _intent_and_annotations(old)):
