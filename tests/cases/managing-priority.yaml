@@ -16,3 +16,9 @@
   set:
     metadata.ownerReferences: [{apiVersion: mesh.example.com/v1, kind: Mesh, name: main, uid: u-1}]
   wanted: []
+- name: the controller of the pod without a priority
+  base: pod-native
+  operation: CREATE
+  set: {metadata.ownerReferences: [{apiVersion: db.acme.io/v1, kind: Database, name: main, uid: u-1, controller: true}]}
+  unset: ["spec.evictionResponders[0].priority"]
+  wanted: [{type: Required, field: "spec.evictionResponders[0].priority", rule: required-fields}]

@@ -235,3 +235,10 @@
   user: jane
   may: {}
   wanted: [{type: Forbidden, field: spec.requester}]
+- name: a deletion of an invalid request by the requester
+  base: request
+  operation: DELETE
+  old: {set: {spec.target.pod.uid: not-a-uuid}}
+  user: system:serviceaccount:acme:drainer
+  may: {request: [nodes.acme.io/drain]}
+  wanted: []

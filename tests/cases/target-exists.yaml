@@ -49,3 +49,9 @@
   operation: CREATE
   pods: {web-0: {uid: 0c3f3a5e-5f0c-4b52-9f0c-6f2a1f0e7d11, is_terminal: true}}
   wanted: [{type: Invalid, field: spec.target.pod.uid, rule: target-pair}]
+- name: a UID that no pod can have
+  base: request
+  operation: CREATE
+  set: {spec.target.pod.uid: not-a-uuid}
+  pods: {}
+  wanted: [{type: Invalid, field: spec.target.pod.uid, rule: uuid-format}]

@@ -97,3 +97,9 @@
   may: {request: [nodes.acme.io/drain], create: [web-0]}
   pods: *both
   wanted: [{type: Invalid, field: spec.target.pod.uid}]
+- name: an eviction of a pod that was replaced, by a superuser
+  base: eviction-new
+  operation: CREATE
+  set: {spec.target.pod.uid: 4f8c2d1e-0b7a-4c39-8e55-3a6d9b1c7f02}
+  pods: *both
+  wanted: [{type: Invalid, field: spec.target.pod.uid}]

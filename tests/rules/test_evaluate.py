@@ -106,7 +106,7 @@ def test_validation_stops_at_the_maximum_number_of_violations() -> None:
     status = replace(request.object.status, conditions=(Condition(),) * 10_000)
     endless = replace(request.object, status=status)
     verdict = evaluate(request._replace(object=endless))
-    assert len(verdict.violations) == MAX_VIOLATIONS
+    assert len(verdict.violations) == MAX_VIOLATIONS == 1000
     assert not verdict.allowed
 
 
