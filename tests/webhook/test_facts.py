@@ -9,6 +9,7 @@ import pytest
 
 from cluster._admission.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
 from cluster._admission.lookups import LookupClient
+from cluster._responses.missing_permissions import AuthorizerFailure
 from cluster.backoff import retry_delay
 from cluster.failures import ClusterFailure, Forbidden, ServerFailure, TooManyRequests, Unreachable
 from rules.facts import (
@@ -18,6 +19,7 @@ from rules.facts import (
     Lookup,
     LookupResult,
     NamedPod,
+    NamespaceLabels,
     Permission,
     PodLookup,
     PodsByNameAndUid,
@@ -37,7 +39,8 @@ JANE = User("jane")
 class Cluster:
     """Has some pods, and fails as often as a test says."""
 
-    def __init__(self, *failures: Exception, **pods: str) -> None:
+    def __init__(self, *failures: Exception, is_granted: bool = True, **pods: str) -> None:
+        self.is_granted = is_granted
         self.failures = list(failures)
         self.pods = {LivePod(uid): name.replace("_", "-") for name, uid in pods.items()}
         self.asked: list[str] = []
@@ -51,7 +54,7 @@ class Cluster:
 
     async def has_permission(self, user: User, permission: Permission, name: str) -> bool:  # noqa: ARG002
         await self._come(name)
-        return True
+        return self.is_granted
 
     async def find_pod(self, lookup: PodLookup) -> LivePod | None:
         await self._come(lookup.name)
@@ -106,6 +109,7 @@ async def test_invalid_name_or_namespace_causes_no_lookup() -> None:
     for lookup in (TargetLookup("db", "..", "x"), TargetLookup("../..", "x", POD_UID)):
         assert await found(cluster, lookup) == PodsByNameAndUid()
     assert await found(cluster, PoliciesLookup("../..")) == ()
+    assert await found(cluster, NamespaceLabels("../..")) == {}
     assert cluster.asked == []
 
 
@@ -300,6 +304,12 @@ async def test_grant_for_the_domain_counts_while_another_authorizer_is_down(paus
 async def test_lookup_fails_without_a_grant_while_another_authorizer_is_down():
     with pytest.raises(ClusterLookupError, match="authorizer is down"):
         await found(LookupClient(HalfBrokenReviewer("web.acme.io/*")), RESPOND, seconds=0)
+
+
+async def test_denial_of_the_domain_does_not_hide_a_failed_review_of_the_name():
+    cluster = Cluster(AuthorizerFailure("authorizer is down"), is_granted=False)
+    with pytest.raises(ClusterLookupError, match="authorizer is down"):
+        await found(cluster, RESPOND, seconds=0)
 
 
 async def test_refusal_of_a_starting_api_server_is_retried(pauses):

@@ -7,13 +7,17 @@ from typing import Any, Final
 import pytest
 
 from cluster._admission.facts import CachingStateFinder
+from rules.api import Pod
 from rules.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     LivePod,
     Lookup,
     NamedPod,
+    PodLookup,
     PodsByNameAndUid,
+    PodToEvict,
+    PodToEvictLookup,
     TargetLookup,
     requester_permission,
     responder_permission,
@@ -141,3 +145,66 @@ def test_guard_that_denies_checks_the_permission_for_the_pod_that_has_the_uid_no
     assert lookups.find(EvictPermissionLookup(TARGET)) == EvictPermissionResult(
         "db-0", is_granted=False
     )
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["permission first", "target first"])
+@pytest.mark.parametrize("is_target_required", [False, True])
+def test_pod_is_read_again_if_any_guard_that_needs_it_denies(lookups, order, is_target_required):
+    lookups.find(TARGET, required=False)
+    lookups.cluster.pods = {}
+    needed = [(EvictPermissionLookup(TARGET), not is_target_required), (TARGET, is_target_required)]
+    facts = lookups.run(lookups.finder.find(JANE, dict(needed[::order])))
+    assert facts.target_pods(TARGET) == PodsByNameAndUid()
+
+
+def test_pod_that_is_found_by_its_uid_is_never_taken_from_the_cache(lookups):
+    lookups.cluster.pods["db-0"] = LivePod(uid(3))
+    lookups.find(PodLookup("db", "db-0"), required=False)
+    lookups.cluster.pods["db-0"] = DB
+    assert lookups.find(MISMATCH) == PodsByNameAndUid(WEB, NamedPod("db-0", DB))
+
+
+@pytest.mark.parametrize("pods", [{}, {"db-0": LivePod(uid(3))}], ids=["deleted", "replaced"])
+def test_pod_that_goes_right_after_the_list_is_not_found(lookups, pods):
+    async def list_pods(_namespace):
+        lookups.cluster.pods = pods
+        return {DB.uid: "db-0"}
+
+    lookups.cluster.list_pods = list_pods
+    assert lookups.find(MISMATCH) == PodsByNameAndUid(WEB)
+
+
+def test_slow_read_of_a_pod_does_not_replace_a_later_one_in_the_cache(lookups):
+    answers, lookup = [(2, WEB), (1, None)], PodLookup("db", "web-0")
+
+    async def find_pod(_lookup):
+        seconds, pod = answers.pop(0)
+        return await asyncio.sleep(seconds, pod)
+
+    async def read_twice():
+        return await asyncio.gather(*(lookups.finder.find(JANE, {lookup: True}) for _ in range(2)))
+
+    lookups.cluster.find_pod = find_pod
+    assert [facts.pod(lookup) for facts in lookups.run(read_twice())] == [WEB, None]
+    assert lookups.find(lookup, required=False) is None
+
+
+def test_gate_sees_a_changed_pod_after_2_seconds(lookups):
+    answers = [PodToEvict(WEB, Pod()), None]
+
+    async def find_evictee(_lookup):
+        return answers.pop(0)
+
+    lookups.cluster.find_evictee = find_evictee
+    for is_found in (True, True, False):
+        assert (lookups.find(PodToEvictLookup("db", "web-0")) is not None) == is_found
+        lookups.advance(1)
+
+
+def test_pod_that_is_created_right_before_the_list_has_both_the_name_and_the_uid(lookups):
+    async def list_pods(_namespace):
+        lookups.cluster.pods = {"web-0": WEB}
+        return {WEB.uid: "web-0"}
+
+    lookups.cluster.pods, lookups.cluster.list_pods = {}, list_pods
+    assert lookups.find(TARGET) == PodsByNameAndUid(WEB, NamedPod("web-0", WEB))

@@ -1,4 +1,4 @@
-"""The requests that the guards' lookups send to the API server, and how they read the answers."""
+"""The requests that the webhook's lookups send to the API server, and how they read the answers."""
 
 from typing import Any, Final
 
@@ -8,11 +8,12 @@ from cluster._admission.lookups import LookupClient
 from cluster.client import Page
 from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
-from cluster.resources import PODS
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, NODES, PODS, POLICIES
 from rules.api import MIRROR_ANNOTATION
 from rules.facts import (
     LivePod,
     PodLookup,
+    PodToEvictLookup,
     evict_permission,
     requester_permission,
     responder_permission,
@@ -20,6 +21,7 @@ from rules.facts import (
 from rules.request import User
 from tests.builders.served_objects import NAMESPACE, pod, uid
 from tests.cases import change
+from tests.fakes.gate_cluster import World
 
 JANE: Final = User("jane", ("devs",), uid="7", extra=(("scopes", ("a",)),))
 WEB: Final = PodLookup(NAMESPACE, "web-0")
@@ -125,3 +127,63 @@ async def test_user_without_a_name_has_no_permission():
     permission = evict_permission("web-0", "db")
     assert await client(server).has_permission(nameless, permission, "web-0") is False
     assert server.reviews == []
+
+
+async def test_policies_are_listed_by_scope_and_without_large_metadata():
+    world = World()
+    large = ("annotations", "labels", "finalizers", "ownerReferences", "managedFields")
+    for resource, name in ((POLICIES, "own"), (CLUSTER_POLICIES, "shared")):
+        world.put(resource, {"metadata": {"name": name, **dict.fromkeys(large, "x")}})
+    for namespace, name in ((NAMESPACE, "own"), ("", "shared")):
+        (policy,) = await client(world).list_policies(namespace)
+        assert policy["metadata"].keys() == {"name", "resourceVersion"}
+        assert policy["metadata"]["name"] == name
+
+
+async def test_deleted_namespace_has_no_labels():
+    world = World()
+    world.put(NAMESPACES, {"metadata": {"name": "shop", "labels": {"team": "a"}}})
+    assert await client(world).find_labels("shop") == {"team": "a"}
+    assert await client(world).find_labels("deleted") == {}
+
+
+async def test_node_is_cordoned_only_if_it_exists_and_is_unschedulable():
+    world = World()
+    world.put(NODES, {"metadata": {"name": "cordoned"}, "spec": {"unschedulable": True}})
+    world.put(NODES, {"metadata": {"name": "ready"}, "spec": {}})
+    found = [await client(world).is_cordoned(name) for name in ("cordoned", "ready", "deleted")]
+    assert found == [True, False, False]
+
+
+async def test_prefetch_omits_a_terminating_pod_because_its_name_may_have_a_new_pod():
+    world = World()
+    world.put(PODS, pod("web-0", 1))
+    world.put(PODS, change(pod("web-1", 2), {"metadata.deletionTimestamp": "2026-07-01T12:00:00Z"}))
+    assert [each.name for each in await client(world).list_evictees("node-0")] == ["web-0"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_running"),
+    [
+        ({}, True),
+        ({"status.phase": "Pending"}, False),
+        ({"status.phase": "Succeeded"}, False),
+        ({"metadata.deletionTimestamp": "2026-07-01T12:00:00Z"}, False),
+    ],
+    ids=str,
+)
+async def test_pod_to_evict_is_running_unless_it_is_pending_finished_or_terminating(
+    fields, is_running
+):
+    server = Server(change(pod("web-0", 1), fields))
+    found = await client(server).find_evictee(PodToEvictLookup(NAMESPACE, "web-0"))
+    assert found.is_running == is_running
+
+
+@pytest.mark.parametrize("status", ["True", "False"])
+async def test_pod_of_a_stateful_set_serves_only_while_it_is_ready(status):
+    owner = DAEMON_SET | {"kind": "StatefulSet", "controller": True}
+    document = pod("web-0", 1, conditions=[{"type": "Ready", "status": status}])
+    server = Server(change(document, {"metadata.ownerReferences": [owner]}))
+    found = await client(server).find_evictee(PodToEvictLookup(NAMESPACE, "web-0"))
+    assert found.is_serving == (status == "True")

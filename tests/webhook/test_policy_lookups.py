@@ -60,6 +60,17 @@ def test_nothing_is_watched_until_a_pod_needs_it():
     run(test)
 
 
+@pytest.mark.parametrize("lookup", [CLUSTER_POLICIES, NATIVE_RESPONDERS])
+def test_direct_read_is_reused_for_5_seconds(lookup):
+    async def test(lookups):
+        for seconds, reads in ((0, 1), (4.9, 1), (0.2, 2)):
+            await asyncio.sleep(seconds)
+            await lookups.find(lookup)
+            assert len(lookups.cluster.asked) == reads
+
+    run(test)
+
+
 def test_failed_read_keeps_the_last_policies_and_is_not_repeated_for_each_pod(log):
     async def test(lookups):
         await lookups.policy_names()
