@@ -8,11 +8,13 @@ from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, NotFound, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
 from rules._text.times import format_time
+from rules.policies import SURGE_RESPONDER
 from tests.builders import served_objects
 from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, NodeLink, instant
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS
+from tests.gate.model.availability_history import template_hash
 from tests.gate.model.availability_schedules import NEVER, Ban, Moment
 
 RESPONDER_SECONDS = 20
@@ -21,8 +23,10 @@ _DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 _DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 _MAINTENANCE = {"key": "example.com/maintenance", "effect": "NoSchedule"}
 _SHARED = {"release": "shop"}
-_OLD, _NEW = "old", "new"
-"""The hashes of a Deployment's pod templates."""
+_NEW = "new"
+"""The hash of a stuck rollout's pod template."""
+_HASH_LABELS = {"Deployment": "pod-template-hash", "Rollout": "rollouts-pod-template-hash"}
+_QUOTA_ERROR = 'pods "app" is forbidden: exceeded quota: pods, requested: pods=1'
 
 
 class ClusterApi(HoldWorld):
@@ -72,7 +76,8 @@ class ClusterApi(HoldWorld):
         for each in self.cluster.workloads.values():
             pods = each.active_pods, each.ready_pods(now)
             spec = each.exists, each.replicas, each.revision, each.spec.max_unavailable(now)
-            if self._has_changed(each, spec, pods):
+            status = each.is_paused, each.is_denied, each.counted_replicas
+            if self._has_changed(each, spec, status, pods):
                 self._publish_workload(each)
 
     def _has_changed(self, subject, *state):
@@ -132,7 +137,7 @@ class ClusterApi(HoldWorld):
         uid = _uid("Deployment", name, incarnation)
         metadata = {"name": name, "namespace": served_objects.NAMESPACE, "uid": uid}
         self.put(DEPLOYMENTS.name, name, metadata=metadata, **_deployment_parts(workload))
-        for template in (_NEW, *map(_template_hash, range(workload.revision + 1))):
+        for template in (_NEW, *map(template_hash, range(workload.revision + 1))):
             replica_set = f"{name}-{template}"
             metadata = {"uid": _uid("ReplicaSet", replica_set, incarnation)}
             metadata |= _owned_by("Deployment", name, incarnation)
@@ -141,11 +146,19 @@ class ClusterApi(HoldWorld):
     def read_scale(self, resource, name):
         if not self.cluster.scene.may_read_scale:
             raise Forbidden("forbidden", permission=f"get {resource}/scale")
-        workload = self.cluster.workloads[name]
+        owner, _, template = name.partition("-")
+        workload = self.cluster.workloads[owner]
         if not workload.exists:
             raise NotFound(f"{resource} {name} not found")
-        spec = {"replicas": workload.replicas} if workload.replicas else {}
-        return {"spec": spec, "status": {"replicas": len(workload.active_pods)}}
+        replicas, pods = workload.replicas, workload.active_pods
+        if template:
+            revision = next(e for e in workload.replica_sets if template_hash(e) == template)
+            replicas = workload.replica_sets[revision]
+            pods = [pod for pod in pods if pod.revision == revision]
+        return {
+            "spec": {"replicas": replicas} if replicas else {},
+            "status": {"replicas": len(pods)},
+        }
 
     def write_hold(self, document):
         stored = self.store.stored[HOLDS].get(document["metadata"]["name"])
@@ -172,6 +185,8 @@ class ClusterApi(HoldWorld):
         if replicas > workload.replicas:
             workload.surged_to.add(replicas)
             self.cluster.announce(Moment.SURGE, workload)
+        elif self.cluster.budget(workload):
+            workload.miscounts.record(self.seconds, is_true=True)
         self.cluster.scale(workload, replicas)
         return document
 
@@ -192,6 +207,7 @@ class ClusterApi(HoldWorld):
         if duration := annotations.get(_DO_NOT_DISRUPT):
             pod.do_not_disrupt_until = int(pod.scheduled) + int(duration.removesuffix("s"))
         self._publish_pod(pod, uid)
+        self.cluster.reconcile()
         return self.find(PODS.name, name)
 
     def write_config_map(self, document):
@@ -295,10 +311,6 @@ def _turn_time(hold):
     return hold.get("status", {}).get("workload", {}).get("turnTime")
 
 
-def _template_hash(revision):
-    return f"restart{revision}" if revision else _OLD
-
-
 def _uid(kind, name, incarnation):
     return f"{kind.lower()}s-{name}" + "-again" * incarnation
 
@@ -311,6 +323,8 @@ def _owned_by(kind, name, incarnation):
 def _pod_document(pod, now, kubelet_ahead):
     spec = pod.spec
     responders = [(FAILOVER, 9000)] if spec.has_responder else []
+    if spec.lists_surge:
+        responders.append((SURGE_RESPONDER, 1000))
     document = served_objects.pod(pod.name, 0, responders, **_pod_status(pod, kubelet_ahead))
     if state := _container_state(pod, now):
         container = {"name": "app", "ready": pod.ready.is_open, "state": state}
@@ -325,9 +339,9 @@ def _pod_document(pod, now, kubelet_ahead):
     metadata["labels"] = {"app": spec.name, "busy": str(now < pod.busy_until).lower()}
     if spec.shares_pdb:
         metadata["labels"] |= _SHARED
-    template = _NEW if pod.is_extra else _template_hash(pod.revision)
-    if spec.kind == "Deployment":
-        metadata["labels"]["pod-template-hash"] = template
+    template = _NEW if pod.is_extra else template_hash(pod.revision)
+    if spec.kind in _HASH_LABELS:
+        metadata["labels"][_HASH_LABELS[spec.kind]] = template
         metadata |= _owned_by("ReplicaSet", f"{spec.name}-{template}", pod.incarnation)
     else:
         metadata |= _owned_by(spec.kind, spec.name, pod.incarnation)
@@ -379,5 +393,9 @@ def _deployment_parts(workload):
     if workload.has_undeletable_pods:
         failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedDelete"}
         status["conditions"] = [failure | {"message": _denial(spec.ban)}]
+    if workload.is_denied:
+        failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate"}
+        status["conditions"] = [failure | {"message": _QUOTA_ERROR}]
     wanted = {"replicas": workload.replicas, "strategy": {"type": spec.strategy}}
+    wanted["paused"] = workload.is_paused
     return {"spec": wanted | _selector(spec.name), "status": status}

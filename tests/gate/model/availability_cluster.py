@@ -15,6 +15,7 @@ from tests.gate.model.availability_history import (
     Spans,
     Workload,
     deletion_rank,
+    template_hash,
 )
 from tests.gate.model.availability_owners import owner_of
 from tests.gate.model.availability_schedules import NEVER, SPARE, Ban, Moment
@@ -34,7 +35,7 @@ class Cluster:
         self.has_evicted = asyncio.Event()
         self.leaderless = Spans()
         self._loop = asyncio.get_running_loop()
-        self._owners = {}
+        self._owners, self._counted_states = {}, {}
         for spec in scene.workloads:
             self._deploy(spec)
         self.at(BEGIN, self.announce, Moment.ANY_TIME)
@@ -76,8 +77,21 @@ class Cluster:
             return None
         spec = {"maxUnavailable": most, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
         healthy, selected = len(workload.ready_pods(self.seconds)), len(workload.active_pods)
-        status = budget_status(spec, replicas=workload.replicas, selected=selected, healthy=healthy)
-        return spec, status
+        replicas = workload.counted_replicas
+        return spec, budget_status(spec, replicas=replicas, selected=selected, healthy=healthy)
+
+    def _count_for_pdb(self, workload):
+        """Kubernetes counts again when a pod or the PDB changes, but not when only replicas do."""
+        now = self.seconds
+        pods = [
+            (pod.node, pod.ready.is_open, pod.deleted, now < pod.gone, pod.deletion_cost)
+            for pod in workload.pods
+        ]
+        state = workload.spec.max_unavailable(now), pods
+        if self._counted_states.get(workload) != state:
+            self._counted_states[workload], workload.counted_replicas = state, workload.replicas
+        if workload.counted_replicas <= workload.replicas:
+            workload.miscounts.record(now, is_true=False)
 
     def _shared_budget(self):
         pods = [pod for pod in self.pods if pod.spec.shares_pdb and pod.deleted == NEVER]
@@ -136,6 +150,7 @@ class Cluster:
             if workload.outages.record(self.seconds, is_true=is_down):
                 self.log(workload.spec, "DOWN" if is_down else "UP")
             workload.record_size(self.seconds)
+            self._count_for_pdb(workload)
         for owner in self._owners.values():
             owner.wake()
         self.on_change()
@@ -170,11 +185,13 @@ class Cluster:
         self.log(spec, what)
         self.reconcile()
 
-    def create(self, workload, place, time):
+    def create(self, workload, place, time, revision=0):
         spec = workload.spec
-        number = place if spec.kind == "StatefulSet" else len(workload.pods)
-        pod = Pod(f"{spec.name}-{number}", workload, place, time)
-        pod.incarnation = workload.incarnation
+        suffix = place if spec.kind == "StatefulSet" else len(workload.pods)
+        if spec.kind == "Rollout":
+            suffix = f"{template_hash(revision)}-{suffix:05}"
+        pod = Pod(f"{spec.name}-{suffix}", workload, place, time)
+        pod.revision, pod.incarnation = revision, workload.incarnation
         for fault in spec.faults:
             if fault.place == place and (fault.is_lasting or time < BEGIN):
                 pod.broke = BEGIN + fault.after
@@ -214,6 +231,7 @@ class Cluster:
                 self.at(now + spec.startup / 2, self.reconcile)
         is_ready = (
             (pod.created < BEGIN or now >= pod.started + spec.startup)
+            and pod.workload.unready_until.get(pod.revision, -NEVER) <= now
             and now < min(pod.broke, pod.deleted)
             and (is_supplied or not spec.follows)
             and not (pod.is_extra or pod.prepared.is_open)

@@ -1,6 +1,7 @@
 """Checks that a protected drain wastes no node and no replacement, and leaves no trace."""
 
 from tests.gate.model.availability_history import INSTANT
+from tests.gate.model.availability_judges import delay_of
 from tests.gate.model.availability_schedules import NEVER, Ban
 from tests.gate.model.pod_judge import Judge
 
@@ -8,6 +9,7 @@ MORE_NODES = "more nodes were launched than without Usher"
 MORE_PODS = "more pods were created than without Usher"
 LOST_REPLACEMENT = "lost a ready replacement that it needed"
 TRACE = "is left behind"
+MISCOUNTED = "still counts a replica that surge has removed"
 
 
 class CostJudge(Judge):
@@ -23,6 +25,9 @@ class CostJudge(Judge):
         for workload in cluster.workloads.values():
             if workload.spec.rollout_after < NEVER:
                 self._check_replacements(workload)
+            for span in workload.miscounts:
+                is_brief = min(span.end, self._end) - span.start <= delay_of(cluster.scene)
+                self.check(is_brief, span.start, f"the PDB of {workload.spec.name} {MISCOUNTED}")
             can_undo = workload.spec.ban not in (None, Ban.SCALE_DOWN)
             is_changed = workload.spec.rollout_after < NEVER or workload.spec.changes
             if is_changed or cluster.scene.autoscaler or can_undo:

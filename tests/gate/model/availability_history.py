@@ -1,5 +1,6 @@
 """What has happened in one play of a scene. The judges read nothing else."""
 
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -100,6 +101,7 @@ class Pod:
     deleted: float = NEVER
     gone: float = NEVER
     is_evicted: bool = False
+    is_deleted_by_user: bool = False
     revision: int = 0
     incarnation: int = 0
     deletion_cost: int = 0
@@ -162,16 +164,45 @@ class Workload:
     """When its owner wanted several pods, and they were all ready."""
     turns: list[float] = field(default_factory=list)
     """When Usher has stored a turn for one of its pods."""
+    wanted_sizes: list[tuple[float, int]] = field(default_factory=list)
+    """Since when its owner has wanted each number of pods."""
+    replica_sets: Counter = field(default_factory=Counter)
+    """With ``changes``, the replicas of each revision's ReplicaSet."""
+    unready_until: dict[int, float] = field(default_factory=dict)
+    """By revision, the end of a rollout's trouble."""
+    is_paused: bool = False
+    is_denied: bool = False
+    """Whether a quota has denied its controller's last attempt to create a pod."""
+    counted_replicas: int = 0
+    """The replicas that the disruption controller found when it last counted."""
+    miscounts: Spans = field(default_factory=Spans)
+    """When its PDB still counted a replica that surge had removed."""
+
+    @property
+    def wanted_pods(self):
+        """An Argo Rollout wants the sum of the ReplicaSets that its pods name."""
+        if self.spec.kind != "Rollout":
+            return self.wanted
+        named = {pod.revision for pod in self.pods if pod.deleted == NEVER or pod.is_evicted}
+        return sum(self.replica_sets[revision] for revision in named)
+
+    def wanted_between(self, start, end):
+        """Return each number of pods that its owner has wanted in that time."""
+        *_, first = (size for since, size in self.wanted_sizes if since <= start)
+        return [first, *(size for since, size in self.wanted_sizes if start < since <= end)]
 
     def record_size(self, time):
+        if not self.wanted_sizes or self.wanted_sizes[-1][1] != self.wanted_pods:
+            self.wanted_sizes.append((time, self.wanted_pods))
         before = self.sizes[-1][1] if self.sizes else 0
-        size = min(self.wanted, max(before, len(self.active_pods)))
+        size = min(self.wanted, self.wanted_pods, max(before, len(self.active_pods)))
         if size != before:
             self.sizes.append((time, size))
         ready = self.ready_pods(time)
         if self.spec.kind == "StatefulSet":
             ready = [pod for pod in ready if pod.place < self.wanted]
-        self.whole.record(time, is_true=self.spec.is_service and 1 < self.wanted <= len(ready))
+        is_whole = 1 < self.wanted_pods <= len(ready)
+        self.whole.record(time, is_true=self.spec.is_service and is_whole)
 
     def smallest_size(self, start, end):
         *_, first = (size for since, size in self.sizes if since <= start)
@@ -204,6 +235,10 @@ class Workload:
         """Return a time in each second without a ready pod, from the first drain until ``end``."""
         ranges = (moments(max(each.start, BEGIN), min(each.end, end)) for each in self.outages)
         return [time for each in ranges for time in each]
+
+
+def template_hash(revision):
+    return f"restart{revision}" if revision else "old"
 
 
 def deletion_rank(pod):

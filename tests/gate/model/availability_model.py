@@ -14,13 +14,14 @@ from structlog.testing import capture_logs
 
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN, seconds_of
-from tests.gate.model import availability_owner_schedules
+from tests.gate.model import availability_owner_schedules, availability_place_schedules
 from tests.gate.model.availability_api import ClusterApi, SurgeLink
 from tests.gate.model.availability_cluster import Cluster
 from tests.gate.model.availability_consent import ConsentJudge
 from tests.gate.model.availability_costs import CostJudge
 from tests.gate.model.availability_downtime import DowntimeJudge
 from tests.gate.model.availability_judges import TURN, PodJudge, delay_of
+from tests.gate.model.availability_places import PlaceJudge
 from tests.gate.model.availability_schedules import NEVER, PER_CLUSTER, Moment, draw
 from tests.gate.model.availability_sizes import SizeJudge
 from tests.gate.model.availability_tools import Upgrade
@@ -143,8 +144,9 @@ class Result(NamedTuple):
 
 def run(seed, scene=None, theme=""):
     """Play and judge the seed's scene, or ``scene`` with the seed's latencies."""
-    if theme == availability_owner_schedules.THEME:
-        scene = scene or availability_owner_schedules.draw(seed)
+    for schedules in (availability_owner_schedules, availability_place_schedules):
+        if theme == schedules.THEME:
+            scene = scene or schedules.draw(seed)
     scene = scene or draw(seed, theme)
     plain = virtual_time.run(PlainPlay(scene).play())
     with capture_logs():
@@ -163,11 +165,13 @@ def _judge(seed, protected, plain):
     of_pods = filter(None, (PodJudge(scene, pod).first_violation() for pod in pods))
     sizes = SizeJudge(cluster)
     sizes.check_workloads()
+    places = PlaceJudge(cluster)
+    places.check_workloads()
     costs = CostJudge(cluster, plain.cluster)
     costs.compare()
     consent = ConsentJudge(cluster, plain.cluster)
     consent.compare()
-    judges = (plain, protected, downtime, sizes, costs, consent)
+    judges = (plain, protected, downtime, sizes, places, costs, consent)
     violations = [*(each for judge in judges for each in judge.violations), *of_pods]
     return Result(seed, violations, downtime.exceptions, cluster, plain.cluster)
 

@@ -1,7 +1,7 @@
 """The controllers of the availability model's workloads whose owners change them.
 
 They follow kube-controller-manager with its default settings, except that a scale during a rollout
-is not spread over the old ReplicaSets.
+is not spread over the old ReplicaSets, and that a denied pod is retried without a backoff.
 """
 
 import math
@@ -9,11 +9,13 @@ from collections import Counter
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.gate.model.availability_history import deletion_rank
-from tests.gate.model.availability_schedules import NEVER, Action
+from tests.gate.model.availability_schedules import NEVER, Action, Moment
 
 _REACTION_SECONDS = 0.02
 _RECREATION_SECONDS = 2
 """For how long a workload that is deleted and created again does not exist."""
+_RETRY_SECONDS = 4
+"""When a controller tries again to create a pod that a quota has denied."""
 
 
 class Owner:
@@ -21,9 +23,12 @@ class Owner:
 
     def __init__(self, cluster, workload):
         self._cluster, self._workload, self._spec = cluster, workload, workload.spec
-        self._pending = list(workload.spec.changes)
+        self._pending = [each for each in workload.spec.changes if each.after >= 0]
         self._is_sync_due = self._is_creation_due = False
-        self._victim = None
+        self._victim, self._quotas = None, []
+        for change in workload.spec.changes:
+            if change.moment is Moment.ANY_TIME and change.after < 0:
+                cluster.at(BEGIN + change.after, self._apply, change)
 
     def notice(self, moment, pod=None):
         """A ReplicaSet may delete any of its ready pods. It chooses ``pod``, which has a turn."""
@@ -42,9 +47,21 @@ class Owner:
         if not workload.exists:
             return
         cluster.log(self._spec, f"its owner's change: {change.action}")
+        end = cluster.seconds + change.seconds
         if change.action is Action.RESTART:
             workload.revision += 1
+            workload.unready_until[workload.revision] = end
+            cluster.at(end, cluster.reconcile)
             cluster.reconcile()
+        elif change.action is Action.PAUSE:
+            self._pause(is_paused=True)
+            cluster.at(end, lambda: self._pause(is_paused=False))
+        elif change.action is Action.QUOTA:
+            self._quotas.append((end, change.replicas))
+        elif change.action is Action.DELETE_POD:
+            for pod in workload.active_pods[-1:]:
+                pod.is_deleted_by_user = True
+                cluster.delete(pod, "deleted by a user")
         elif change.action is Action.SCALE:
             self._scale(change.replicas)
         else:
@@ -52,6 +69,10 @@ class Owner:
             for pod in workload.active_pods:
                 cluster.delete(pod, "deleted with its workload")
             cluster.at(cluster.seconds + _RECREATION_SECONDS, self._recreate, change.replicas)
+
+    def _pause(self, *, is_paused):
+        self._workload.is_paused = is_paused
+        self._cluster.reconcile()
 
     def _scale(self, replicas):
         # The API server stores nothing for a scale to the number that surge has just set.
@@ -69,17 +90,30 @@ class Owner:
         cluster, self._is_sync_due = self._cluster, False
         for pod in self._surplus_pods():
             cluster.delete(pod, "deleted by its controller")
+        workload = self._workload
+        workload.record_size(cluster.seconds)
+        if workload.is_denied and not self._missing_pods():
+            workload.is_denied = False
+            cluster.reconcile()
         if self._missing_pods() and not self._is_creation_due:
             self._is_creation_due = True
-            allowed = max(cluster.seconds, BEGIN + self._spec.quota_seconds)
+            allowed = cluster.seconds + (_RETRY_SECONDS if workload.is_denied else 0)
+            if allowed >= BEGIN:
+                allowed = max(allowed, BEGIN + self._spec.quota_seconds)
             cluster.at(allowed + self._spec.recreation, self._create_missing_pods)
 
     def _create_missing_pods(self):
         cluster, self._is_creation_due = self._cluster, False
+        workload, now = self._workload, cluster.seconds
+        limit = min((pods for end, pods in self._quotas if now < end), default=math.inf)
+        was_denied, workload.is_denied = workload.is_denied, False
         for place, revision in self._missing_pods():
-            pod = cluster.create(self._workload, place, cluster.seconds)
-            pod.revision = revision
-            cluster.log(pod, "created")
+            if sum(now < pod.gone for pod in workload.pods) < limit:
+                cluster.log(cluster.create(workload, place, now, revision), "created")
+            else:
+                workload.is_denied = True
+        if workload.is_denied and not was_denied:
+            cluster.log(self._spec, "its quota denies a pod")
         cluster.reconcile()
 
     def _surplus_pods(self):
@@ -91,12 +125,12 @@ class Owner:
 
 
 class ReplicaSetOwner(Owner):
-    """A Deployment with a ReplicaSet for each revision, or a bare ReplicaSet."""
+    """A Deployment or an Argo Rollout with a ReplicaSet for each revision, or a bare ReplicaSet."""
 
     def __init__(self, cluster, workload):
         super().__init__(cluster, workload)
-        self._sizes = Counter({0: workload.replicas})
-        """The replicas of each revision's ReplicaSet."""
+        self._sizes = workload.replica_sets
+        self._sizes[0] = self._applied_replicas = workload.replicas
 
     def _pods(self, revision):
         return [pod for pod in self._workload.active_pods if pod.revision == revision]
@@ -122,8 +156,19 @@ class ReplicaSetOwner(Owner):
         room = replicas + math.ceil(replicas / 4) - sizes.total()
         sizes[new] = min(sizes[new] + max(room, 0), replicas)
 
+    def _scale_while_paused(self):
+        """Give a change of size to the largest ReplicaSets."""
+        change = self._workload.replicas - self._applied_replicas
+        for revision, size in self._sizes.most_common():
+            self._sizes[revision] = max(size + change, 0)
+            change -= self._sizes[revision] - size
+
     def _surplus_pods(self):
-        self._scale_replica_sets()
+        if self._workload.is_paused:
+            self._scale_while_paused()
+        else:
+            self._scale_replica_sets()
+        self._applied_replicas = self._workload.replicas
         surplus = []
         for revision, size in self._sizes.items():
             surplus += sorted(self._pods(revision), key=self._rank, reverse=True)[size:]

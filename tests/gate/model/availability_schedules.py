@@ -69,14 +69,20 @@ class Action(StrEnum):
     SCALE = "scale"
     RESTART = "restart"
     RECREATE = "delete, and create again"
+    PAUSE = "pause the rollout"
+    QUOTA = "limit the number of pods"
+    DELETE_POD = "delete the newest pod"
 
 
 class Change(NamedTuple):
     moment: Moment
     after: float
-    """Seconds after that moment."""
+    """Seconds after that moment. They can be negative for the beginning of the first drain."""
     action: Action
     replicas: int = 0
+    """The new size, or a quota's limit. A quota also counts the pods that are stopping."""
+    seconds: float = 0
+    """How long a pause or a quota lasts, or the pods of a restart stay unready."""
 
 
 @dataclass(frozen=True)
@@ -118,13 +124,14 @@ class WorkloadSpec:
     pull_error: str = ""
     """With ``reports_steps``, what the status says in that first half."""
     changes: tuple[Change, ...] = ()
-    """What its owner does. Such a workload is otherwise healthy, and has no PDB."""
+    """What its owner does. Such a workload is otherwise healthy."""
     is_ordered: bool = True
     """With ``changes``, whether a StatefulSet's pod management policy is ``OrderedReady``."""
     quota_seconds: float = 0
     """With ``changes``, for how long a quota denies its new pods."""
     quick_pods: int = 0
     """How many of its first places have pods that stop at once, despite their grace period."""
+    lists_surge: bool = False
 
     @property
     def size(self):

@@ -58,7 +58,7 @@ class SizeJudge(Judge):
             since = time - SLACK - (_TURN_LIFETIME if self._scene.leaderless_seconds else 0)
             size = workload.smallest_size(since, time)
             needed = size - math.ceil(size / 4)
-            if size == 1 and self._scene.has_surge and workload.spec.kind == "Deployment":
+            if size == 1 and self._scene.has_surge and _can_surge(workload.spec):
                 needed = 1
             ready = len(workload.ready_pods(time))
             unseen = sum(_may_be_unseen(each, since, time) for each in workload.pods)
@@ -66,11 +66,18 @@ class SizeJudge(Judge):
             self.check(ready + unseen >= needed, time, message)
 
 
+def _can_surge(spec):
+    """Surge hands an only pod over if a quota or a pause keeps its replacement away."""
+    may_fail = any(change.seconds for change in spec.changes)
+    return spec.kind == "Deployment" and not may_fail
+
+
 def _may_be_unseen(pod, since, time):
     """Whether its owner has deleted the pod, and Usher does not count it as unavailable.
 
-    A leader needs a moment to withdraw a turn. And it keeps no place for a pod that a rollout has
-    deleted, until the replacement exists. A pod that was scaled away has lowered the size instead.
+    A leader needs a moment to withdraw a turn. And it keeps no place for a pod that a rollout or a
+    user has deleted, until the replacement exists. A pod that was scaled away has lowered the size
+    instead.
     """
     if pod.is_evicted or pod.deleted > time:
         return False
@@ -78,8 +85,8 @@ def _may_be_unseen(pod, since, time):
     if pod.spec.kind == "StatefulSet":
         candidates = [each for each in candidates if each.name == pod.name]
     is_replaced = any(pod.deleted < each.created <= time for each in candidates)
-    is_outdated = pod.revision < pod.workload.revision
-    return pod.deleted >= since or (is_outdated and not is_replaced)
+    needs_replacement = pod.revision < pod.workload.revision or pod.is_deleted_by_user
+    return pod.deleted >= since or (needs_replacement and not is_replaced)
 
 
 def _covers(spans, start, end):
