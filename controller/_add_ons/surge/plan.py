@@ -31,6 +31,7 @@ from controller._add_ons.surge._handover import (
 )
 from controller._add_ons.surge._keda import ScaledObject, SetMinReplicaCount, hpa_min_replicas
 from controller._add_ons.surge._pdbs import PdbMargin, resolve_count, violated_pdb
+from controller._add_ons.surge._recount import keep_pod_for_recount, without_recount_pod
 from controller._add_ons.surge.model import (
     FIRST_TO_GO,
     Deployment,
@@ -89,7 +90,9 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     removable = {pod.uid for pod in deployment.pods} - awaited
     active = _active_turns(before, deployment, [turn for turn in turns if turn.pod in removable])
     requested = [turn.pod for turn in active]
-    after = _drop_obsolete_replacements(before, deployment, {*requested, *awaited})
+    after = _drop_obsolete_replacements(
+        without_recount_pod(before), deployment, {*requested, *awaited}
+    )
     after = _drop_failures_to_retry(after, active, now)
     stuck_rollout = find_stuck_rollout(deployment, active, now, patience)
     obstacles = find_obstacles(after, deployment, active, stuck_rollout, now)
@@ -112,7 +115,8 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     causes = obstacles | _stored_causes(after, deployment, requested)
     leaving = {t.pod: causes[t.pod] for t in active if t.pod in causes and not t.keeps_turn}
     leaving |= _unremovable_pods(after, turns, refusals)
-    write = next(_pending_writes(surge, after, deployment, scaled_object), None)
+    stored, recount_pod = keep_pod_for_recount(before, after, deployment, now)
+    write = next(_pending_writes(surge, stored, deployment, scaled_object, recount_pod), None)
     failure, last = failures.costly or (stuck_rollout if active else None), deployment.last_failure
     is_known = failure and last and failure.reason is last.reason
     return SurgePlan(
@@ -470,10 +474,14 @@ def _is_removing_surplus(surge: Surge, deployment: Deployment, now: datetime) ->
 
 
 def _pending_writes(
-    before: Surge | None, after: Surge, deployment: Deployment, scaled_object: ScaledObject | None
+    before: Surge | None,
+    after: Surge,
+    deployment: Deployment,
+    scaled_object: ScaledObject | None,
+    recount_pod: str | None,
 ) -> Iterator[Write]:
     pods = {pod.uid: pod for pod in deployment.pods}
-    marked = after.marked_pods
+    marked = after.marked_pods | {recount_pod}
     for each in before.replacements if before else ():
         pod = pods.get(each.pod)
         if pod and pod.uid not in marked and each.cost != pod.cost in (FIRST_TO_GO, _LAST_TO_GO):
@@ -487,7 +495,7 @@ def _pending_writes(
         yield SaveSurgeState(after)
     for each in after.replacements:
         # Mark early: the ReplicaSet controller may see a new replica count before an annotation.
-        cost = _LAST_TO_GO if each.held_since else FIRST_TO_GO
+        cost = _LAST_TO_GO if each.held_since or each.pod == recount_pod else FIRST_TO_GO
         if each.pod in marked and pods[each.pod].cost != cost:
             yield SetDeletionCost(each.pod, each.name, cost)
     yield from scaling
