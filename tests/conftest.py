@@ -46,6 +46,7 @@ _LONGEST_FIRST = (
     "outage/test_e2e_owner_changes.py",
     "examples/test_e2e_playground.py",
     "gate/test_e2e_two_api_servers.py",
+    "outage/test_e2e_denied_replacements.py",
     "gate/test_e2e_budgets.py",
     "gate/test_e2e_invariant.py",
     "wait/test_e2e_wait.py",

@@ -2,7 +2,8 @@
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
-eighth for each theme about turns. A half has owners that change their workloads.
+eighth for each theme about turns. A half has owners that change their workloads, and another half
+has replacements that are denied or late.
 """
 
 import math
@@ -21,8 +22,10 @@ from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
 from controller._add_ons.surge import plan as surge_plan
 from controller._add_ons.surge._karpenter import marker
+from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge._removal import RemovalChecker
 from controller._add_ons.surge.model import Deployment
+from controller._add_ons.surge.reconciler import SurgeReconciler
 from rules._drain.hold import clock as product_clock
 from rules._drain.hold import phases
 from rules._drain.hold import workload_answer as product_availability
@@ -37,6 +40,8 @@ from tests.gate.model import (
     availability_judges,
     availability_model,
     availability_owner_schedules,
+    availability_place_schedules,
+    availability_places,
     availability_schedules,
     availability_sizes,
     clock_model,
@@ -58,6 +63,7 @@ SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER
 TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / availability_schedules.PER_CLUSTER))
 OWNER_SEEDS = range(math.ceil(SCHEDULES / 2 / availability_schedules.PER_CLUSTER))
 OWNERS = availability_owner_schedules.THEME
+PLACES = availability_place_schedules.THEME
 
 
 def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
@@ -148,6 +154,34 @@ def test_turns_hold_under_late_caches_passing_pdbs_and_local_volumes(seed, theme
 def test_whole_workload_spares_a_pod_whatever_its_owner_does(seed):
     result = availability_model.run(seed, theme=OWNERS)
     assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", OWNER_SEEDS)
+def test_places_stay_taken_whatever_delays_a_replacement(seed):
+    result = availability_model.run(seed, theme=PLACES)
+    assert not result.violations, result.report()
+
+
+def test_model_check_fails_if_a_turn_records_no_size(monkeypatch):
+    monkeypatch.setattr(availability_plan.Workload, "size_to_regain", 0)
+    monkeypatch.setattr(OwnerSizes, "can_ask", lambda *_: False)
+    assert availability_model_reports(availability_places.TOO_MANY, PLACES)
+
+
+def test_model_check_fails_if_no_owner_is_asked_before_an_only_pod_goes(monkeypatch):
+    monkeypatch.setattr(OwnerSizes, "read_for_last_pod", AsyncMock(return_value=None))
+    assert availability_model_reports(availability_places.LAST_READY, PLACES, range(100))
+
+
+def test_model_check_fails_if_surge_hands_over_the_last_pod_of_several(monkeypatch):
+    monkeypatch.setattr(SurgeReconciler, "_leave_to_turns", AsyncMock(return_value=False))
+    monkeypatch.setattr(PodStates, "note_size", lambda *_: None)
+    assert availability_model_reports(availability_places.LAST_READY, PLACES, range(100))
+
+
+def test_model_check_fails_if_no_pod_changes_after_a_failed_surge(monkeypatch):
+    monkeypatch.setattr(surge_plan, "keep_pod_for_recount", lambda _, after, *__: (after, None))
+    assert availability_model_reports(availability_costs.MISCOUNTED, PLACES, range(100))
 
 
 def test_model_takes_no_other_ordinal_for_the_replacement_of_a_pod_that_a_rollout_deleted():

@@ -18,7 +18,7 @@ from rules._drain.disruption.workload_protection import (
 from rules._drain.hold.node import DELETED_NODE
 from rules._drain.hold.phases import Step, decide_hold, rests_on_pdb
 from rules._drain.hold.pod_view import ObservedPod, waiting_pod
-from rules._drain.hold.record import Phase, WorkloadStatus
+from rules._drain.hold.record import LastPlace, Phase, WorkloadStatus
 from rules._drain.hold.review import Observation, review_hold
 from rules._drain.hold.workload_answer import (
     WorkloadAnswer,
@@ -384,11 +384,29 @@ def test_clock_of_a_pod_is_dropped_when_its_pdb_is_found_again():
         (NO_ROOM, LEFT_TO_PDB, 1, True),
         (LEFT_TO_PDB, LEFT_TO_PDB, 60, False),
         (NO_ROOM, WorkloadAnswer(WEB, Protection.NONE), 1, True),
-        (NO_ROOM, SURGED, 1, False),
+        (NO_ROOM, SURGED, 1, True),
+        (SURGED, SURGED, 1, False),
     ],
 )
 def test_only_a_write_that_lets_the_pod_go_needs_uncached_reads(before, answer, seconds, wanted):
     assert needs_fresh_facts(answered(before), answer, at(0) + seconds * SECOND) is wanted
+
+
+@pytest.mark.parametrize(
+    ("only_pod", "may_go_down"),
+    [
+        (WorkloadAnswer(WEB, Protection.NONE), True),
+        (SURGED._replace(is_handed_over=True), True),
+        (SURGED, False),
+    ],
+    ids=["no surge", "surge has handed over", "surge is running"],
+)
+def test_end_of_an_only_pods_last_place_needs_uncached_reads(only_pod, may_go_down):
+    waiting = only_pod._replace(last=LastPlace("shop/job", at(0) + 60 * SECOND))
+    hold = answered(waiting)
+    assert not needs_fresh_facts(hold, waiting, at(0) + 50 * SECOND)
+    assert needs_fresh_facts(hold, waiting, at(0) + 57 * SECOND) is may_go_down
+    assert needs_fresh_facts(hold, only_pod, at(0) + 10 * SECOND) is may_go_down
 
 
 def test_leader_reads_again_when_the_gate_has_not_found_the_pdb():

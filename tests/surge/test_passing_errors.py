@@ -100,5 +100,5 @@ async def test_unreadable_hold_does_not_mean_that_the_pod_needs_no_replacement(e
     core.waits.holds.refresh = AsyncMock(side_effect=[error, surged])
     surges = Leader(World(web=1)).reconciler
     surges._states = PodStates(core)
-    surges._states._lists_surge = lambda *_: False
+    surges._states.lists_surge = lambda *_: False
     assert not await surges._is_unneeded(POD, POD.name)

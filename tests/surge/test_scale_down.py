@@ -159,6 +159,18 @@ class States:
     def note_creation_error(self, *_):
         pass
 
+    def note_size(self, *_):
+        pass
+
+    def forget_size(self, _deployment):
+        pass
+
+    def is_only_pod(self, *_):
+        return False
+
+    def lists_surge(self, *_):
+        return True
+
     def cached_owner(self, _pod, _uid):
         return None
 

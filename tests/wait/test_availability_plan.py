@@ -78,10 +78,18 @@ def test_pods_under_a_pdb_are_left_to_the_pdb_and_get_no_turn():
     }
 
 
-def test_workload_size_is_not_recorded_during_a_rollout_or_surge():
-    assert plan(workload("ab"), "a")["a"].size == 2
-    assert plan(workload("ab", new="b"), "a")["a"].size == 0
-    assert plan(workload("ab"), "a", lists_surge=True)["a"].size == 0
+@pytest.mark.parametrize(
+    ("state", "size"),
+    [
+        (workload("abc"), 3),
+        (workload("abc", new="c"), 3),
+        (workload("abc", new="c")._replace(desired=2), 2),
+        (workload("abc")._replace(size_without_surge=2), 2),
+    ],
+    ids=["steady", "rollout without the owner's answer", "rollout", "surge"],
+)
+def test_turn_records_all_pods_but_those_known_to_be_extra(state, size):
+    assert plan(state, "a")["a"].size == size
 
 
 def test_rollout_of_a_stateful_set_adds_no_extra_pods():

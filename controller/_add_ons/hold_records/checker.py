@@ -106,6 +106,8 @@ class WaitChecker:
         self.newly_ready = NewlyReadyPods(holds, self.nodes, view.pods)
         self.causes = ReplacementCauses(cluster)
         self.events = events
+        self.sizes_without_surge: dict[Key, int] = {}
+        """By workload, the replicas that the owner of a surging Deployment wants. Surge sets it."""
 
     def with_settings(self, settings: WaitSettings) -> "WaitChecker":
         """Return a checker that applies ``settings``, and shares this one's caches."""

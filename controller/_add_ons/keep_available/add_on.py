@@ -14,10 +14,10 @@ from cluster._responses.missing_permissions import retry_until_decided
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
 from controller._add_ons.keep_available.causes import find_causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes, PodCount
+from controller._add_ons.keep_available.owners import Scale, scaled_objects
 from controller._add_ons.keep_available.plan import (
     Applicant,
     Replica,
@@ -52,8 +52,8 @@ from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.virtual_clusters import host_owner_of
 from rules._drain.disruption.workload_protection import (
     Protection,
+    can_surge,
     opts_out_of_surge,
-    replaces_early,
 )
 from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
 from rules._drain.hold.phases import HoldInputs
@@ -81,6 +81,7 @@ _DELAY_STEP_SECONDS: Final = 0.05
 _MAX_DELAY_SECONDS: Final = 0.5
 """The gate waits 1.5 seconds for the answer to a pod's first call."""
 _ONLY_GOING_LAST: Final = (Protection.NONE, Protection.LAST)
+_SEVERAL: Final = 2
 
 
 class AvailabilityAddOn(AddOn):
@@ -95,11 +96,13 @@ class AvailabilityAddOn(AddOn):
         self._records: defaultdict[Key, set[str]] = defaultdict(set)
         """The names of the records that concern each workload."""
         self._turns: dict[Key, WorkloadTurn] = {}
+        self._recreated: defaultdict[Key, set[str]] = defaultdict(set)
+        """The UIDs of the evicted pods whose replacements have existed. It saves a write each."""
         self._tied = TiedPods(core.cluster, core.waits.nodes, core.view.pods)
         self._neighbors = Neighbors(core, self._tied)
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
-        self._sizes = OwnerSizes(core.cluster)
+        self._sizes = OwnerSizes(core.cluster, self._scaled_objects)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -113,6 +116,7 @@ class AvailabilityAddOn(AddOn):
         self._is_running = False
         self._records.clear()
         self._turns.clear()
+        self._recreated.clear()
         self._neighbors.clear()
         self._shared_pdbs.clear()
         self._sizes.clear()
@@ -191,6 +195,7 @@ class AvailabilityAddOn(AddOn):
         causes = await find_causes(waits, self._index, self._sizes, key, holds)
         if not self._holds_of(key):
             self._turns.pop(key, None)
+            self._recreated.pop(key, None)
             self._shared_pdbs.forget(key)
             self._sizes.forget(key)
             self._records.pop(key, None)
@@ -288,10 +293,16 @@ class AvailabilityAddOn(AddOn):
         leaving = plan.leaving.values()
         if any(each.is_tied or each.protection is Protection.NONE for each in leaving):
             await self._neighbors.refresh()
+        if any(each.is_for_only_pod for each in leaving):
+            scale = await self._sizes.read_for_last_pod(key)
+            if scale == Scale(wanted=1, existing=1) and len(cached.replicas) == 1:
+                return cached  # neither a PDB nor a list of pods could change the answer
+            desired = scale.wanted if scale and cached.desired is not None else None
+        else:
+            desired = None if cached.desired is None else await self._sizes.read(key)
         pdbs = cached.pdbs
         if any(pdbs_for_pod(pod_for_pdb_check(pod), pdbs) for pod in cached.replicas):
             pdbs = await read_pdbs(self._core.cluster, key.namespace)
-        desired = None if cached.desired is None else await self._sizes.read(key)
         listed = await read_workload_pods(self._core, key, cached.replicas)
         replicas = [pod for pod in listed if is_replica(pod.entry)]
         details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
@@ -305,7 +316,7 @@ class AvailabilityAddOn(AddOn):
         replicas = [self._replica(pod, facts.doubtful) for pod in pods.values()]
         own = [hold for hold in holds if hold.status.workload.name == key.name]
         lost = self._lost_before_upgrade(key, pods)
-        sizes = [_recorded_size(key, holds, pods), len(pods) + lost.without_replacement]
+        sizes = [self._recorded_size(key, pods), len(pods) + lost.without_replacement]
         ready_before = _ready_before_turns(own, replicas)
         if lost.without_ready_replacement:
             ready = sum(each.is_available for each in replicas) + lost.without_ready_replacement
@@ -319,12 +330,50 @@ class AvailabilityAddOn(AddOn):
         return Workload(
             key.name,
             replicas,
-            size=max(len(pods), expected),
+            size=max(len(pods), expected, self._smallest_size(key)),
             has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
             has_newly_ready_pod=bool(unseen) or self._index.has_newly_ready_pod(key),
             ready_before=ready_before,
             desired=facts.desired,
+            size_without_surge=self._core.waits.sizes_without_surge.get(key),
         )
+
+    def _smallest_size(self, key: Key) -> int:
+        """An only pod is the last of several if its owner wants more. Surge's own do not count."""
+        wanted = self._core.waits.sizes_without_surge.get(key)
+        wants_several = self._sizes.wants_several(key) if wanted is None else wanted > 1
+        return _SEVERAL if wants_several else 0
+
+    def _recorded_size(self, key: Key, replicas: Collection[str]) -> int:
+        """Return the largest size at the turn of a pod that is no longer among these UIDs.
+
+        A replacement can vanish before it is ready. Only the owner can tell that from a scale-down,
+        so without its answer, a pod is missing only until its first replacement exists.
+        """
+        evicted = self._evicted(key, replicas)
+        sizes = [self._size_at_turn(key, hold) for hold in evicted]
+        if self._sizes.can_ask(key):
+            sizes += [hold.status.workload.ready for hold in evicted]
+        return max(sizes, default=0)
+
+    def _size_at_turn(self, key: Key, evicted: EvictionHold) -> int:
+        is_recreated = evicted.metadata.name in self._recreated.get(key, ())
+        return 0 if is_recreated else evicted.status.workload.size
+
+    def _evicted(self, key: Key, replicas: Collection[str]) -> list[EvictionHold]:
+        """Return the records that keep a place for a pod that is no longer among these UIDs."""
+        return [
+            hold
+            for hold in self._holds_of(key)
+            if hold.metadata.name not in replicas
+            if hold.status.workload.name == key.name and hold.status.workload.awaits_replacement
+        ]
+
+    def _scaled_objects(self, key: Key) -> list[str]:
+        pods = self._index.replicas(key)
+        evicted = self._evicted(key, {pod.uid for pod in pods})
+        names = (hold.spec.pod.name for hold in evicted)
+        return scaled_objects(key.name, map(template_of, pods), names)
 
     def _lost_before_upgrade(self, key: Key, pods: dict[str, CachedPod]) -> LostPods:
         host = Key(key.namespace, host_owner_of(key.name))
@@ -334,11 +383,11 @@ class AvailabilityAddOn(AddOn):
 
     def _count_pods(self, key: Key) -> PodCount:
         pods = self._index.replicas(key)
-        is_rolling_out = replaces_early(key.name) and len(set(map(template_of, pods))) > 1
-        recorded = _recorded_size(key, self._holds_of(key), {pod.uid for pod in pods})
+        is_rolling_out = can_surge(key.name) and len(set(map(template_of, pods))) > 1
+        recorded = self._recorded_size(key, {pod.uid for pod in pods})
         return PodCount(
             existing=len(pods),
-            expected=max(len(pods) + self._index.missing(key), recorded),
+            expected=max(len(pods) + self._index.missing(key), recorded, self._smallest_size(key)),
             has_terminating_pod=any(pod.value.health.is_deleted for pod in pods),
             may_have_extra_pods=is_rolling_out and bool(_unready_pods_that_delay_turns(pods)),
         )
@@ -374,9 +423,12 @@ class AvailabilityAddOn(AddOn):
                 await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
             elif not workload.replicas:
                 await self._holds.update(hold, record_replacement)
-            elif not workload.lacks_replacement(hold.spec.pod.name, before.size):
+            elif not workload.lacks_replacement(hold.spec.pod.name, self._size_at_turn(key, hold)):
                 is_ready = available >= min(before.ready, workload.size)
-                await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
+                if is_ready or not self._sizes.can_ask(key):
+                    await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
+                else:
+                    self._recreated[key].add(hold.metadata.name)
 
     def _holds_of(self, workload: Key) -> list[EvictionHold]:
         """Return the records that still concern a workload, and forget the others."""
@@ -414,8 +466,10 @@ class AvailabilityAddOn(AddOn):
         return has_started and self._is_replaced_by_surge(pod)
 
     def _is_replaced_by_surge(self, pod: CachedPod) -> bool:
+        """Whether the policy has asked for a surge, and the owner still wants only this pod."""
         hold = self._holds.get(pod.key.namespace, pod.uid)
-        return hold is not None and hold.status.workload.is_surged
+        is_surged = hold is not None and hold.status.workload.is_surged
+        return is_surged and not self._smallest_size(workload_key(pod))
 
     def _applicant(
         self,
@@ -431,7 +485,6 @@ class AvailabilityAddOn(AddOn):
             wants_turn(held.hold, held.inputs, now),
             last_turn_call(held.hold.status, now),
             has_pdb=bool(pdbs_for_pod(pod_for_pdb_check(pod), pdbs)),
-            lists_surge=SURGE_RESPONDER in to_eviction_candidate(pod, now).responders,
             first_call=held.hold.metadata.creation_timestamp,
             at_most=availability_limit(held.inputs),
             most_ready=held.hold.status.workload.ready,
@@ -463,12 +516,6 @@ class AvailabilityAddOn(AddOn):
         if goes_last or (answer.problem and has_new_problem and not is_surged):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
-
-
-def _recorded_size(workload: Key, holds: list[EvictionHold], replicas: Collection[str]) -> int:
-    """Return the largest size at the turn of a pod that is no longer among these UIDs."""
-    answers = (hold.status.workload for hold in holds if hold.metadata.name not in replicas)
-    return max((each.size for each in answers if each.name == workload.name), default=0)
 
 
 def _unready_pods_that_delay_turns(pods: Sequence[CachedPod]) -> list[CachedPod]:

@@ -31,11 +31,10 @@ async def find_causes(
         waits.causes.note_no_missing_pod(workload)
         return []
     pods, causes = index.replicas(workload), []
-    size = max(hold.status.workload.size for hold in holds)
     limit = min(filter(None, (hold.status.limit_time for hold in waiting)), default=None)
     if error := waits.causes.of_surge(workload):
         causes.append(error)
-    elif len(pods) >= size:
+    elif not sizes.is_pod_missing(workload):
         waits.causes.note_no_missing_pod(workload)
     elif owner := waits.pods.owner(
         Key(workload.namespace, waiting[0].spec.pod.name), waiting[0].metadata.name

@@ -1,29 +1,31 @@
-"""Asks a workload's owner how many pods it wants, while pods seem to be missing or extra.
+"""Decides when to ask a workload's owner how many pods it wants, and remembers the answer.
 
 Usher may only get the ``scale`` subresource, so it has to poll. A pod that is replaced in the usual
-time causes no read. An answer only lowers the number of pods that Usher expects. A pod that a quota
-denies would otherwise stall the drain, although no turn has cost the workload that pod.
+time causes no read. An answer only lowers the number of pods that Usher expects, except that it
+keeps the last pod of several. A pod that a quota denies would otherwise stall the drain, although
+no turn has cost the workload that pod.
 """
 
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, auto
+from functools import partial
 from time import monotonic
 from typing import Final, NamedTuple
 
 import structlog
 
-from cluster._reads import get_or_none
-from cluster._responses.missing_permissions import is_refusal_final
+from cluster._responses.missing_permissions import (
+    is_refusal_final,
+    is_refusal_new,
+    retry_until_decided,
+)
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from cluster.resources import DEPLOYMENTS, REPLICA_SETS, Resource
+from controller._add_ons.keep_available.owners import Scale, has_scale, read_scale
 
-_OWNERS: Final = {
-    "Deployment": DEPLOYMENTS,
-    "ReplicaSet": REPLICA_SETS,
-    "StatefulSet": Resource("apps", "v1", "statefulsets"),
-}
 _POLL_SECONDS: Final = 40.0
 """Longer than a default grace period, and short enough to give a turn within a minute."""
 _RETRY_SECONDS: Final = 10.0
@@ -57,7 +59,7 @@ class PodCount(NamedTuple):
     has_terminating_pod: bool
     """Only an owner that replaces a pod after its end counts such a pod."""
     may_have_extra_pods: bool
-    """Whether a rollout has unready pods."""
+    """Whether a Deployment's rollout has unready pods."""
 
 
 @dataclass
@@ -72,14 +74,19 @@ class _Inquiry:
 
 
 class OwnerSizes:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, scaled_objects: Callable[[Key], Sequence[str]]) -> None:
+        """``scaled_objects`` names the objects whose sizes add up to that of a workload."""
         self._cluster = cluster
+        self._scaled_objects = scaled_objects
         self._inquiries: dict[Key, _Inquiry] = {}
+        self._unreadable: set[Key] = set()
+        """The workloads whose last read has found no owner, or no permission."""
+        self._reported_permissions: set[str] = set()
 
     async def follow(self, workload: Key, count: PodCount) -> int | None:
         """Ask the owner if that is due. Return its last answer, if Usher expects more pods."""
         if (mismatch := _find_mismatch(count)) is None:
-            self.forget(workload)
+            self._inquiries.pop(workload, None)
             return None
         inquiry = self._note_mismatch(workload, mismatch)
         if monotonic() >= inquiry.next_read:
@@ -91,27 +98,69 @@ class OwnerSizes:
         """Ask the owner of a followed workload now. Return None if it does not answer."""
         if (inquiry := self._inquiries.get(workload)) is None:
             return None
-        inquiry.desired, inquiry.next_read = None, monotonic() + _POLL_SECONDS
-        try:
-            inquiry.desired = await _read_replicas(self._cluster, workload)
-        except ClusterFailure as failure:
-            _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
-            if not is_refusal_final(failure):
-                inquiry.next_read = monotonic() + _RETRY_SECONDS
+        with suppress(ClusterFailure):
+            await self._ask(workload, inquiry)
         return inquiry.desired
+
+    async def read_for_last_pod(self, workload: Key) -> Scale | None:
+        """Ask before a workload goes down. Return None if that is impossible.
+
+        Raises ClusterFailure if a later read may succeed.
+        """
+        inquiry = self._note_mismatch(workload, _Mismatch.MISSING)
+        return await retry_until_decided(partial(self._ask, workload, inquiry))
+
+    def wants_several(self, workload: Key) -> bool:
+        inquiry = self._inquiries.get(workload)
+        return inquiry is not None and (inquiry.desired or 0) > 1
+
+    def can_ask(self, workload: Key) -> bool:
+        """Whether an answer may come. A read that fails for a while does not change that."""
+        return has_scale(workload.name) and workload not in self._unreadable
+
+    def is_pod_missing(self, workload: Key) -> bool:
+        inquiry = self._inquiries.get(workload)
+        return inquiry is not None and inquiry.mismatch is _Mismatch.MISSING
 
     def may_be_scaled_down(self, workload: Key) -> bool:
         """Whether a pod has been missing for a while, and its owner cannot be asked."""
-        inquiry = self._inquiries.get(workload)
-        if inquiry is None or inquiry.mismatch is not _Mismatch.MISSING:
+        if not self.is_pod_missing(workload):
             return False
+        inquiry = self._inquiries[workload]
         return inquiry.desired is None and monotonic() - inquiry.since >= _UNEXPLAINED_SECONDS
 
     def forget(self, workload: Key) -> None:
         self._inquiries.pop(workload, None)
+        self._unreadable.discard(workload)
 
     def clear(self) -> None:
         self._inquiries.clear()
+        self._unreadable.clear()
+
+    async def _ask(self, workload: Key, inquiry: _Inquiry) -> Scale | None:
+        """Raises ClusterFailure if a later read may succeed."""
+        inquiry.desired, inquiry.next_read = None, monotonic() + _POLL_SECONDS
+        try:
+            scale = await read_scale(self._cluster, workload, self._scaled_objects(workload))
+        except ClusterFailure as failure:
+            _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
+            if not is_refusal_final(failure):
+                delay = 0.0 if is_refusal_new(failure) else _RETRY_SECONDS
+                inquiry.next_read = monotonic() + delay
+                raise
+            self._report_missing_permission(failure.explanation)
+            scale = None
+        if scale is None:
+            self._unreadable.add(workload)
+        else:
+            self._unreadable.discard(workload)
+            inquiry.desired = scale.wanted
+        return scale
+
+    def _report_missing_permission(self, explanation: str) -> None:
+        if explanation not in self._reported_permissions:
+            self._reported_permissions.add(explanation)
+            _log.warning(f"keepAvailable cannot read the sizes of workloads: {explanation}")
 
     def _note_mismatch(self, workload: Key, mismatch: _Mismatch) -> _Inquiry:
         now = monotonic()
@@ -128,19 +177,3 @@ def _find_mismatch(count: PodCount) -> _Mismatch | None:
     if count.may_have_extra_pods:
         return _Mismatch.ROLLOUT
     return _Mismatch.TERMINATING if count.has_terminating_pod else None
-
-
-async def _read_replicas(cluster: Cluster, workload: Key) -> int | None:
-    """Return None if the pods have no owner that Usher can ask. Raises ClusterFailure.
-
-    A missing owner does not mean zero, because an orphaned ReplicaSet still replaces its pods.
-    An owner without pods is another one with the same name, such as an operator's predecessor.
-    """
-    kind, _, name = workload.name.partition("/")
-    if kind not in _OWNERS:
-        return None
-    key = Key(workload.namespace, name)
-    scale = await get_or_none(cluster, _OWNERS[kind], key, subresource="scale")
-    if scale is None or not scale.get("status", {}).get("replicas"):
-        return None
-    return int(scale.get("spec", {}).get("replicas", 0))  # zero is omitted

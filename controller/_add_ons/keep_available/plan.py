@@ -43,8 +43,6 @@ class Applicant(NamedTuple):
     last_call: datetime
     has_pdb: bool = False
     """Whether it has a PDB that selects no other workload."""
-    lists_surge: bool = False
-    """Whether it has surge among its own responders, so that its replacement comes first."""
     first_call: datetime | None = None
     at_most: timedelta = timedelta.max
     most_ready: int = 0
@@ -69,11 +67,18 @@ class Workload(NamedTuple):
     """Its ready pods before the evictions from which it has not recovered."""
     desired: int | None = None
     """Its owner's ``spec.replicas``, if that was read."""
+    size_without_surge: int | None = None
+    """During a surge, the ``spec.replicas`` to which its Deployment returns."""
 
     @property
     def wanted_size(self) -> int:
         """Its size without extra pods."""
         return self.size if self.desired is None else min(self.size, self.desired)
+
+    @property
+    def size_to_regain(self) -> int:
+        """What a turn records. If it includes a rollout's extra pods, the owner says so later."""
+        return min(self.wanted_size, self.size_without_surge or self.size)
 
     @property
     def available(self) -> frozenset[str]:
@@ -142,7 +147,7 @@ def answer_during_surge(workload: Workload, *, has_ended: bool) -> WorkloadAnswe
     answer = WorkloadAnswer(workload.name, Protection.SURGE)
     if has_ended and workload.available:
         return answer._replace(problem=_AWAITS_EVICTION, is_replaced=True)
-    return answer._replace(may_go_down=True)
+    return answer._replace(may_go_down=True, is_handed_over=has_ended)
 
 
 def _answer_without_turn(
@@ -190,7 +195,8 @@ def _hand_out_turns(
     together = {pod.uid for pod in first}
     if not _has_places_for_all(first, turn, now):
         deferred |= together
-    ready, has_extra_pods = len(workload.available), workload.has_extra_pods
+    size = workload.size_to_regain
+    ready = min(len(workload.available), size)
     changed = {}
     for pod in sorted(in_line, key=lambda pod: pod.uid not in together):
         answer, ahead = answers[pod.uid], turn.pod_ahead_of(pod.uid, now)
@@ -205,8 +211,6 @@ def _hand_out_turns(
             answer = answer._replace(protection=Protection.LAST, room_since=turn.room_since)
         else:
             turn.take(pod.name, pod.uid, now)
-            # A surge and a rollout add pods, so the workload will not return to its present size.
-            size = 0 if pod.lists_surge or has_extra_pods else workload.wanted_size
             answer = answer._replace(has_turn=True, size=size, ready=ready)
         changed[pod.uid] = answer
     return changed

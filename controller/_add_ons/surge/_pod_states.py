@@ -80,15 +80,26 @@ class PodStates:
         return await self._core.waits.causes.of_unready_pod(pod, uid, limit)
 
     def note_creation_error(self, deployment: Key, error: str) -> None:
-        workload = Key(deployment.namespace, f"Deployment/{deployment.name}")
-        self._core.waits.causes.note_surge_error(workload, error)
+        self._core.waits.causes.note_surge_error(_workload(deployment), error)
+
+    def note_size(self, deployment: Key, replicas: int) -> None:
+        """Tell ``keepAvailable`` what the owner wants. The Deployment itself may say more."""
+        self._core.waits.sizes_without_surge[_workload(deployment)] = replicas
+
+    def forget_size(self, deployment: Key) -> None:
+        self._core.waits.sizes_without_surge.pop(_workload(deployment), None)
+
+    def is_only_pod(self, namespace: str, uid: str) -> bool:
+        """Whether ``keepAvailable`` takes the pod for an only one, and so gives it no turn."""
+        hold = self._core.waits.holds.get(namespace, uid)
+        return hold is not None and hold.status.workload.is_surged
 
     async def is_unneeded(self, pod: Key, uid: str) -> bool:
         """Whether ``keepAvailable`` has added surge to a pod that needs no replacement.
 
         Raises ClusterFailure.
         """
-        if self._lists_surge(pod.namespace, uid):
+        if self.lists_surge(pod.namespace, uid):
             return False
         waits = self._core.waits
         hold = waits.hold_of(pod, uid)
@@ -98,7 +109,7 @@ class PodStates:
 
     async def policy_limit(self, pod: Key, uid: str) -> WaitDecision | None:
         """Return the decision that limits a replacement, if ``keepAvailable`` has asked for it."""
-        if self._lists_surge(pod.namespace, uid):
+        if self.lists_surge(pod.namespace, uid):
             return None
         return await self._core.waits.check(pod, uid, is_cache_enough=True)
 
@@ -114,7 +125,7 @@ class PodStates:
                 return
             await asyncio.sleep(_STOP_POLL_SECONDS)
 
-    def _lists_surge(self, namespace: str, uid: str) -> bool:
+    def lists_surge(self, namespace: str, uid: str) -> bool:
         """Whether surge is among the pod's own responders. In doubt, it is."""
         now = self._core.cluster.time.now()
         pods = self._core.view.pods.find("uid", (namespace, uid))
@@ -159,3 +170,7 @@ class PodStates:
     def _active_requests(self, namespace: str, uid: str) -> list[EvictionRequest]:
         requests = (each.value for each in self._core.view.requests_of(namespace, uid))
         return list(filter(wants_eviction, requests))
+
+
+def _workload(deployment: Key) -> Key:
+    return Key(deployment.namespace, f"Deployment/{deployment.name}")

@@ -74,6 +74,7 @@ _PDB_DEBOUNCE_SECONDS: Final = 2.0
 _MIN_REMOVAL_TIMEOUT: Final = timedelta(seconds=30)
 """The least time for a scale-down or an eviction. The slowest drain tool retries after 20 s."""
 _MAX_DEPARTING_PODS: Final = 4096
+_SCALED_UP: Final = "its Deployment wants several pods, so the pod must wait for a turn"
 
 _log = structlog.get_logger()
 
@@ -203,7 +204,8 @@ class SurgeReconciler:
 
     def stop(self) -> None:
         """Stop tracking Deployments after a pause or the loss of the Lease."""
-        self._items.clear()
+        for item in tuple(self._items):
+            self._forget(item)
         self._observer.clear()
         self._removal.clear()
         self._awaited.clear()
@@ -317,11 +319,16 @@ class SurgeReconciler:
             raise
         if self._store.get_in(item.namespace, item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
+        self._forget(item)
+        return None
+
+    def _forget(self, item: WorkItem) -> None:
         self._items.discard(item)
         self._observer.forget(item)
         self._removal.forget(item)
         self._scaler.interference.pop(item, None)
-        return None
+        if self._states:
+            self._states.forget_size(item.key)
 
     def _waiting_turns(self, item: WorkItem) -> Iterator[WaitingTurn]:
         return (waiter for waiter in tuple(self._waiters.values()) if waiter.item == item)
@@ -435,13 +442,17 @@ class SurgeReconciler:
         needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
         if seen.basis is Basis.NEW_READ and not needs_own_reads:
             self._observer.allow_reuse(item)
+        wanted = _replicas_without_surge(surge, observed.deployment)
         if self._states:
+            self._states.note_size(item.key, wanted)
             trouble = observed.deployment.trouble
             self._states.note_creation_error(item.key, trouble.message if trouble else "")
         cause = await self._find_unready_cause(item, surge, observed.deployment, turns)
         for waiter in waiters:
             waiter.cause = cause
         turns = [t for t in turns if not await self._stop_at_limit(item, t, surge, observed)]
+        if wanted > 1:
+            turns = [turn for turn in turns if not await self._leave_to_turns(item, turn)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         replicas = await self._protection.read_replicas(surge, observed)
         deployment = (
@@ -511,6 +522,25 @@ class SurgeReconciler:
             waiter.finish(problem)
         return problem is not None
 
+    async def _leave_to_turns(self, item: WorkItem, turn: PodToReplace) -> bool:
+        """Keep a pod out of the plan if its Deployment has grown since the policy asked for surge.
+
+        It must then take turns like any replica, so surge may not hand it over before it has one.
+        Surge stays its responder until then, because the Deployment may shrink again.
+        """
+        states, pod = self._states, Key(item.namespace, turn.pod)
+        if states is None or (waiter := self._waiters.get(pod)) is None:
+            return False
+        if states.is_only_pod(*pod):
+            await waiter.send_heartbeat(_SCALED_UP, self._cluster.time.now())
+        elif states.lists_surge(*pod):
+            return False
+        elif turn.hold:
+            await waiter.send_heartbeat(turn.hold, self._cluster.time.now())
+        else:
+            waiter.finish()
+        return True
+
     def _timeout(self) -> timedelta:
         """Return how long a replacement may take. That time starts again after a clock jump."""
         time, timeout = self._cluster.time, self._settings.patience
@@ -563,6 +593,11 @@ def _needed_basis(planned: SurgePlan, seen: Observation) -> Basis:
         # The replica count is restored already. An autoscaler has yet to get its field back.
         return Basis.NEW_READ if has_autoscaler else Basis.WATCH
     return Basis.WATCH if planned.write is None and not planned.failure else Basis.LAST_READ
+
+
+def _replicas_without_surge(surge: Surge | None, deployment: model.Deployment) -> int:
+    replicas = deployment.replicas
+    return surge.replicas.adopt_live_replicas(replicas).users if surge else replicas
 
 
 def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> bool:

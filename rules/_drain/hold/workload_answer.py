@@ -29,6 +29,8 @@ _TURN_RENEWAL: Final = timedelta(seconds=4)
 """The age at which a stored turn is written again."""
 _BRIEF_ROOM: Final = timedelta(seconds=15)
 """A running drain fills a free place sooner. Recording that would cost two writes per held pod."""
+_LAST_CHECK: Final = timedelta(seconds=4)
+"""The gate ends a pod's last place by itself, so the leader checks the pod this long before."""
 _FREE_REASON: Final = "keepAvailable lets the pod go at the next attempt"
 """Only an attempt ends the phase Waiting, so commands show the pod as held until then."""
 _UNUSED_TURN: Final = "the pod was not evicted during its turn"
@@ -81,6 +83,13 @@ class WorkloadAnswer(NamedTuple):
     last: LastPlace | None = None
     is_replaced: bool = False
     """Whether surge has left the pod to its eviction, and has kept a replacement that is ready."""
+    is_handed_over: bool = False
+    """Whether surge has ended without a ready replacement."""
+
+    @property
+    def is_for_only_pod(self) -> bool:
+        """Whether the answer is right only if the workload's owner wants no other pod."""
+        return self.protection in (Protection.SURGE, Protection.NONE) and not self.is_replaced
 
     @property
     def may_go_last(self) -> bool:
@@ -102,7 +111,19 @@ def needs_fresh_facts(hold: EvictionHold, answer: WorkloadAnswer, now: datetime)
     workload = _next_status(stored, answer, now)
     is_disputed = stored.is_left_to_pdb and _has_clock(hold)
     lets_pod_go = answer.has_turn or answer.is_replaced or workload.leaves_pod_alone(now)
-    return lets_pod_go and (workload != stored or is_disputed)
+    is_released = lets_pod_go and (workload != stored or is_disputed)
+    return is_released or _may_take_workload_down(stored, answer, now)
+
+
+def _may_take_workload_down(stored: WorkloadStatus, answer: WorkloadAnswer, now: datetime) -> bool:
+    """Whether an only pod stops taking turns, or is about to go after its node's other pods."""
+    if not answer.is_for_only_pod:
+        return False
+    if stored.takes_turns:
+        return True
+    must_go_down = answer.protection is Protection.NONE or answer.is_handed_over
+    is_ending = answer.last is None or answer.last.limit_time <= now + _LAST_CHECK
+    return must_go_down and is_ending and stored.last_place(now) is not None
 
 
 def record_answer(
