@@ -208,8 +208,7 @@ def validates_deletion(kind: type[ValidatedObject]) -> bool:
 def _check_constraints(
     new: ValidatedObject, old: ValidatedObject | None, request: Request
 ) -> Iterator[ConstraintViolation]:
-    if request.operation == Operation.DELETE:
-        return iter(())
+    """Validate the fields that the write changes. A deletion changes none."""
     updating = request.operation == Operation.UPDATE
     if isinstance(new, Pod):
         return _check_pod_constraints(new, old, request.root, updating=updating)
