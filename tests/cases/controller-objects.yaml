@@ -156,3 +156,11 @@
   wanted:
     - {type: Forbidden, field: metadata.finalizers}
     - {type: Forbidden, field: metadata.finalizers, rule: object-metadata}
+- name: an owner and a finalizer by an editor
+  base: eviction-active
+  subresource: ""
+  set: {<<: *owned, metadata.finalizers: [acme.io/wait]}
+  user: jane
+  wanted:
+    - {type: Forbidden, field: metadata.ownerReferences}
+    - {type: Forbidden, field: metadata.finalizers}

@@ -227,3 +227,12 @@
   user: system:serviceaccount:acme:drainer
   may: {request: [gate.usher.dev/eviction]}
   wanted: [{type: Forbidden, field: spec.target.pod}]
+- name: delete options on a request that leaves the queue
+  base: request
+  subresource: ""
+  old: *in_queue
+  set: *no_grace
+  unset: ["metadata.annotations[usher.dev/queued-time]"]
+  user: system:serviceaccount:acme:drainer
+  may: {request: [gate.usher.dev/eviction]}
+  wanted: []

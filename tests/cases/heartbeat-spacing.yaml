@@ -18,3 +18,8 @@
   old: {set: {"status.responders[0].heartbeatTime": "2026-07-01T11:59:41Z"}}
   set: {"status.responders[0].heartbeatTime": "2026-07-01T12:00:00Z"}
   wanted: [{type: Invalid, field: "status.responders[0].heartbeatTime", enforcement: warn}]
+- name: five seconds apart, by the second responder
+  base: eviction-second
+  old: {set: {"status.responders[1].heartbeatTime": "2026-07-01T11:59:55Z"}}
+  set: {"status.responders[1].heartbeatTime": "2026-07-01T12:00:00Z"}
+  wanted: [{type: Invalid, field: "status.responders[1].heartbeatTime", enforcement: warn}]

@@ -22,3 +22,11 @@
   set: {metadata.ownerReferences: [{apiVersion: db.acme.io/v1, kind: Database, name: main, uid: u-1, controller: true}]}
   unset: ["spec.evictionResponders[0].priority"]
   wanted: [{type: Required, field: "spec.evictionResponders[0].priority", rule: required-fields}]
+- name: the controller of the pod with 5000, second in the annotation
+  base: pod
+  operation: CREATE
+  set:
+    metadata.ownerReferences: [{apiVersion: db.acme.io/v1, kind: Database, name: main, uid: u-1, controller: true}]
+    metadata.annotations:
+      usher.dev/eviction-responders: '[{"name":"a.io/0","priority":6000},{"name":"db.acme.io/failover","priority":5000}]'
+  wanted: [{type: Invalid, field: "metadata.annotations[usher.dev/eviction-responders][1].priority", enforcement: warn}]

@@ -131,3 +131,13 @@
   user: system:serviceaccount:acme:db
   may: {respond: [db.acme.io/failover]}
   wanted: [{type: Forbidden, field: "status.responders[1]"}]
+- name: two entries, the first of them another's
+  base: eviction-active
+  set:
+    status.responders[0].heartbeatTime: "2026-07-01T12:00:00Z"
+    status.responders[1].message: "ready"
+  user: system:serviceaccount:acme:mesh
+  may: {respond: [mesh.example.com/drain]}
+  wanted:
+    - {type: Forbidden, field: "status.responders[0]"}
+    - {type: Invalid, field: "status.responders[1]", rule: active-reports}

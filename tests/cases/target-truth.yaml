@@ -68,3 +68,11 @@
   set: {"status.conditions[0].status": "True", "status.conditions[0].reason": PodDeleted}
   pods: {web-0: {uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}
   wanted: [{type: Forbidden, field: "status.conditions[0].status"}]
+- name: the pod lives, and the claim is the first condition ever written
+  base: request-reported
+  old: {unset: [status.conditions]}
+  set:
+    status.conditions:
+      - {type: TargetEvicted, status: "True", reason: PodDeleted, message: "", lastTransitionTime: "2026-07-01T12:00:00Z"}
+  pods: {web-0: {uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}
+  wanted: [{type: Forbidden, field: "status.conditions[0].status"}]

@@ -6,11 +6,19 @@ from typing import Final
 
 import pytest
 
+from rules._lifecycle.request_metadata import GATE_REQUESTER, gate_request_name
 from rules.api import MAX_REQUESTERS
-from rules.evaluate import Policy, Validation, Violation
-from rules.facts import Facts, TargetLookup, responder_permission
+from rules.evaluate import Policy, Validation, Verdict, Violation
+from rules.facts import (
+    EvictPermissionLookup,
+    Facts,
+    TargetLookup,
+    requester_permission,
+    responder_permission,
+)
 from rules.rule import DenialReason, Enforcement
-from tests.cases import Case, change
+from tests.builders.served_objects import uid
+from tests.cases import NOW, Case, change
 from tests.rules.case_requests import CASES, as_request, facts_for
 
 BY_ID: Final = {case.id: case for case in CASES}
@@ -121,3 +129,63 @@ def test_full_list_may_drop_an_active_requester_only_if_it_keeps_no_withdrawn_on
     new = change(case.object, {"status.requesters": requesters[1:]})
     found = violations(replace(case, object=new, old_object=old))
     assert [each.rule for each in found] == ([case.rule] if is_warned else [])
+
+
+@pytest.mark.parametrize(
+    ("added", "warnings"), [(0, 2), (2, 0)], ids=["the list shrinks", "the list stays full"]
+)
+def test_full_list_may_drop_requesters_only_for_new_ones(added, warnings):
+    case = BY_ID["requesters-preserved: a requester that withdraws"]
+    intents = ["Withdrawn", *["Eviction"] * (MAX_REQUESTERS - 1 + added)]
+    requesters = [{"name": f"a.io/{i}", "intent": each} for i, each in enumerate(intents)]
+    old = change(case.object, {"status.requesters": requesters[:MAX_REQUESTERS]})
+    new = change(case.object, {"status.requesters": requesters[2:]})
+    assert len(violations(replace(case, object=new, old_object=old))) == warnings
+
+
+def test_guards_look_up_pods_and_permissions_in_the_namespace_of_the_write():
+    for case in CASES:
+        validation = Validation(as_request(case)._replace(namespace="shop"))
+        for lookup in validation.needed_lookups():
+            scoped = lookup.target if isinstance(lookup, EvictPermissionLookup) else lookup
+            assert scoped.namespace == "shop", case.id
+        assert validation.verdict(facts_for(case, validation)).unanswered == (), case.id
+
+
+@pytest.mark.parametrize(
+    ("annotation", "namespace"), [("wait-start-time", ""), ("last-call-time", "default")]
+)
+def test_only_a_hold_on_the_gates_request_needs_the_permission_in_all_namespaces(
+    annotation, namespace
+):
+    case = BY_ID["requester-identity: a deadline by another"]
+    name = gate_request_name(case.object["spec"]["target"]["pod"]["uid"])
+    old = change(case.old_object, {"metadata.name": name, "spec.requester": GATE_REQUESTER})
+    new = change(old, {f"metadata.annotations[usher.dev/{annotation}]": NOW})
+    validation = Validation(as_request(replace(case, object=new, old_object=old)))
+    assert validation.needed_lookups() == {requester_permission(GATE_REQUESTER, namespace): True}
+
+
+@pytest.mark.parametrize(
+    ("name", "skipped"),
+    [("an owner by an editor", ("controller-objects",)), ("a label by an editor", ())],
+)
+def test_guard_is_reported_as_skipped_if_it_needs_the_unknown_user(name, skipped):
+    request = as_request(BY_ID[f"controller-objects: {name}"])._replace(user=None)
+    assert Validation(request).verdict() == Verdict(unanswered=skipped)
+
+
+@pytest.mark.parametrize(
+    ("name", "claim"),
+    [
+        ("target-truth: the pod lives", {"spec.target.pod.uid": uid(1)}),
+        (
+            "controller-objects: a finalizer taken away by an editor",
+            {"metadata.deletionTimestamp": NOW},
+        ),
+    ],
+)
+def test_write_cannot_exempt_itself_because_the_stored_object_decides(name, claim):
+    case = BY_ID[name]
+    found = violations(replace(case, object=change(case.object, claim)))
+    assert case.rule in {violation.rule for violation in found}
