@@ -70,8 +70,9 @@ def _audit_dump(options: AuditOptions) -> Report:
 
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
     # Importing the client takes longer than reading a small dump.
+    from cli.audit._namespace import is_namespace_missing  # noqa: PLC0415
     from cli.audit.publishing import publish  # noqa: PLC0415
-    from cli.audit.reading import ClusterAudit, is_namespace_missing  # noqa: PLC0415
+    from cli.audit.reading import ClusterAudit  # noqa: PLC0415
     from cluster._own_objects import OwnObjectsClient  # noqa: PLC0415
 
     namespace = options.namespace or ""
