@@ -513,7 +513,7 @@ class Agent:
         return True
 
     def _log_unserved(self, text: str) -> None:
-        if self._unserved.is_over():
+        if self._unserved.start_and_check():
             self._log_once("served", text)
         else:
             _log.debug(text)

@@ -66,7 +66,7 @@ def _wait_for_certificate(settings: WebhookSettings) -> None:
     _log.info(message, path=path)
     grace, has_warned = GracePeriod(CERTIFICATE_GRACE_SECONDS), False
     while is_key_pair_empty(settings):
-        if not has_warned and grace.is_over():
+        if not has_warned and grace.start_and_check():
             has_warned = True
             _log.warning(message, path=path)
         time.sleep(1)

@@ -14,13 +14,13 @@ from cli.manifests.objects import Manifest
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport
 from cli.validation.responder_declarations import declared_responders
-from cluster._reads import if_permitted
+from cluster._pod_id import PodId
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, NotFound
+from cluster.failures import NotFound
 from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
 from cluster.key import Key
-from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, Resource
+from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from rules._model_parts.pod_parts import StatusWithPhase
 from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.decode import KIND_SCHEMAS, KindSchema, load, read
@@ -75,7 +75,7 @@ class ClusterAudit:
         self._settings = terms
         self._count = count
         self._reports: defaultdict[_AuditedKind, list[DocumentReport]] = defaultdict(list)
-        self._reported_evicted: defaultdict[Key, list[_TargetEvictedObject]] = defaultdict(list)
+        self._reported_evicted: defaultdict[PodId, list[_TargetEvictedObject]] = defaultdict(list)
         """By namespace and pod UID. A pod that is listed later disproves the claim."""
 
     async def run(self) -> list[FileReport]:
@@ -110,7 +110,7 @@ class ClusterAudit:
             return
         if uid := reported_evicted_uid(manifest):
             key = Key(manifest.name.namespace, manifest.name.name)
-            self._reported_evicted[Key(key.namespace, uid)].append(
+            self._reported_evicted[PodId(key.namespace, uid)].append(
                 _TargetEvictedObject(kind, key, len(self._reports[kind]))
             )
         self._reports[kind].append(report)
@@ -120,30 +120,15 @@ class ClusterAudit:
         if pod.status.phase in TERMINAL_PHASES:
             return
         named = NamedPod(pod.metadata.name, LivePod(pod.metadata.uid))
-        for claim in self._reported_evicted.pop(Key(pod.metadata.namespace, pod.metadata.uid), ()):
+        for claim in self._reported_evicted.pop(
+            PodId(pod.metadata.namespace, pod.metadata.uid), ()
+        ):
             with suppress(NotFound):
                 value = await self._cluster.get(claim.kind.resource, claim.key)
                 found = check_target_evicted(_as_manifest(claim.kind, value), named, self._settings)
                 reports = self._reports[claim.kind]
                 report = reports[claim.position]
                 reports[claim.position] = replace(report, findings=(*report.findings, *found))
-
-
-async def is_namespace_missing(cluster: Cluster, namespace: str) -> bool:
-    """Whether the API server says that there is no such namespace. False if it does not say.
-
-    A list in a missing namespace is merely empty. Roles grant ``get`` or ``list`` on namespaces,
-    and the audit requires neither.
-    """
-    with suppress(ClusterFailure):
-        try:
-            if await if_permitted(cluster.get(NAMESPACES, Key("", namespace)), []) is not None:
-                return False
-        except NotFound:
-            return True
-        pages = cluster.encoded_pages(NAMESPACES, fields=f"metadata.name={namespace}")
-        return not [item async for page in pages for item in page.items]
-    return False
 
 
 def _as_manifest(kind: _AuditedKind, value: dict[str, Any]) -> Manifest:

@@ -136,7 +136,7 @@ class PolicyLookups:
         if lookup not in self._failures:
             self._failures[lookup] = None
             grace = self._slow_reads[lookup] = self._slow_reads.get(lookup) or GracePeriod()
-            is_fault = error is not None or grace.is_over()
+            is_fault = error is not None or grace.start_and_check()
             (_log.warning if is_fault else _log.info)(
                 "lookup failed; using its last result",
                 question=repr(lookup),

@@ -369,7 +369,7 @@ class Informer(Generic[ValueT]):
             self._is_watchable, reason = False, _STALLED.format(resource=self.resource)
         self.failure, self.not_ready_reason = failure, reason
         self.stale_reason = None if can_list else reason
-        if _is_normal_at_start(failure) and not self._grace.is_over():
+        if _is_normal_at_start(failure) and not self._grace.start_and_check():
             _log.debug(reason, resource=str(self.resource), error=str(failure))
         elif reason != self._last_logged:  # log each problem once
             _log.warning(reason, resource=str(self.resource), error=str(failure))

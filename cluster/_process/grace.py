@@ -23,7 +23,7 @@ class GracePeriod:
         """Start the period, unless it has started."""
         self._began = min(self._began, self._clock())
 
-    def is_over(self) -> bool:
+    def start_and_check(self) -> bool:
         """Note that the condition holds, and return whether it has lasted for the period."""
         self.start()
         return self._clock() - self._began >= self._seconds

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import TypeAlias
 
 from cluster._drain.hold.events import HoldEvents
+from cluster._pod_id import PodId
 from cluster.event import pod_reference
 from cluster.recorder import Record
 from rules._lifecycle.states import EVICTION_INVALID
@@ -39,7 +40,7 @@ class RequestTracker:
         self._metrics = metrics
         self._events = HoldEvents(record)
         self._now = now
-        self._requests: dict[tuple[str, str], _TrackedRequest] = {}
+        self._requests: dict[PodId, _TrackedRequest] = {}
         """By the pod's namespace and UID."""
         metrics.held.set_function(lambda: len(self._requests))
         metrics.longest_hold.set_function(self._oldest_age_seconds)
@@ -48,7 +49,7 @@ class RequestTracker:
         self, namespace: str, pod: PodReference, text: str, responders: Sequence[str] = ()
     ) -> None:
         """Emit EvictionHeld and track ``pod``, whose EvictionRequest this replica just wrote."""
-        request = self._requests.setdefault((namespace, pod.uid), _TrackedRequest(self._now()))
+        request = self._requests.setdefault(PodId(namespace, pod.uid), _TrackedRequest(self._now()))
         request.is_ours, request.responders = True, responders
         self._events.held(text, pod_reference(namespace, pod))
 
@@ -63,9 +64,9 @@ class RequestTracker:
             and progress.state in HELD_STATES
             and not (is_evicted or is_invalid)
         ):
-            self._requests.setdefault((namespace, pod.uid), _TrackedRequest(self._now()))
+            self._requests.setdefault(PodId(namespace, pod.uid), _TrackedRequest(self._now()))
             return
-        request = self._requests.pop((namespace, pod.uid), None)
+        request = self._requests.pop(PodId(namespace, pod.uid), None)
         if request is None or not request.is_ours or not progress.is_requested:
             return
         waited = self._now() - request.since

@@ -12,6 +12,7 @@ from cachetools import TTLCache
 
 from cluster._caches.store import Entry, build_cache_entry
 from cluster._drain.hold.pdbs import read_pdbs
+from cluster._pod_id import PodId
 from cluster._reads import get_or_none
 from cluster.failures import ClusterFailure
 from cluster.key import Key
@@ -73,7 +74,7 @@ class QueueReader:
         self._core = core
         self._pdbs = pdbs
         self._outlooks = SurgeOutlookReader(core.cluster)
-        self._waits: TTLCache[Key, WaitDecision] = TTLCache(
+        self._waits: TTLCache[PodId, WaitDecision] = TTLCache(
             _MAX_CACHED_WAITS, _WAIT_CACHE_SECONDS, monotonic
         )
         """By the pod's namespace and UID."""
@@ -103,7 +104,7 @@ class QueueReader:
         if fresh:
             nodes |= fresh.nodes
         drained = {each.metadata.name for each in requests if await self._is_drained(each, nodes)}
-        checked: dict[Key, WaitDecision] = {}
+        checked: dict[PodId, WaitDecision] = {}
         waits = {each.metadata.name: await self._check_wait(each, checked) for each in requests}
         # Nothing is awaited from here on, so pods and PDBs are counted at the same moment.
         now = self._core.cluster.time.now()
@@ -144,7 +145,7 @@ class QueueReader:
         return states, {each: await self._outlooks.read(namespace, each) for each in workloads}
 
     async def _check_wait(
-        self, request: EvictionRequest, checked: dict[Key, WaitDecision]
+        self, request: EvictionRequest, checked: dict[PodId, WaitDecision]
     ) -> WaitDecision:
         """Decide whether a policy holds the pod. Only for a queued drain is this an attempt.
 
@@ -159,7 +160,7 @@ class QueueReader:
         if request.spec.requester == GATE_REQUESTER or not is_queued(request):
             return NOT_HELD
         # A blocked request is not granted in this pass, so a recent decision is good enough.
-        target = Key(request.metadata.namespace, pod.uid)
+        target = PodId(request.metadata.namespace, pod.uid)
         decision = (self._waits if queued_reason(request) else checked).get(target)
         if decision is None:
             key = Key(request.metadata.namespace, pod.name)

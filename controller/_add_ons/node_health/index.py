@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 
 from cluster._caches.store import Change, Entry, Store
+from cluster._pod_id import PodId
 from cluster.event import ObjectReference
 from cluster.key import Key
 from controller._add_ons.node_health.planning.outage import Outage
@@ -40,7 +41,7 @@ class NodeHealthIndex:
         self._pods: dict[str, NodePod] = {}
         self._by_node: defaultdict[str, dict[NodePod, None]] = defaultdict(dict)
         self._requests: dict[Key, NodeHealthRequest] = {}
-        self._requested_pods: set[Key] = set()
+        self._requested_pods: set[PodId] = set()
         """The namespaces and UIDs of the pods that have a request."""
         self._timers: dict[str, datetime] = {}
         """By pod UID, when Kubernetes' timer for deleting the pod expires."""
@@ -93,10 +94,10 @@ class NodeHealthIndex:
         )
         if old is not None:
             del self._requests[old.key]
-            self._requested_pods.discard(Key(old.key.namespace, old.pod_uid))
+            self._requested_pods.discard(PodId(old.key.namespace, old.pod_uid))
         if new is not None:
             self._requests[new.key] = new
-            self._requested_pods.add(Key(new.key.namespace, new.pod_uid))
+            self._requested_pods.add(PodId(new.key.namespace, new.pod_uid))
         return old != new
 
     def node_reference(self, name: str) -> ObjectReference | None:
@@ -134,7 +135,7 @@ class NodeHealthIndex:
 
     def _affects_plan(self, pod: NodePod) -> bool:
         node = self.nodes.get(pod.node)
-        return Key(pod.key.namespace, pod.uid) in self._requested_pods or (
+        return PodId(pod.key.namespace, pod.uid) in self._requested_pods or (
             node is not None and (not node.is_healthy or bool(node.taints))
         )
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
+from cluster._pod_id import PodId
 from cluster.client import Cluster
 from cluster.key import Key
 from controller._add_ons.surge._pdbs import PdbMargin, without_surge
@@ -25,7 +26,7 @@ class ProtectionReader:
     _cluster: Cluster
     _reader: Reader
     _store: SurgeStore
-    _waiters: Mapping[Key, WaitingTurn]
+    _waiters: Mapping[PodId, WaitingTurn]
     _states: PodStates | None
     _find_hold: Callable[[Key, str], Awaitable[str]] | None
 
@@ -33,7 +34,7 @@ class ProtectionReader:
         """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""
 
         def stays(uid: str) -> bool:
-            states, pod = self._states, Key(item.namespace, uid)
+            states, pod = self._states, PodId(item.namespace, uid)
             return pod in self._waiters or not (states and states.has_slot(*pod))
 
         margins = self._reader.read_margins(observed, partial(self._store.get_in, item.namespace))

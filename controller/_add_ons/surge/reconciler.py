@@ -18,6 +18,7 @@ from prometheus_client import CollectorRegistry, Counter
 from cluster._caches.policy_cache import PolicyCache
 from cluster._drain.hold.nodes import NodeReader
 from cluster._leases.controller_lease import LeaderRole
+from cluster._pod_id import PodId
 from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
 from cluster._responses.verdict import is_denial
 from cluster.backoff import backoff_delays, retry_delay
@@ -144,8 +145,7 @@ class SurgeReconciler:
         self._registration = SurgePolicyManager(
             cluster, settings.memory.name, settings.pods, policies
         )
-        self._waiters: dict[Key, WaitingTurn] = {}
-        """By the namespace and UID of the pod."""
+        self._waiters: dict[PodId, WaitingTurn] = {}
         self._items: set[WorkItem] = set()
         """The work queue items of the surging Deployments."""
         self._protection = ProtectionReader(
@@ -249,11 +249,11 @@ class SurgeReconciler:
         if await self._is_unneeded(pod, uid):
             return None
         waiter = WaitingTurn(uid, since, tell, asyncio.get_running_loop().create_future())
-        self._waiters[Key(pod.namespace, uid)] = waiter
+        self._waiters[PodId(pod.namespace, uid)] = waiter
         try:
             problem = await self._wait_for_replacement(pod, waiter)
         finally:
-            del self._waiters[Key(pod.namespace, uid)]
+            del self._waiters[PodId(pod.namespace, uid)]
             if waiter.item:
                 self._enqueue(waiter.item, 0.0)
         if problem:
@@ -404,8 +404,8 @@ class SurgeReconciler:
 
     def _turns_of(self, observed: ObservedDeployment) -> dict[str, WaitingTurn]:
         """Return the turns of the Deployment's pods, also those that have yet to find it."""
-        keys = (Key(pod.metadata.namespace, uid) for uid, pod in observed.pods.items())
-        return {key.name: self._waiters[key] for key in keys if key in self._waiters}
+        keys = (PodId(pod.metadata.namespace, uid) for uid, pod in observed.pods.items())
+        return {key.uid: self._waiters[key] for key in keys if key in self._waiters}
 
     def _waiters_for(self, observed: ObservedDeployment) -> list[WaitingTurn]:
         return list(self._turns_of(observed).values())
@@ -493,7 +493,7 @@ class SurgeReconciler:
         if planned.write is not None or is_scaling:
             return  # a message would be outdated in a moment
         for uid, message in planned.progress.items():
-            if (waiter := self._waiters.get(Key(item.namespace, uid))) is None:
+            if (waiter := self._waiters.get(PodId(item.namespace, uid))) is None:
                 continue
             if (problem := planned.given_up.get(uid)) is None:
                 await waiter.send_heartbeat(message, self._cluster.time.now())
@@ -506,7 +506,7 @@ class SurgeReconciler:
     ) -> bool:
         """End a turn that ``keepAvailable`` has asked for, once that policy no longer waits."""
         metadata = observed.pods[turn.pod].metadata
-        waiter = self._waiters.get(Key(item.namespace, turn.pod))
+        waiter = self._waiters.get(PodId(item.namespace, turn.pod))
         key = Key(metadata.namespace, metadata.name)
         decision = await self._states.policy_limit(key, turn.pod) if self._states else None
         if decision is None or waiter is None:
@@ -528,7 +528,7 @@ class SurgeReconciler:
         It must then take turns like any replica, so surge may not hand it over before it has one.
         Surge stays its responder until then, because the Deployment may shrink again.
         """
-        states, pod = self._states, Key(item.namespace, turn.pod)
+        states, pod = self._states, PodId(item.namespace, turn.pod)
         if states is None or (waiter := self._waiters.get(pod)) is None:
             return False
         if states.is_only_pod(*pod):
