@@ -49,12 +49,20 @@ def test_older_releases_link_all_their_rollback_steps_at_the_top():
     assert linked == re.findall(r"^### Roll back to (.*)", OLDER_RELEASES, re.MULTILINE)
 
 
-def test_each_release_starts_with_numbered_steps_to_upgrade_from_the_one_before():
+def test_each_releases_first_section_has_numbered_steps_to_upgrade_from_the_one_before():
     versions = versions_in(ALL_RELEASES)
     assert versions[0] == VERSION
     for version, previous in pairwise(versions):
         text, _ = notes(ALL_RELEASES, version)
-        assert text.startswith(f"### Upgrade from {previous.removesuffix('.0')}\n\n1. "), version
+        steps = text.partition("### ")[2]
+        assert steps.startswith(f"Upgrade from {previous.removesuffix('.0')}\n\n1. "), version
+
+
+def test_each_release_in_the_changelog_says_why_to_upgrade_and_what_a_default_needs():
+    for version in versions_in(CHANGELOG):
+        opening = notes(CHANGELOG, version)[0].partition("### ")[0]
+        assert opening.startswith("Upgrade "), version
+        assert "A default installation needs" in opening, version
 
 
 def test_each_earlier_release_has_a_date_and_the_newest_comes_first():
