@@ -1,13 +1,13 @@
 # A Deployment with one pod, for docs/quick-start.md.
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: web}
+metadata: {name: usher-demo-web}
 spec:
   replicas: 1
-  selector: {matchLabels: {app: web}}
+  selector: {matchLabels: {app: usher-demo-web}}
   template:
     metadata:
-      labels: {app: web}
+      labels: {app: usher-demo-web}
     spec:
       containers:
         - name: web

@@ -1,9 +1,11 @@
 # A Job that runs for one minute, for docs/quick-start.md.
 apiVersion: batch/v1
 kind: Job
-metadata: {name: report}
+metadata: {name: usher-demo-job}
 spec:
   template:
+    metadata:
+      labels: {app: usher-demo-job}
     spec:
       restartPolicy: Never
       containers:

@@ -381,7 +381,8 @@ def test_docs_show_how_to_end_holds(cluster, scene, terminal):
 @pytest.mark.exhaustive
 def test_docs_set_up_keep_available(cluster, scene, terminal):
     guide = Answer("keep-available.md", "Keep workloads available")
-    enable, apply, verify, check, remove = guide.blocks("sh")
+    # test_first_pages.py compares the opt-out with its reference page.
+    _opt_out, enable, apply, verify, check, protect_jobs, remove = guide.blocks("sh")
     for name in ("store-0", "store-1"):
         scene.add_pod(name, owner("example.com/v1", "Store", "store"))
 
@@ -402,3 +403,7 @@ def test_docs_set_up_keep_available(cluster, scene, terminal):
 
     terminal.run(remove)
     eventually(lambda: scene.evict("store-1") == 201, "the second replica is no longer held")
+
+    terminal.run(protect_jobs, namespace=scene.namespace)
+    scene.add_pod("report", **{"batch.kubernetes.io/job-name": "report"})
+    scene.wait_for_denial("report", "ResponderPolicy jobs holds the pod")

@@ -20,6 +20,8 @@ from tools.controlplane import ControlPlane
 
 _PAGE = page("node-pool-upgrade.md")
 (
+    ENABLE_SURGE,
+    PROTECT_JOBS,
     APPLY_POLICY,
     CHECK,
     CORDON,
@@ -28,9 +30,10 @@ _PAGE = page("node-pool-upgrade.md")
     DRAIN_WITH_BARE_PODS,
     REMOVE_NODE,
     WATCH,
+    RELEASE,
+    PAUSE,
     CANCEL,
 ) = blocks(_PAGE, "sh")
-(RELEASE,) = (each for each in blocks(page("incidents.md"), "sh") if "usher evict" in each)
 (OUTAGE_LINE,) = blocks(_PAGE, "text")
 
 

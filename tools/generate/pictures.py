@@ -67,6 +67,7 @@ def pictures() -> dict[str, str]:
     return {
         "check.svg": _terminal("check", render_check(check_scene.report(), _COLUMNS)),
         "drain.svg": _drain(),
+        "eviction.svg": _eviction(),
         "hold-clock.svg": _picture(
             960,
             hold_picture.HEIGHT,
@@ -98,6 +99,44 @@ def _drain() -> str:
         parts.append(_text(middle, y - 8, f"{number + 1}. {arrow.text}"))
     said = ". ".join(f"{arrow.source} to {arrow.target}: {arrow.text}" for arrow in _DRAIN)
     return _picture(960, height, "A drain through the gate", said, parts)
+
+
+def _eviction() -> str:
+    """From left to right: a request, two responders inside the Eviction, and the pod's end."""
+    parts = [
+        '<rect class="usher" x="250" y="50" width="460" height="150" rx="10"/>',
+        '<text class="head" x="480" y="78" text-anchor="middle">Eviction</text>',
+        *_card(24, "box", "EvictionRequest", "a client asks to evict", "the pod db-0"),
+        *_card(274, "part", "First responder", "promotes another", "database replica"),
+        *_card(504, "part", "Second responder", "uploads the pod's", "last logs"),
+        *_card(754, "box", "Pod db-0", "gets SIGTERM", "only now"),
+        '<path class="line" d="M206 138 H246"/>',
+        '<path class="line" d="M456 138 H500"/>',
+        '<path class="line" d="M710 138 H750"/>',
+    ]
+    steps = {
+        115: "1. A client requests",
+        480: "2. The pod's responders prepare it, one after another",
+        845: "3. The pod is evicted",
+    }
+    parts += [
+        f'<text class="head" x="{x}" y="34" text-anchor="middle">{escape(step)}</text>'
+        for x, step in steps.items()
+    ]
+    description = (
+        "A client creates an EvictionRequest for the pod db-0. An Eviction tracks the pod's two "
+        "responders: the first promotes another database replica, and the second uploads the "
+        "pod's last logs. Only then is the pod evicted."
+    )
+    return _picture(960, 224, "The life of an eviction", description, parts)
+
+
+def _card(x: int, style: str, title: str, *lines: str) -> Iterator[str]:
+    middle = x + 91
+    yield f'<rect class="{style}" x="{x}" y="94" width="182" height="88" rx="8"/>'
+    yield f'<text class="head" x="{middle}" y="122" text-anchor="middle">{title}</text>'
+    for number, line in enumerate(lines):
+        yield _text(middle, 146 + 18 * number, line)
 
 
 def _states() -> str:
