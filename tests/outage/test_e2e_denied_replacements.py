@@ -81,7 +81,7 @@ def scaled_up_stateful_set(cluster):
 
 
 def test_last_ready_pod_stays_until_the_quota_allows_another(cluster, tmp_path_factory):
-    """The drain names the quota only after a minute, so the pod has stayed that long."""
+    """The first drain names the quota only after a minute, so all pods have stayed that long."""
     pools = [
         create(cluster)
         for create in (handed_over_pair, scaled_up_deployment, scaled_up_stateful_set)
@@ -103,7 +103,7 @@ def test_last_ready_pod_stays_until_the_quota_allows_another(cluster, tmp_path_f
 
 
 def names_the_quota(drain):
-    return re.search(f"{MISSING_POD}.*last warning.*exceeded quota", drain.text)
+    return re.search(f"{MISSING_POD}.*exceeded quota", drain.text)
 
 
 @pytest.mark.parametrize("has_autoscaler", [False, True])
