@@ -40,8 +40,8 @@ gate: hold
 # Start a replacement before a Deployment's pod is evicted, so that a single replica drains without
 # an outage.
 surge:
-  # Enable the surge responder. The old and the new pod then run at the same time, so first opt out
-  # the workloads that must never run twice: see docs/surge.md#opt-out.
+  # Enable the surge responder. First opt out the workloads that must never run twice: see
+  # docs/surge.md#opt-out.
   enabled: false
   # Labels of the pods to surge, as `key=value,key=value`. They need `registration.pods.policies`.
   # If empty, assign the responder `surge.usher.dev/replace` with your own policies. A policy with
@@ -264,7 +264,8 @@ webhook:
   controllers: []
   # Groups that bypass the guards and the gate. Their requests are audited.
   breakGlass: []
-  # Maximum number of responders per pod. Each unresponsive one delays a drain until it times out.
+  # The guard `response-budget` reports a pod with more responders than this. By default, it only
+  # warns. Each unresponsive responder delays a drain until it times out.
   responseBudget: 5
   # Enabled mutations; at least one. `register-responders` needs `registration.pods.policies`.
   mutations: [fill-target-uid, trim-requesters, register-responders]
@@ -330,8 +331,8 @@ controller:
     # Requester name for the EvictionRequests.
     requester: node-health.usher.dev/controller
     # For pods with responders, request eviction this long before `tolerationSeconds`
-    # expires. The pod goes when they finish, so add the lead to its `tolerationSeconds`. That
-    # starts a rollout, which skips policies and responders: see docs/node-health.md#enable-it.
+    # expires. The pod goes when they finish, so add the lead to its `tolerationSeconds`
+    # (restarts the pods): see docs/node-health.md#enable-it.
     lead: 0
     # Delete a pod, ignoring PDBs, this long after requesting its eviction. 0 disables
     # deletion. Only a cluster without taint eviction needs it.

@@ -17,6 +17,7 @@ from cli._terminal.exits import InputError
 from cli._terminal.suggestions import did_you_mean
 from cli.validation._rule_docs import RuleDoc
 from rules import FAMILIES
+from rules._text.hazards import link_restarts
 
 
 @click.command(
@@ -201,7 +202,7 @@ def _group_by_kinds(lines: Iterable[str]) -> dict[str, list[str]]:
 
 
 def _escape_markdown(text: str) -> str:
-    """Escape Markdown syntax outside code spans."""
+    """Escape Markdown syntax outside code spans, and link the warning of a restart."""
     parts = text.split("`")
     parts[::2] = [re.sub(r"<|\*\.|\[", r"\\\g<0>", prose) for prose in parts[::2]]
-    return "`".join(parts)
+    return link_restarts("`".join(parts))

@@ -1,7 +1,7 @@
 """Text output of the preflight: a table of pods, followed by the findings."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from rich.console import Group, RenderableType
@@ -12,6 +12,7 @@ from rich.text import Text
 from cli._forecast.preflight.check import DrainEffect
 from cli._forecast.preflight.results import PreflightResult
 from cluster.key import Key
+from rules._text.hazards import find_hazards
 from rules._text.texts import pluralize, printable
 from rules._text.times import format_duration
 
@@ -30,13 +31,15 @@ def render(outlooks: Sequence[PreflightResult], *, is_dry_run: bool = True) -> R
     evicted = [result for result in outlooks if not result.is_skipped]
     refusals = _render_section(evicted, DrainEffect.REFUSE)
     if not is_dry_run:
-        return Group(*refusals, "", "Nothing was changed.")
+        hazards = _render_hazards(evicted, [DrainEffect.REFUSE])
+        return Group(*refusals, *(["", *hazards] if hazards else []), "", "Nothing was changed.")
     sections: list[list[RenderableType]] = [
         refusals,
         [Text(_summary_line(outlooks, evicted))],
         [_pod_table(evicted)] if evicted else [],
         _render_section(evicted, DrainEffect.WARN),
         _render_section(evicted, DrainEffect.BLOCK),
+        _render_hazards(evicted, _HEADINGS),
         [Text(_REFUSAL_REMINDER, "bold red")] if refusals else [],
     ]
     parts = [part for section in sections if section for part in ("", *section)]
@@ -49,6 +52,25 @@ def render_findings(outlooks: Sequence[PreflightResult]) -> Iterator[RenderableT
         if section := _render_section(outlooks, effect):
             yield ""
             yield from section
+    if hazards := _render_hazards(outlooks, _HEADINGS):
+        yield ""
+        yield from hazards
+
+
+def _render_hazards(
+    results: Sequence[PreflightResult], effects: Collection[DrainEffect]
+) -> list[RenderableType]:
+    """Explain the short warnings in the remedies of the findings with one of ``effects``."""
+    remedies = {
+        finding.remedy
+        for result in results
+        for finding in result.remarks
+        if finding.effect in effects and result.is_protected
+    }
+    return [
+        Text.assemble((hazard.label, "bold"), f" {hazard.explanation}")
+        for hazard in find_hazards(remedies)
+    ]
 
 
 def _render_section(

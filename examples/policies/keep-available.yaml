@@ -1,6 +1,6 @@
 # Drains keep every workload up that can stay up. Single replicas need the chart value
-# surge.enabled=true. Their old and new pod then run at the same time, so first opt out the workloads
-# that must never run twice: see docs/surge.md#opt-out.
+# surge.enabled=true. First opt out the workloads that must never run twice: see
+# docs/surge.md#opt-out.
 apiVersion: usher.dev/v1alpha1
 kind: ClusterResponderPolicy
 metadata: {name: keep-available}

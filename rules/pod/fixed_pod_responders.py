@@ -3,8 +3,8 @@
 This includes writes to ``pods/status``, which can change annotations. A denial would stop an
 operator, so ``/mutate`` undoes such a change by a ServiceAccount and admits the rest of its write.
 
-Why: a running eviction has already copied the list. Change the pod template instead, once its pods
-can stop without their policies and responders.
+Why: a running eviction has already copied the list. Change the pod template instead
+(restarts the pods).
 Source: core/v1 types.go, ``evictionResponders``. Kubernetes reports the error on ``spec``.
 Admitted: a pod created with responders
 Refused: a responder added to a pod that exists

@@ -172,7 +172,9 @@ def test_surge_label_belongs_on_the_template():
     label = {"usher.dev/surge": "true"}
     (warning,) = surge_label_warnings(label, {})
     assert warning.reason == "SurgeLabelMisplaced"
-    assert warning.remedy.startswith("once they can stop without their policies and responders")
+    assert warning.remedy.endswith(
+        "(restarts the pods); see docs/concepts.md#changing-a-pod-template"
+    )
     assert not any(surge_label_warnings(label, label))
     assert not any(surge_label_warnings({"usher.dev/surge": "false"}, {}))
 

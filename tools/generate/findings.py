@@ -9,6 +9,7 @@ from cli._explain.findings import finding_docs
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.finding import REMEDY_LABEL
 from cli.validation._rule_docs import RuleDoc
+from rules._text.hazards import link_restarts
 from tools import ROOT
 
 _DOCS: Final = ROOT / "docs"
@@ -38,7 +39,7 @@ def reference_page() -> str:
 
 def _entry(doc: RuleDoc) -> str:
     details = _MENTION.sub(_link, doc.details).replace(REMEDY_LABEL, f"**{REMEDY_LABEL}**")
-    return f"### {doc.name}\n\n{doc.requirement}\n\n{details}"
+    return f"### {doc.name}\n\n{doc.requirement}\n\n{link_restarts(details)}"
 
 
 def _link(mention: re.Match[str]) -> str:

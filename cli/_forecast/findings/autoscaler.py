@@ -74,8 +74,8 @@ def _delays(forecast: Forecast) -> Iterator[Occurrence]:
     Each attempt evicts the node's other pods, and delays the removal of other nodes.
 
     Remedy: If the policy waits for the pod's end, `minAge` or `windows`, set the chart value
-    `controller.annotateHeldNodes=true`. Otherwise, lower `atMost`. Or, once the pod can stop
-    without its policies and responders, run it on nodes that are not scaled down.
+    `controller.annotateHeldNodes=true`. Otherwise, lower `atMost`, or move the workload to nodes
+    that are not scaled down (restarts the pods).
     See docs/drain-tools.md#cluster-autoscaler.
     """
     if forecast.state.leadership is None:

@@ -7,9 +7,9 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.objects.pods import Container, DrainedPod
 from cli._forecast.objects.services import Service, ServicePort
 from cli._forecast.prediction.forecast import Forecast
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._drain.disruption.workload_protection import is_service
+from rules._text.hazards import RESTARTS
 from rules.policies import LabelSelector
 
 FINDINGS: Final = Findings()
@@ -21,8 +21,7 @@ def _without_readiness_probes(forecast: Forecast) -> Iterator[Occurrence]:
 
     The protected workload has no readiness probe, startup probe or readiness gate.
 
-    Remedy: Once the pods can stop without their policies and responders, add a `readinessProbe` to
-    the container that serves the Service.
+    Remedy: Add a `readinessProbe` to the container that serves the Service (restarts the pods).
     See docs/keep-available.md#what-clients-see.
     """
     for subject in _served_without(forecast, _delays_readiness):
@@ -30,7 +29,7 @@ def _without_readiness_probes(forecast: Forecast) -> Iterator[Occurrence]:
             subject,
             "is behind a Service and has no readiness probe, so clients can get errors until a "
             "replacement listens",
-            f"{ONCE_IT_CAN_STOP}, add a readinessProbe to the container that serves the Service",
+            f"add a readinessProbe to the container that serves the Service {RESTARTS}",
         )
 
 
@@ -40,8 +39,8 @@ def _without_pre_stop_hooks(forecast: Forecast) -> Iterator[Occurrence]:
 
     Only `-o wide` and JSON show this note.
 
-    Remedy: Once the pods can stop without their policies and responders, add a `preStop` hook that
-    sleeps for a few seconds, unless the server keeps serving that long after SIGTERM.
+    Remedy: Add a `preStop` hook that sleeps for a few seconds (restarts the pods). A server that
+    keeps serving that long after SIGTERM needs none.
     See docs/keep-available.md#what-clients-see.
     """
     for subject in _served_without(forecast, _delays_shutdown):
@@ -49,8 +48,8 @@ def _without_pre_stop_hooks(forecast: Forecast) -> Iterator[Occurrence]:
             subject,
             "is behind a Service and has no preStop hook, so requests can reach a pod that has "
             "stopped",
-            f"{ONCE_IT_CAN_STOP}, add a preStop hook that sleeps for a few seconds, unless the "
-            "server keeps serving that long after SIGTERM",
+            f"add a preStop hook that sleeps for a few seconds {RESTARTS}. A server that keeps "
+            "serving that long after SIGTERM needs none",
         )
 
 

@@ -11,6 +11,7 @@ from cli._forecast.prediction.platform_drains import node_drains
 from cli._forecast.prediction.platforms import Platform
 from cli._forecast.preflight.predicted_protection import keeps_available
 from rules._drain.hold.limits import longest_wait
+from rules._text.hazards import RESTARTS
 from rules._text.times import format_duration
 
 FINDINGS: Final = Findings()
@@ -18,9 +19,7 @@ _MINUTE: Final = timedelta(minutes=1)
 _MARGIN: Final = _MINUTE
 """For the platform's first call, and for its retry after the hold."""
 _DRAIN_FIRST: Final = "drain the nodes with 'usher drain' before the upgrade"
-_NEW_GRACE_PERIOD: Final = (
-    "A new grace period starts a rollout, which skips policies and responders"
-)
+_GRACE_PERIOD: Final = f"terminationGracePeriodSeconds {RESTARTS}"
 
 
 def _queues(forecast: Forecast) -> Iterator[tuple[str, QueueTime, timedelta]]:
@@ -63,30 +62,27 @@ def _long_waits(forecast: Forecast) -> Iterator[Occurrence]:
     """A node's policies and grace periods can take longer than `--limit`.
 
     Remedy: Drain the node yourself before the upgrade. Or, if its pods may be stopped sooner, lower
-    `atMost` or `terminationGracePeriodSeconds`. Changing the latter starts a rollout, which skips
-    policies and responders.
+    `atMost`, or lower `terminationGracePeriodSeconds` (restarts the pods).
     """
     for node, queue, limit in _queues(forecast):
         if (total := _waits_and_grace(queue)) <= limit:
             continue
-        parts = {"wait.atMost": queue.slowest.wait, "terminationGracePeriodSeconds": queue.grace}
+        parts = {"wait.atMost": queue.slowest.wait, _GRACE_PERIOD: queue.grace}
         fields = [field for field, span in parts.items() if span > total - limit] or parts
         setting = f"its {' or '.join(fields)}"
-        warning = f". {_NEW_GRACE_PERIOD}" if "terminationGracePeriodSeconds" in fields else ""
         if (awaited := queue.slowest.result.wait.after) and "wait.atMost" in fields:
-            setting, warning = f"the wait.atMost of pod {awaited}", ""
+            setting = f"the wait.atMost of pod {awaited}"
         yield Occurrence(
             node,
             f"can take {format_duration(total)} for {queue.slowest.subject}, which exceeds the "
             f"limit of {format_duration(limit)}",
-            f"lower {setting}, or drain the node before the upgrade{warning}",
+            f"lower {setting}, or drain the node before the upgrade",
         )
     for node, message in _excess_of_groups(forecast, _waits_and_grace):
         yield Occurrence(
             node,
             message,
-            "lower their wait.atMost or terminationGracePeriodSeconds, or drain the node before "
-            f"the upgrade. {_NEW_GRACE_PERIOD}",
+            f"lower their wait.atMost or {_GRACE_PERIOD}, or drain the node before the upgrade",
         )
 
 
@@ -202,10 +198,7 @@ def _safe_wait_limit(queues: Sequence[_HeldQueue]) -> timedelta:
 
 def _shorter_hold(queue: _HeldQueue, wait_limit: timedelta) -> str:
     if queue.room < _MINUTE:
-        return (
-            "lower its terminationGracePeriodSeconds, which leaves no time for a hold. "
-            f"{_NEW_GRACE_PERIOD}"
-        )
+        return f"lower its {_GRACE_PERIOD}, which now leaves no time for a hold"
     value = format_duration(wait_limit)
     remedy = (
         f"lower wait.atMost to {value} and set controller.waitLimit={value}, which shortens the "

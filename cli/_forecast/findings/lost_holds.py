@@ -8,9 +8,9 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platform_drains import doubtful_holds
 from cli._forecast.prediction.platforms import Autoscaler, autoscaler_of, find_skips
 from cli._forecast.prediction.pods import PodForecast
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP
 from cli._forecast.scheduling.pools import EXPENDABLE_BELOW
 from rules._drain.node import Node
+from rules._text.hazards import RESTARTS
 
 _SPOT_LABELS: Final = {
     "karpenter.sh/capacity-type": "spot",
@@ -38,8 +38,7 @@ def _protected_pods(forecast: Forecast) -> Iterator[tuple[PodForecast, Node]]:
 def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
     """A protected pod runs on a spot node, which can be reclaimed while the pod is held.
 
-    Remedy: Once the pods can stop without their policies and responders, move work that must finish
-    to other nodes.
+    Remedy: Move work that must finish to other nodes (restarts the pods).
     See docs/drain-tools.md#spot-nodes.
     """
     for each, node in _protected_pods(forecast):
@@ -47,7 +46,7 @@ def _on_spot_nodes(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 "has pods on spot nodes, which are reclaimed even while the pods are held",
-                f"{ONCE_IT_CAN_STOP}, move work that must finish to other nodes; see "
+                f"move work that must finish to other nodes {RESTARTS}; see "
                 "docs/drain-tools.md#spot-nodes",
             )
 
@@ -58,9 +57,8 @@ def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
 
     Usher cannot hold such a pod. It ends with its node, or Cluster API waits until it has finished.
 
-    Remedy: Change the label, toleration, priority or platform setting that the report names, or
-    drain the node with `usher drain` before it is replaced. Change a pod template only once its
-    pods can stop without their policies and responders.
+    Remedy: Change the label, toleration or priority that the report names (restarts the pods), or
+    the platform's setting. Or drain the node with `usher drain` before it is replaced.
     See docs/drain-tools.md.
     """
     for each, platform in doubtful_holds(forecast):
@@ -86,7 +84,7 @@ def _never_evicted(forecast: Forecast) -> Iterator[Occurrence]:
 def _expendable(each: PodForecast, autoscaler: Autoscaler) -> Iterator[Occurrence]:
     if autoscaler is Autoscaler.KARPENTER:
         return
-    remedy = f"{ONCE_IT_CAN_STOP}, raise its priority"
+    remedy = f"raise its priority {RESTARTS}"
     if autoscaler is Autoscaler.SELF_MANAGED:
         remedy += ". Or, if you run the autoscaler, lower its --expendable-pods-priority-cutoff"
     yield Occurrence(

@@ -9,6 +9,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.warnings import policy_name
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.warnings.policy_status import validation_errors
+from rules._text.hazards import RESTARTS
 
 _WARNINGS: Final = {
     "empty-field": (
@@ -33,17 +34,11 @@ _WARNINGS: Final = {
     ),
     "surge-not-last": (
         "Surge removes the pod before another responder gets its turn.",
-        (
-            "Give surge the lowest priority. Change a pod template only once its pods can stop "
-            "without their policies and responders."
-        ),
+        f"Give surge the lowest priority, in the policy or in the pod template {RESTARTS}.",
     ),
     "unknown-responder": (
         "The name of a built-in responder is misspelled, so evictions wait until it times out.",
-        (
-            "Once the pods can stop without their policies and responders, correct the name in the "
-            "policy or the pod template, and recreate them."
-        ),
+        f"Correct the name in the policy or the pod template, and recreate the pods {RESTARTS}.",
     ),
     "wait-above-limit": (
         "A policy's `atMost` exceeds `controller.waitLimit`, which applies instead.",
@@ -55,10 +50,7 @@ _WARNINGS: Final = {
     ),
     "invalid-label": (
         "The label `usher.dev/surge` is neither `true` nor `false`, so it has no effect.",
-        (
-            "Set it to one of those two strings. Change a pod template only once its pods can stop "
-            "without their policies and responders."
-        ),
+        f"Set it to one of those two strings in the pod template {RESTARTS}.",
     ),
 }
 """The reasons in rules/_drain/warnings/policies.py that are problems, with meaning and remedy."""
@@ -68,7 +60,9 @@ FINDINGS: Final = Findings()
 def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:
     for subject, own_name, warning in forecast.warnings:
         if own_name == name:
-            yield Occurrence(subject, f"({warning.field}) {warning.consequence}", warning.remedy)
+            is_sentence = warning.consequence.startswith("Usher ")
+            field = f"has a mistake in {warning.field}:" if is_sentence else f"({warning.field})"
+            yield Occurrence(subject, f"{field} {warning.consequence}", warning.remedy)
 
 
 @FINDINGS.problem("invalid-policy")
@@ -103,10 +97,9 @@ def _unprotected_single_replicas(forecast: Forecast) -> Iterator[Occurrence]:
 
     Surge is off, or Kubernetes' own eviction controller runs.
 
-    Remedy: Once the workloads that must never run twice have opted out, set the chart value
-    `surge.enabled=true`. Beside Kubernetes' own controller, give those Deployments that can run
-    twice a second replica, or the surge responder. Adding a responder starts a rollout, which skips
-    policies and responders.
+    Remedy: First opt out the workloads that must never run twice, then set the chart value
+    `surge.enabled=true`. Beside Kubernetes' own controller, if a Deployment can run twice, give it
+    a second replica, or add the surge responder to its pod template (restarts the pods).
     See docs/surge.md#enable-surge.
     """
     for name in ("surge-off", "upstream-controller"):

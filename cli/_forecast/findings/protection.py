@@ -7,11 +7,11 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, selects_by_responders
-from rules._drain.disruption.workload_protection import BEFORE_SURGE, SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
+from rules._text.hazards import BEFORE_SURGE, RESTARTS
 from rules.api import MAX_POD_RESPONDERS
 from rules.policies import SURGE_RESPONDER, AnyPolicy
 
@@ -30,8 +30,8 @@ def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
     Drain tools then do not wait for the pod, or it does not get its policy's responders.
 
     Remedy: Change the `namespaceSelector` under the chart value `registration.gate` or
-    `registration.pods`. Usher always skips `kube-system`, `kube-node-lease` and its own namespace.
-    Or, once the pods can stop without their policies and responders, move the workload.
+    `registration.pods`, or move the workload to another namespace (restarts the pods). Usher always
+    skips `kube-system`, `kube-node-lease` and its own namespace.
     """
     state = forecast.state
     for each in forecast.evictions:
@@ -48,7 +48,7 @@ def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
             each.subject,
             f"is not protected as declared, because {webhook} excludes its namespace",
             f"change the chart value {values}.namespaceSelector (kube-system and Usher's namespace "
-            f"are always excluded). Or, {ONCE_IT_CAN_STOP}, move it to another namespace",
+            f"are always excluded). Or move the workload to another namespace {RESTARTS}",
         )
 
 
@@ -73,9 +73,9 @@ def _unapplied_policies(
 def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
     """Running pods lack their policy's responders, which Usher adds only to new pods.
 
-    Remedy: Fix any `replacement-denied` first. Once the pods can stop without their policies and
-    responders, recreate them, for example with `kubectl rollout restart`. If they are in a PodGroup
-    or have too many responders, leave them out of the policy's responders instead.
+    Remedy: Fix any `replacement-denied` first. Then recreate the pods, for example with `kubectl
+    rollout restart` (restarts the pods). If they are in a PodGroup or have too many responders,
+    leave them out of the policy's responders instead.
     See docs/policies.md#register-your-own-responders.
     """
     for each in (each for each in forecast.evictions if _gets_responders(each, forecast.state)):
@@ -86,11 +86,8 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
                 message += ", because they are in a PodGroup or have too many responders"
                 remedy = "leave these pods out of the policy's podSelector"
             else:
-                message += ", which it adds only when a pod is created"
-                remedy = (
-                    "wait until they can stop without their policies and responders, and "
-                    "recreate the pods, for example with 'kubectl rollout restart'"
-                )
+                message += ", because Usher adds responders only to new pods"
+                remedy = f"recreate the pods, for example with 'kubectl rollout restart' {RESTARTS}"
             if pod.key in forecast.state.context.denied_replacements:
                 remedy = f"fix replacement-denied first, and only then {remedy}"
             yield Occurrence(each.subject, message, remedy)
@@ -118,8 +115,8 @@ def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 f"is annotated {' and '.join(names)}, which drains and node upgrades ignore",
-                "select it with a policy that sets wait.whileAnnotated. If an autoscaler may evict "
-                "it too, you can remove the annotation instead",
+                "select it with a policy that sets wait.whileAnnotated. Or, if the pod needs no "
+                "protection, not even from an autoscaler, remove the annotation",
             )
 
 
@@ -128,8 +125,8 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
     """The value of a do-not-disrupt or safe-to-evict annotation protects nothing.
 
     Remedy: Set `do-not-disrupt` to `true` or to a duration such as `24h`. Set `safe-to-evict` to
-    `false` or `on-completion`. Annotate the running pods, and change their template only once they
-    can stop without their policies and responders.
+    `false` or `on-completion`. Annotate the running pods now, and correct the pod template later
+    (restarts the pods).
     See docs/policies.md#annotated-pods.
     """
     now = forecast.state.context.now
@@ -138,7 +135,7 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             value = each.pod.metadata.annotations.get(key, harmless)
             if value.lower() != harmless and not any(holding_annotations({key: value}, None, now)):
                 message = f"is annotated {key}={value}, a value that protects nothing"
-                remedy = f"set it to {valid}. Change the pod template only {ONCE_ITS_PODS_CAN_STOP}"
+                remedy = f"set it to {valid} on the pods, and later in the pod template {RESTARTS}"
                 yield Occurrence(each.subject, message, remedy)
 
 
@@ -146,12 +143,12 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
 def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
     """A pod has surge's label or responder, but surge is off, so it gets no replacement.
 
-    Remedy: Once the workloads that must never run twice have opted out, set the chart values
+    Remedy: First opt out the workloads that must never run twice, then set the chart values
     `surge.enabled=true` and `registration.pods.policies=true`.
     See docs/surge.md#enable-surge.
     """
     remedy = (
-        f"{BEFORE_SURGE}, set Usher's chart values surge.enabled=true and "
+        f"{BEFORE_SURGE} set Usher's chart values surge.enabled=true and "
         "registration.pods.policies=true"
     )
     for each in forecast.gated:

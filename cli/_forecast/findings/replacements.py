@@ -10,15 +10,16 @@ from cli._forecast.prediction.nodes import longest_drain, pods_by_node
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.pods import PodForecast, subject_of
 from cli._forecast.prediction.switchovers import StuckSwitchover
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, RECREATE
 from cli._forecast.preflight.closed_pdbs import why_unscheduled
 from cli._forecast.preflight.operators import Operator, known_operator
 from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 from cli._forecast.scheduling.needs import NodeNeed
 from cli._forecast.scheduling.replacements import Shortage
+from rules._text.hazards import RESTARTS
 from rules._text.times import format_duration
 
+_MOVE_BARE_POD: Final = f"recreate it on another node {RESTARTS}"
 FINDINGS: Final = Findings()
 _ADD_ROOM: Final = "add a node with that much room before you drain"
 
@@ -36,8 +37,9 @@ def _awaited(forecast: Forecast) -> Iterator[Occurrence]:
         if shortage.predecessor or shortage.missing:
             continue
         is_bare = each.pod.controller is None
-        remedy = f"{RECREATE} on another node" if is_bare else _remedy(shortage.need)
-        yield Occurrence(each.subject, f"{_message(shortage)}. Its PDB waits for them", remedy)
+        remedy = _MOVE_BARE_POD if is_bare else _remedy(shortage.need)
+        message = f"{_message(shortage)}. Its PDB blocks the drain until those pods run"
+        yield Occurrence(each.subject, message, remedy)
     for each in forecast.evictions:
         if stuck := forecast.switchovers.get(each.pod.key):
             cause, remedy = _explain_switchover(stuck)
@@ -118,7 +120,9 @@ def _pending_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
     if forecast.selection:
         return
     for subject, shortage in _pending(forecast):
-        yield Occurrence(subject, _message(shortage), "uncordon each node before the next drain")
+        yield Occurrence(
+            subject, _message(shortage), "uncordon each drained node before you drain the next one"
+        )
 
 
 def _message(shortage: Shortage) -> str:
@@ -137,13 +141,13 @@ def _remedy(need: NodeNeed, operator: Operator | None = None) -> str:
         return "move the pods and their data yourself, or keep the node"
     if need.counts_drained_nodes:
         return (
-            f"add a node, or delete each node once it is drained. Or, {ONCE_IT_CAN_STOP}, set "
-            "nodeTaintsPolicy: Honor"
+            "add a node, or delete each node once it is drained, or set nodeTaintsPolicy: Honor "
+            f"in the spread constraint {RESTARTS}"
         )
     if need.is_physical:
         return "add a node that fits"
     if need.text:
-        return f"add a node that fits. Or, {ONCE_IT_CAN_STOP}, relax the constraint"
+        return f"add a node that fits, or relax the constraint {RESTARTS}"
     return "add a node"
 
 

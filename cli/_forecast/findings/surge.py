@@ -10,6 +10,7 @@ from cli._forecast.prediction.platforms import KARPENTER
 from cli._forecast.preflight.workloads import can_add_replica
 from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
 from rules._drain.disruption.workload_protection import can_surge
+from rules._text.hazards import IF_IT_CAN_RUN_TWICE
 from rules.policies import SURGE_RESPONDER
 
 _REMEDIES: Final = {
@@ -19,7 +20,7 @@ _REMEDIES: Final = {
     ),
     ObstacleReason.QUOTA: "raise the quota before the drain",
     ObstacleReason.PLACEMENT: "add a node that fits a second pod",
-    ObstacleReason.OWNER: "if it can run twice, ask for a second replica in its owner's spec",
+    ObstacleReason.OWNER: f"{IF_IT_CAN_RUN_TWICE}, ask for a second replica in its owner's spec",
 }
 """None edits the Deployment, which an owner would revert. The verdict covers the other reasons."""
 _KARPENTER_WITH_MARK: Final = (1, 12)

@@ -10,10 +10,10 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.scheduling.constraints import tolerations_of
 from cli._forecast.scheduling.filters import is_tolerated
 from rules._drain.node import Node, Taint
+from rules._text.hazards import RESTARTS
 
 _KARPENTER_TAINT: Final = Taint("karpenter.sh/disrupted", "", "NoSchedule")
 _CRITICAL_CLASSES: Final = ("system-cluster-critical", "system-node-critical")
@@ -99,7 +99,7 @@ def _karpenter_skip(pod: DrainedPod) -> Skip | None:
     return Skip(
         f"tolerates the taint {_KARPENTER_TAINT.key}, so Karpenter removes its node without "
         "evicting it, and Usher cannot hold it",
-        f"{ONCE_IT_CAN_STOP}, narrow its tolerations",
+        f"narrow its tolerations {RESTARTS}",
     )
 
 
@@ -117,7 +117,7 @@ def _cluster_api_skip(pod: DrainedPod) -> Skip | None:
     else:
         return None
     message = f"has the label {_CLUSTER_API_LABEL}={value}, so Cluster API {effect}"
-    remedy = f"remove the label from its pods, and from its template {ONCE_ITS_PODS_CAN_STOP}"
+    remedy = f"remove the label from its pods, and later from the pod template {RESTARTS}"
     return Skip(message, remedy, waits_for_pod)
 
 

@@ -7,7 +7,6 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from cli._forecast.prediction.pods import PodForecast
-from cli._forecast.preflight.check import ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.state import POD_WEBHOOKS, ClusterState
 from rules._drain.warnings.policies import (
     FieldWarning,
@@ -17,6 +16,7 @@ from rules._drain.warnings.policies import (
 )
 from rules._drain.warnings.policy_status import validation_errors
 from rules._rule_parts.installation import Installation
+from rules._text.hazards import RESTARTS
 from rules.field import Path
 from rules.policies import AnyPolicy
 
@@ -66,5 +66,6 @@ def _of_pods(pods: Iterable[PodForecast]) -> Iterator[tuple[str, FieldWarning]]:
         }
         for warning in pod_warnings(each.pod, Path()):
             if warning.reason not in inherited:
-                remedy = f"{warning.remedy} (change the pod template only {ONCE_ITS_PODS_CAN_STOP})"
+                end = "" if warning.remedy.endswith("?") else "."
+                remedy = f"{warning.remedy}{end} Make the change in the pod template {RESTARTS}"
                 yield each.subject, replace(warning, remedy=remedy)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._forecast.objects.pods import DrainedPod
@@ -16,12 +16,6 @@ from rules._drain.hold.node import NodeState
 from rules._drain.hold.record import EvictionHold
 from rules._rule_parts.mutation import ApiMode
 from rules.policies import AnyPolicy
-
-ONCE_IT_CAN_STOP: Final = "once it can stop without its policies and responders"
-"""A rollout or a deletion is no eviction, so a remedy that needs a new pod warns first."""
-ONCE_ITS_PODS_CAN_STOP: Final = "once its pods can stop without their policies and responders"
-"""The same warning for a sentence about a pod template."""
-RECREATE: Final = f"{ONCE_IT_CAN_STOP}, recreate it"
 
 
 class DrainEffect(StrEnum):

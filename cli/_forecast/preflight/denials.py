@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, DeniedReplacement, PreflightContext
+from cli._forecast.preflight.check import DeniedReplacement, PreflightContext
 from cli._forecast.preflight.templates import Replacement, Templates
 from cluster._installation.registration.webhooks import Webhook
 from cluster.key import Key
@@ -13,6 +13,7 @@ from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDeni
 from rules._admission.responders import responders_of
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._rule_parts.mutation import ApiMode
+from rules._text.hazards import RESTARTS
 from rules.catalog import GUARDS
 from rules.policies import policy_selects_pod, selector_matches
 from rules.policy._validation import is_invalid_policy
@@ -125,7 +126,7 @@ def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
     elif pod.workload.startswith("Job/"):
         remedy = "let the Job finish, because its pod template cannot be changed"
     else:
-        remedy = f"{ONCE_IT_CAN_STOP}, correct its pod template, and roll that out before you drain"
+        remedy = f"correct its pod template {RESTARTS}, and finish that rollout before you drain"
     if denial.violation.rule in GUARDS:
         value = f"enforceIn.{pod.key.namespace}.{denial.violation.rule}"
         return f"{remedy}. Or set the chart value {value}=warn"

@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._text.hazards import IF_IT_MAY_GO_DOWN
 from rules.api import OwnerReference
 
 _BUILT_IN_VERSIONS: Final = ("v1", "apps/v1", "batch/v1")
@@ -142,5 +143,5 @@ def remedy_for_pdb(budget: DisruptionBudget, edit: str) -> str:
     if (owner := pdb_owner(budget)) is None:
         return edit
     if owner.kind in ("Pod", "Job") and not is_custom_resource(owner):
-        return f"wait until {owner.kind}/{owner.name} ends, or delete the PDB to interrupt it"
+        return f"wait until {owner.kind}/{owner.name} ends. Or, {IF_IT_MAY_GO_DOWN}, delete the PDB"
     return f"look for a setting in {owner.kind}/{owner.name}, which owns the PDB"

@@ -48,6 +48,12 @@ class PreflightResult(NamedTuple):
     def is_skipped(self) -> bool:
         return self.has_effect(DrainEffect.LEAVE)
 
+    @property
+    def is_protected(self) -> bool:
+        """Whether the pod has a wait policy or a responder, or lists one that cannot be read."""
+        is_unreadable = any(each.reason == "unreadable-responders" for each in self.remarks)
+        return bool(self.responders or self.pod.responders) or is_unreadable
+
     def has_effect(self, effect: DrainEffect) -> bool:
         return any(finding.effect is effect for finding in self.remarks)
 

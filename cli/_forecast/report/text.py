@@ -19,7 +19,7 @@ from cli._forecast.report.model import (
     Verdict,
     WorkloadReport,
 )
-from rules._drain.disruption.workload_protection import SURGE_LABEL
+from rules._text.hazards import SURGE_DOCS, find_hazards
 from rules._text.texts import pluralize, printable
 from rules._text.times import format_duration
 
@@ -27,6 +27,12 @@ _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": 
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
 _NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "gate-not-answering", "no-leader")
 _SKIPPED_CHECKS: Final = ("not-checked", "missing-permission", "unreadable-object")
+_UNAPPLIED_PROTECTION: Final = (
+    "excluded-namespace",
+    "missing-responders",
+    "single-replicas-unprotected",
+)
+"""The workloads of these findings have a policy or a responder that the table may not show."""
 _OUTAGE_REMEDIES: Final = {
     OutageRemedy.POLICY: "a keepAvailable policy with surge would save",
     OutageRemedy.REPLICA: "a second ready replica would save",
@@ -87,6 +93,7 @@ def render(report: Report, width: int = 80, *, is_wide: bool = False) -> Text:
     sections = [
         list(_findings("Problem", "bold red", problems, layout)),
         list(_notes(report, layout)),
+        list(_hazards(report, [*problems, *_shown_notes(report, layout)], layout)),
         layout.wrap(f"{status}.") + list(_workloads(report, layout)),
         list(_nodes(report, layout)),
         [*_verdict(report.verdict, layout), _summary(report, problems)],
@@ -116,17 +123,40 @@ def _findings(kind: str, style: str, found: Iterable[Problem], layout: _Layout) 
                     yield line
 
 
+def _shown_notes(report: Report, layout: _Layout) -> list[Problem]:
+    return [n for n in report.notes if layout.is_wide or not FINDINGS[n.name].is_wide_only]
+
+
 def _notes(report: Report, layout: _Layout) -> Iterator[Text]:
     """The notes about kubectl's flags share one line, unless the output is wide."""
     brief = [] if layout.is_wide else [n for n in report.notes if FINDINGS[n.name].flag]
-    shown = (n for n in report.notes if layout.is_wide or not FINDINGS[n.name].is_wide_only)
-    notes = (each for each in shown if each not in brief)
+    notes = (each for each in _shown_notes(report, layout) if each not in brief)
     yield from _findings("Note", "bold yellow", notes, layout)
     if flags := sorted({FINDINGS[each.name].flag for each in brief}):
         yield from layout.wrap(f"Note: the drain needs {' '.join(flags)}.")
     ignored = Counter(each.name for each in report.ignored for _ in each.subjects)
     if counts := ", ".join(f"{name} ({count})" for name, count in ignored.items()):
         yield from layout.wrap(f"Ignored: {counts}.")
+
+
+def _hazards(report: Report, found: Iterable[Problem], layout: _Layout) -> Iterator[Text]:
+    """Explain the short warnings in the remedies. A node or a policy stands for any workload."""
+    is_unknown = any(each.outcome is Outcome.UNKNOWN for each in report.workloads)
+    protected = {f"{w.namespace}/{w.name}": _is_protected(w) for w in report.workloads}
+    has_any = any(protected.values())
+    remedies = {
+        each.remedy
+        for each in found
+        if is_unknown
+        or each.name in _UNAPPLIED_PROTECTION
+        or any(protected.get(subject, has_any) for subject in each.subjects)
+    }
+    for hazard in find_hazards(remedies):
+        yield from layout.labeled(hazard.label, "bold", hazard.explanation)
+
+
+def _is_protected(workload: WorkloadReport) -> bool:
+    return any(each.kind != "pdb" for each in workload.protections)
 
 
 def _workloads(report: Report, layout: _Layout) -> Iterator[Text]:
@@ -140,7 +170,7 @@ def _workloads(report: Report, layout: _Layout) -> Iterator[Text]:
     going_down.update(report.verdict.not_checked)
     going_down.update(each.subject for each in report.verdict.outages)
     for row, workload in zip(rows, report.workloads, strict=True):
-        if any(each.kind != "pdb" for each in workload.protections):
+        if _is_protected(workload):
             protected.append(row)
         elif workload.outcome is Outcome.EVICTED and row.name not in going_down:
             evicted += 1
@@ -177,8 +207,8 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     yield from _outages(verdict, layout)
     if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
         text = (
-            f'{names}. The pod label {SURGE_LABEL}: "false" accepts an outage instead, but adding '
-            "it starts a rollout; see docs/surge.md#opt-out."
+            f"{names}. Surge starts the new pod before the old one stops. To accept an outage "
+            f"instead, see {SURGE_DOCS}."
         )
         yield from layout.labeled("Will briefly run twice:", "bold", text)
     yield from layout.wrap(_duration(verdict))

@@ -16,11 +16,6 @@ SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
 
 SURGE_LABEL: Final = "usher.dev/surge"
 
-BEFORE_SURGE: Final = (
-    "once workloads that must never run twice have opted out (docs/surge.md#opt-out)"
-)
-"""Precedes advice to enable surge, which ``keepAvailable`` then uses for every single replica."""
-
 WORKERS_KIND: Final = "DeploymentWorkers"
 """The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
 

@@ -13,6 +13,7 @@ from rules._drain.hold.limits import WaitDecision
 from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
 from rules._drain.hold.record import MAX_TEXT, OWNER_ANNOTATION, EvictionHold, Phase
 from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER, wants_eviction
+from rules._text.hazards import RESTARTS
 from rules._text.time_limits import truncate_keeping_limit
 from rules.api import EvictionRequest
 
@@ -137,8 +138,8 @@ def scale_down_remedy(
     if decision.is_lasting:
         return "" if can_pause else f"set Usher's chart value {CHART_VALUE}=true"
     remedy = (
-        "lower the policy's atMost or, once the pod can stop, run it on nodes that are not scaled "
-        "down; Usher pauses no scale-down for a label, an annotation, a probe or keepAvailable"
+        f"lower the policy's atMost, or use nodes that are not scaled down {RESTARTS}; "
+        "Usher pauses no scale-down for a label, an annotation, a probe or keepAvailable"
     )
     if is_managed:
         return remedy

@@ -8,13 +8,14 @@ from datetime import timedelta
 from difflib import get_close_matches
 from typing import Any, Final
 
-from rules._drain.disruption.workload_protection import BEFORE_SURGE, SURGE_LABEL
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.windows import longest_gap
 from rules._drain.wait.table import conditions_of
 from rules._drain.warnings.slips import EMPTY_FIELD, find_slips
 from rules._lifecycle.states import sort_responders
 from rules._rule_parts.installation import Installation
 from rules._text.durations import policy_duration
+from rules._text.hazards import BEFORE_SURGE, IF_IT_CAN_RUN_TWICE, RESTARTS, TEMPLATE_DOCS
 from rules._text.times import format_duration
 from rules.api import EvictionResponder, Pod, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
@@ -155,12 +156,12 @@ def _disabled_feature_warnings(
     if wait.keep_available and installation.has_upstream_controller:
         consequence = f"{_NO_SURGE}: Kubernetes' own eviction controller adds no responder to a pod"
         remedy = (
-            "if they can run twice, give them a second replica or the surge responder. Adding a "
-            "responder starts a rollout, which skips policies and responders"
+            f"for each such Deployment, {IF_IT_CAN_RUN_TWICE}, add a second replica, or add the "
+            f"surge responder {RESTARTS}"
         )
         yield _warning("UpstreamController", _KEEP_AVAILABLE, consequence, remedy)
     elif wait.keep_available and not installation.surge:
-        remedy = f"{BEFORE_SURGE}, {_ASK_TO_SET} value surge.enabled=true"
+        remedy = f"{BEFORE_SURGE} {_ASK_TO_SET} value surge.enabled=true"
         yield _warning("SurgeOff", _KEEP_AVAILABLE, f"{_NO_SURGE}: surge is off", remedy)
 
 
@@ -240,10 +241,7 @@ def surge_label_warnings(
     ):
         path = Path("metadata.labels").key(SURGE_LABEL)
         consequence = "has no effect here: surge selects pods"
-        remedy = (
-            "once they can stop without their policies and responders, move it to "
-            "spec.template.metadata.labels"
-        )
+        remedy = f"move it to spec.template.metadata.labels {RESTARTS}; see {TEMPLATE_DOCS}"
         yield _warning("SurgeLabelMisplaced", path, consequence, remedy)
 
 

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from rules._drain.warnings.policies import excluded_namespace_warning, policy_warnings
 from rules._lifecycle.states import condition_of
 from rules._rule_parts.installation import Installation
+from rules._text.hazards import RESTARTS, TEMPLATE_DOCS
 from rules._text.texts import pluralize, printable, truncate
 from rules.api import Condition, ConditionStatus
 from rules.field import Path
@@ -72,8 +73,8 @@ def _problems(
     if lacking:
         message = (
             f"spec.responders: missing from {pluralize(lacking, 'pod')}; only new pods get "
-            "responders, so once the others can stop without their policies and responders, "
-            "recreate them, for example with 'kubectl rollout restart'"
+            "responders, so recreate the others, for example with 'kubectl rollout restart' "
+            f"{RESTARTS}; see {TEMPLATE_DOCS}"
         )
         yield message, "PodsWithoutResponders"
 

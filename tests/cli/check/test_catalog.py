@@ -9,6 +9,7 @@ import pytest
 from cli._forecast import findings
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.preflight.catalog import REASONS
+from rules._text.hazards import link_restarts
 from tests.examples.shell import page
 from tools import ROOT
 from tools.generate.findings import reference_page
@@ -46,7 +47,7 @@ def test_usher_explain_and_the_manual_give_each_findings_meaning_and_remedy(ushe
         assert remedy, f"add a remedy to the docstring of {name}"
         meaning = explained.splitlines()[1].strip()
         assert entries[name].startswith(f"\n{meaning}\n")
-        assert f"\n**Remedy:** {remedy[1]}" in entries[name]
+        assert f"\n**Remedy:** {link_restarts(remedy[1])}" in entries[name]
     assert ONLY_IN_DRAINS.isdisjoint(entries)
 
 

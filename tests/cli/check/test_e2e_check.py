@@ -79,7 +79,7 @@ PLANTED = {
     ),
     "kube-system": Case(
         lambda w: _in_kube_system(w).deploy(FIRST),
-        *("evicted", "excluded-namespace", "move it to another namespace"),
+        *("evicted", "excluded-namespace", "move the workload to another namespace"),
     ),
     "annotated without a policy": Case(
         lambda w: w.deploy(annotations=ANNOTATED),

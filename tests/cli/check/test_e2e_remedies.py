@@ -259,8 +259,8 @@ CASES = [
         *("spent-budget", web(2, pdb={"minAvailable": 3}), r"lower minAvailable to (\d+)"),
         lambda pool, number: set_pdb(minAvailable=int(number))(pool),
     ),
-    Case("spent-budget", web(2, pdb={"maxUnavailable": 0}), ": 0.*maxUnavailable: 1, or use", ONE),
-    Case("spent-budget", web(2, pdb={"minAvailable": "100%"}), "%.*Unavailable: 1, or use", ONE),
+    Case("spent-budget", web(2, pdb={"maxUnavailable": 0}), ": 0.*maxUnavailable: 1. Or, if", ONE),
+    Case("spent-budget", web(2, pdb={"minAvailable": "100%"}), "%.*Unavailable: 1. Or, if", ONE),
     Case(
         *("spent-budget", web(pdb={"minAvailable": 1}), "pod label usher.dev/surge=true"),
         set_template(metadata=SURGE),
@@ -277,7 +277,7 @@ CASES = [
         web(pdb={"minAvailable": "80%", "owners": [owner("acme.io/v1", "Installer", "web")]}),
         *(r"a setting in Installer/web.*run (\d+) replicas", scale),
     ),
-    Case("spent-budget", with_pdb_of_a_pod, "wait until Pod/.* or delete the PDB", delete_pdb),
+    Case("spent-budget", with_pdb_of_a_pod, "wait until Pod/.*, delete the PDB", delete_pdb),
     Case(
         *("spent-budget", web(pdb={"maxUnavailable": 0}, responder=FIRST)),
         "maxUnavailable: 1 and set unhealthyPodEvictionPolicy: AlwaysAllow",
@@ -316,7 +316,7 @@ CASES = [
         lambda pool: pool.call("DELETE", pool.path("poddisruptionbudgets", "other")),
     ),
     Case(
-        *("several-budgets", with_second_pdb, "change its selector"),
+        *("several-budgets", with_second_pdb, "change the selectors"),
         set_pdb(selector={"matchLabels": {"tier": "data"}}, maxUnavailable=1),
     ),
     Case("several-budgets", with_owned_second_pdb, "delete web, because", delete_pdb),

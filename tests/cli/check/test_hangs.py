@@ -285,4 +285,4 @@ def test_recent_eviction_in_a_pdbs_disrupted_pods_only_delays_the_drain(is_back)
 def test_pdb_that_never_allows_a_disruption_is_reported_despite_a_replaced_pod():
     budget = with_counts(with_unready_pod(pdb(DB, 2, 2)), disrupted_pods={"db-0": before()})
     (problem,) = build_report(cluster(pod(DB, 0), pod(DB, 1), budget)).problems
-    assert problem.remedy.startswith("lower minAvailable to 1")
+    assert problem.remedy.startswith("if the workload may lose a pod, lower minAvailable to 1")

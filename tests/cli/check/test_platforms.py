@@ -5,7 +5,6 @@ from dataclasses import replace
 
 import pytest
 
-from cli._forecast.preflight.check import ONCE_IT_CAN_STOP, ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.text import render
@@ -147,7 +146,7 @@ AUTOSCALERS = [
 def test_remedy_for_an_expendable_pod_names_a_flag_only_where_users_can_set_it(platform, has_flags):
     found = findings(platform, pod(JOB, spec={"priority": -11}), holds(JOB, "1m"))
     (remedy,) = (each.remedy for each in found if "priority" in each.message)
-    assert remedy.startswith(f"{ONCE_IT_CAN_STOP}, raise its priority")
+    assert remedy.startswith("raise its priority (restarts the pods)")
     assert ("--" in remedy) == has_flags
 
 
@@ -217,7 +216,7 @@ def test_wait_limit_is_not_advised_for_responders():
 def test_cluster_api_does_not_evict_a_pod_with_its_label(value, effect):
     job = pod(JOB, labels={"app": "train", "cluster.x-k8s.io/drain": value})
     (note,) = findings(CLUSTER_API, job, holds(JOB, "4h"), limit=600)
-    remedy = f"remove the label from its pods, and from its template {ONCE_ITS_PODS_CAN_STOP}"
+    remedy = "remove the label from its pods, and later from the pod template (restarts the pods)"
     assert (note.name, note.remedy) == ("never-evicted", remedy)
     assert f"so Cluster API {effect}" in note.message
     assert names(CLUSTER_API, job) == (["never-evicted"] if "waits" in effect else [])

@@ -8,7 +8,6 @@ import pytest
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.leadership import Leadership, read_leader_status
-from cli._forecast.preflight.check import ONCE_ITS_PODS_CAN_STOP
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cluster._installation.registration.probe import GateAnswer, Probe, read_gate_answer
@@ -94,7 +93,7 @@ def test_misspelled_responder_is_reported_where_it_was_written():
     source = policy(WEB, responders=[{"name": typo, "priority": 1000}])
     for objects, subject, caution in (
         ((source,), "shop/ResponderPolicy/web", ""),
-        ((), WEB, f" (change the pod template only {ONCE_ITS_PODS_CAN_STOP})"),
+        ((), WEB, " Make the change in the pod template (restarts the pods)"),
     ):
         (problem,) = build_report(cluster(pod(WEB, 0, typo), *objects)).problems
         assert (problem.name, problem.subjects) == ("unknown-responder", (subject,))
@@ -176,9 +175,8 @@ def test_remedy_for_an_exceeded_limit_names_the_field_that_causes_it(
     policies = [policy(workload, wait={"atMost": wait})] if wait else []
     state = cluster(*pods, pdb(workload, 2, 1), *policies)
     remedies = [each.remedy for each in build_report(state, (), timedelta(minutes=15)).problems]
-    remedy = f"lower its {fields}, or drain the node before the upgrade"
-    if fields and "terminationGracePeriodSeconds" in fields:
-        remedy += ". A new grace period starts a rollout, which skips policies and responders"
+    warning = " (restarts the pods)" if fields and "terminationGracePeriodSeconds" in fields else ""
+    remedy = f"lower its {fields}{warning}, or drain the node before the upgrade"
     assert remedies == [remedy] * bool(fields)
 
 

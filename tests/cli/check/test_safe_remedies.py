@@ -1,8 +1,13 @@
-"""A remedy is complete, and names its harm before the step that does it."""
+"""A remedy is complete, and names its harm. A report explains each harm once."""
+
+from io import StringIO
 
 import pytest
+from rich.console import Console
 
+from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
+from cli.drain import preflight_text
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import disk, with_counts
 from tests.builders.realistic_cluster import claim
@@ -15,7 +20,13 @@ WEB, JOB = "shop/Deployment/web", "shop/Job/export"
 NODES = node("node-1"), node("node-2")
 KEEP = policy(WEB, wait={"atMost": "10m", "keepAvailable": True})
 ALWAYS_ALLOW = "and set unhealthyPodEvictionPolicy: AlwaysAllow"
-ROLLOUT = "once it can stop without its policies and responders, "
+RESTARTS = "(restarts the pods)"
+EXPLANATIONS = {
+    "Restarting pods:": "docs/concepts.md#changing-a-pod-template",
+    "Running twice:": "docs/surge.md#opt-out",
+    "Relaxing a PDB:": "docs/concepts.md#relaxing-a-pdb",
+}
+WAIT = {"atMost": "1h"}
 
 
 def remedy(name, *objects, **facts):
@@ -40,14 +51,14 @@ def test_relaxed_pdb_of_an_only_pod_needs_always_allow_if_a_responder_can_make_i
     budget = pdb(WEB, 1, 1, **setting, unhealthyPodEvictionPolicy=unhealthy_policy)
     only = pod(WEB, 0, *responders, spec=claim("data"))
     text = remedy("spent-budget", only, budget, **disk("ReadWriteOnce"))
-    assert text.startswith("if its only pod may go down, ")
+    assert text.startswith("if the workload may go down, ")
     assert (ALWAYS_ALLOW in text) == is_advised
 
 
 def test_relaxed_pdb_that_keeps_a_healthy_pod_needs_no_always_allow():
     pods = (pod(WEB, number, FAILOVER) for number in range(2))
     text = remedy("spent-budget", *pods, pdb(WEB, 2, 2))
-    assert text.startswith("lower minAvailable to 1, or ")
+    assert text.startswith("if the workload may lose a pod, lower minAvailable to 1. Or ")
     assert "AlwaysAllow" not in text
 
 
@@ -57,34 +68,40 @@ def test_pdb_that_expects_no_pod_gets_the_same_warnings_for_an_only_pod(count):
     budget = with_counts(pdb(JOB, count, count, maxUnavailable=1), expected_pods=0)
     text = remedy("spent-budget", *pods, budget)
     assert "an integer minAvailable" in text
-    assert text.startswith("if its only pod may go down, ") == (count == 1)
+    assert text.startswith("if the workload may go down, ") == (count == 1)
+    assert text.startswith("if the workload may lose a pod, ") == (count > 1)
     assert (ALWAYS_ALLOW in text) == (count == 1)
 
 
 def test_policy_is_applied_before_the_pdb_that_it_replaces_is_deleted():
     text = remedy("spent-budget", pod(JOB), pdb(JOB, 1, 1))
-    assert text.endswith("apply a policy that sets wait.atMost and then delete the PDB")
+    assert text.endswith(
+        "if the workload may lose a pod after a time limit, apply a policy that sets wait.atMost "
+        "and then delete the PDB"
+    )
 
 
 @pytest.mark.parametrize("policies", [[], [policy(WEB, wait={"atMost": "1h"})]])
 def test_surge_label_warns_of_its_rollout_if_the_pod_is_protected(policies):
     text = remedy("spent-budget", pod(WEB), pdb(WEB, 1, 1), *policies)
-    assert "use Usher's surge if it can run twice" in text
-    assert (f"{ROLLOUT}use Usher's surge" in text) == bool(policies)
+    assert "if it can run twice, use Usher's surge" in text
+    assert text.endswith(f"Add the label to the pod template {RESTARTS}") == bool(policies)
 
 
 @pytest.mark.parametrize("name", ["no-readiness-probe", "no-prestop-hook"])
-def test_remedy_that_edits_a_container_warns_of_the_rollout_first(name):
+def test_remedy_that_edits_a_container_names_the_restart_after_the_action(name):
     served = pod(WEB, spec={"containers": [{"name": "web"}]})
     selecting = service(WEB, ports=[{"targetPort": 8080}])
-    assert remedy(name, served, selecting, KEEP).startswith(f"{ROLLOUT}add a ")
+    action = remedy(name, served, selecting, KEEP).partition(". ")[0]
+    assert action.startswith("add a ")
+    assert action.endswith(RESTARTS)
 
 
-def test_remedy_that_relaxes_a_constraint_warns_of_the_rollout_first():
+def test_remedy_that_relaxes_a_constraint_names_the_restart_after_the_action():
     pods = [pod(WEB, number, spec={"nodeSelector": {"disk": "ssd"}}) for number in range(2)]
     state = cluster(node("node-1", {"disk": "ssd"}), node("node-2"), *pods, pdb(WEB, 2, 1))
     (problem,) = build_report(state).problems
-    assert problem.remedy == f"add a node that fits. Or, {ROLLOUT}relax the constraint"
+    assert problem.remedy == f"add a node that fits, or relax the constraint {RESTARTS}"
 
 
 def test_shared_volume_gets_its_access_mode_in_the_persistent_volume():
@@ -93,9 +110,10 @@ def test_shared_volume_gets_its_access_mode_in_the_persistent_volume():
     assert "ReadWriteMany to the claim's PersistentVolume, and do not recreate the claim" in text
 
 
-def test_verdict_says_that_the_opt_out_of_surge_starts_a_rollout():
+def test_verdict_links_the_steps_of_the_opt_out_instead_of_giving_only_the_label():
     text = " ".join(printed(build_report(cluster(*NODES, pod(WEB), KEEP))).split())
-    assert "accepts an outage instead, but adding it starts a rollout" in text
+    assert "To accept an outage instead, see docs/surge.md#opt-out." in text
+    assert "usher.dev/surge" not in text
 
 
 @pytest.mark.parametrize(
@@ -109,3 +127,61 @@ def test_remedy_that_enables_surge_names_the_opt_out_first(name, objects):
     report = build_report(with_settings(cluster(*NODES, *objects), has_surge=False))
     (text,) = (each.remedy for each in report.problems + report.notes if each.name == name)
     assert text.index("docs/surge.md#opt-out") < text.index("surge.enabled=true")
+
+
+def explained(text):
+    """Return the hazards that an output explains. Each must stand once, with its link."""
+    words = " ".join(text.split())
+    found = {label for label in EXPLANATIONS if label in words}
+    for label in found:
+        assert words.count(label) == 1
+        assert EXPLANATIONS[label] in words.partition(label)[2]
+    return found
+
+
+def blocked_workloads(*, is_protected):
+    """Two single replicas whose PDBs allow no disruption."""
+    names = WEB, "shop/Deployment/cart"
+    policies = [policy(name, wait=WAIT) for name in names if is_protected]
+    return [*map(pod, names), *(pdb(name, 1, 1) for name in names), *policies]
+
+
+@pytest.mark.parametrize("is_protected", [False, True])
+def test_check_explains_each_hazard_once_below_the_findings_of_protected_workloads(is_protected):
+    text = printed(build_report(cluster(*NODES, *blocked_workloads(is_protected=is_protected))))
+    assert explained(text) == (set(EXPLANATIONS) if is_protected else set())
+    assert not explained(text[: text.rindex("Remedy:")])
+
+
+def test_check_explains_nothing_for_a_protected_workload_that_no_finding_lists():
+    protected = pod(JOB), policy(JOB, wait=WAIT)
+    state = cluster(*NODES, *protected, *blocked_workloads(is_protected=False))
+    assert not explained(printed(build_report(state)))
+
+
+def test_check_explains_the_restart_of_pods_that_lack_their_policys_responders():
+    adding = policy(WEB, responders=[{"name": FAILOVER, "priority": 1000}])
+    text = printed(build_report(cluster(*NODES, pod(WEB), adding)))
+    assert explained(text) == {"Restarting pods:"}
+
+
+@pytest.mark.parametrize("is_wide", [False, True])
+def test_check_explains_only_the_remedies_that_it_prints(is_wide):
+    container = {"name": "web", "readinessProbe": {"tcpSocket": {"port": 8080}}}
+    state = cluster(*NODES, pod(WEB, spec={"containers": [container]}), service(WEB), KEEP)
+    text = printed(build_report(state), is_wide=is_wide)
+    assert ("no-prestop-hook" in text) == is_wide
+    assert explained(text) == ({"Restarting pods:"} if is_wide else set())
+
+
+@pytest.mark.parametrize("is_dry_run", [False, True])
+@pytest.mark.parametrize("is_protected", [False, True])
+def test_drain_explains_each_hazard_once_for_protected_pods(is_protected, is_dry_run):
+    state = cluster(*NODES, *blocked_workloads(is_protected=is_protected))
+    results = [check_pod(each, state.context) for each in state.pods]
+    file = StringIO()
+    parts = (
+        [preflight_text.render(results)] if is_dry_run else preflight_text.render_findings(results)
+    )
+    Console(file=file, width=80).print(*parts)
+    assert explained(file.getvalue()) == (set(EXPLANATIONS) if is_protected else set())

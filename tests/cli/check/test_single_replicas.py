@@ -115,6 +115,6 @@ def test_healthy_cluster_with_70_single_replicas_fits_one_screen():
     found = build_report(cluster(*nodes, *pods, everything, **owned("web-1", "web-2", "web-3")))
     text = printed(found)
     assert len(text.splitlines()) <= 40
-    assert f'and 58 more. The pod label {SURGE_LABEL}: "false"' in " ".join(text.split())
+    assert "and 58 more. Surge starts the new pod" in " ".join(text.split())
     assert "goes-last (-o wide shows 9 more)" in text
     assert printed(found, 200, is_wide=True).count("must go down") == 10

@@ -65,7 +65,7 @@ def test_hpa_is_no_problem_without_surge_or_for_another_kind_of_workload():
     [
         ([], "Deployment", "raise the minimum of HorizontalPodAutoscaler/web to 2 replicas"),
         ([KEDA], "Deployment", "raise the minimum of ScaledObject/web to 2 replicas"),
-        ([], "StatefulSet", "run 2 replicas, or"),
+        ([], "StatefulSet", "run 2 replicas. Or"),
     ],
 )
 def test_remedy_that_adds_replicas_names_what_sets_their_count(owners, target, words):

@@ -11,7 +11,7 @@ from cli._forecast.preflight.closed_pdbs import with_sibling_pods
 from cli._forecast.preflight.results import check_pod
 from cli.drain.as_json import preflight_json
 from rules._drain.disruption.pdbs import BudgetMeta
-from rules._drain.disruption.workload_protection import BEFORE_SURGE
+from rules._text.hazards import BEFORE_SURGE
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tools.generate.check_scene import cluster, pdb, pod, policy
@@ -115,5 +115,5 @@ def test_pdb_still_blocks_a_surge_pod_if_surge_is_disabled():
     spent, unheard = checked(
         pod(WEB, 0, SURGE_RESPONDER), pdb(WEB, 1, 1), settings=settings
     ).remarks
-    remedy = f"{BEFORE_SURGE}, set the chart value surge.enabled=true"
+    remedy = f"{BEFORE_SURGE} set the chart value surge.enabled=true"
     assert (spent.effect, unheard.remedy) == ("block", remedy)

@@ -4,8 +4,8 @@ That is ``spec.evictionResponders`` in native mode, and the annotation
 ``usher.dev/eviction-responders`` in CRD mode. Usher's controller reads both unless ``--mode`` is
 set. Other controllers ignore the wrong one. If the responders still run, a drain only warns.
 
-Remedy: Once the pod can stop without its policies and responders, move the list in its template,
-and recreate it. If Usher itself ignores the list, set the chart value ``mode=auto`` instead.
+Remedy: Move the list in the pod template, and recreate the pod (restarts the pods). If Usher itself
+ignores the list, set the chart value ``mode=auto`` instead.
 
 Why: the pod could be evicted without its responders.
 Source: Usher's own; docs/concepts.md.
@@ -15,7 +15,6 @@ Refused: only the annotation in native mode
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
-    RECREATE,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -23,6 +22,7 @@ from cli._forecast.preflight.check import (
 )
 from rules._admission.responders import effective_responders_pod, responders_of
 from rules._rule_parts.mutation import ApiMode
+from rules._text.hazards import RESTARTS
 from rules.api import RESPONDERS_ANNOTATION
 
 _FIELD = "spec.evictionResponders"
@@ -43,7 +43,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     if settings.mode is not None and _is_ignored(pod, settings.mode):
         effect = f"Usher ignores with mode={settings.mode}, so it is evicted without them"
         finding = _finding(DrainEffect.BLOCK, settings.mode, effect)
-        return finding._replace(remedy=f"set the chart value mode=auto. Or, {finding.remedy}")
+        return finding._replace(remedy=f"set the chart value mode=auto, or {finding.remedy}")
     if _is_ignored(pod, context.mode):
         effect = "only Usher reads in this cluster, and only with mode=auto"
         return _finding(DrainEffect.WARN, context.mode, effect)
@@ -57,7 +57,7 @@ def _is_ignored(pod: DrainedPod, mode: ApiMode) -> bool:
 def _finding(effect: DrainEffect, mode: ApiMode, consequence: str) -> CheckFinding:
     right, wrong = _PLACES[mode]
     text = f"lists its responders in {wrong}, which {consequence}"
-    return CheckFinding(effect, text, f"{RECREATE} with {right}")
+    return CheckFinding(effect, text, f"recreate it with {right} {RESTARTS}")
 
 
 REASON = PreflightCheck(

@@ -3,9 +3,8 @@
 Such a pod is older than a rule or guard that its pod template breaks, or than a policy whose
 responders make it break a guard. The drain warns and evicts it. ``usher check`` fails.
 
-Remedy: Correct the policy or, once the pods can stop without their policies and responders, the
-template. Until then, do not evict, delete or restart the workload's pods, because they would stay
-down.
+Remedy: Correct the policy, or the pod template (restarts the pods). Until then, do not evict,
+delete or restart the workload's pods, because they would stay down.
 
 Why: its workload would stay down after the eviction.
 Source: Usher's own; docs/check.md.

@@ -37,7 +37,10 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
 def _remedy(budgets: Sequence[DisruptionBudget]) -> str:
     editable = [each.metadata.name for each in budgets if pdb_owner(each) is None]
     if len(editable) == len(budgets):
-        return "take one and change its selector, or delete one that protects no other pod"
+        return (
+            "change the selectors so that only one PDB matches these pods, or delete one that "
+            "protects no other pod"
+        )
     if editable:
         names = " and ".join(editable)
         return (

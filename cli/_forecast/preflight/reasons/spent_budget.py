@@ -6,9 +6,9 @@ is alone under the PDB, or the PDB has the annotation ``usher.dev/responders-unb
 an operator may lift is ``operator-budget`` instead.
 
 Remedy: Fix the workload's unready pods. If all are ready, the report says whether another replica,
-surge or a change to the PDB would help. The first two need a workload that can run twice. A PDB
-that lets the only pod go takes its workload down, and also needs
-``unhealthyPodEvictionPolicy: AlwaysAllow`` if a responder makes that pod unready.
+surge or a change to the PDB would help. The first two need a workload that can run twice
+(docs/surge.md#opt-out). Relax the PDB only if the workload may lose a pod, even its only one
+(docs/concepts.md#relaxing-a-pdb).
 
 Why: the API server rejects the eviction. A PDB that requires all of its pods blocks it
 indefinitely.
@@ -23,7 +23,6 @@ from collections.abc import Iterator
 from cli._forecast.objects.pdb_index import pdb_key
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
-    ONCE_IT_CAN_STOP,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -45,6 +44,12 @@ from rules._drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.workload_protection import is_service, opts_out_of_surge
+from rules._text.hazards import (
+    IF_IT_CAN_RUN_TWICE,
+    IF_IT_MAY_GO_DOWN,
+    IF_IT_MAY_LOSE_A_POD,
+    RESTARTS,
+)
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
@@ -84,7 +89,12 @@ def _explain_block(
     key = pdb_key(budget)
     if (unschedulable := context.unschedulable.get(key)) and not is_always_closed(pod, budget):
         return f"{cause}; {unschedulable}", NEW_NODE_REMEDY, context.unscheduled_pods.get(key)
-    return cause, ", or ".join(_remedies(pod, spent, context)), None
+    return cause, _join_alternatives(_remedies(pod, spent, context)), None
+
+
+def _join_alternatives(remedies: Iterator[str]) -> str:
+    """Give each remedy its own sentence, so that a condition applies to that one alone."""
+    return ". Or ".join(remedies).replace(". Or if ", ". Or, if ")
 
 
 def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
@@ -92,8 +102,7 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     is_editable = pdb_owner(budget) is None
     if budget.sync_error or status.expected_pods == 0 < status.current_healthy:
         edit = "change the PDB to an integer minAvailable below the number of its pods"
-        if pod.key in context.lone_pods:
-            edit = _for_only_pod(edit, spent)
+        edit = _with_warning(edit, spent, is_only_pod=pod.key in context.lone_pods)
         yield remedy_for_pdb(budget, edit)
     elif needs_always_allow(budget, spent.candidate.pod):
         yield remedy_for_pdb(budget, ALWAYS_ALLOW_REMEDY)
@@ -101,23 +110,25 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         yield UNREADY_REMEDY
     else:
         edit = _edit_for_one_disruption(budget)
-        if status.expected_pods == 1:
-            edit = _for_only_pod(edit, spent)
+        edit = _with_warning(edit, spent, is_only_pod=status.expected_pods == 1)
         yield remedy_for_pdb(budget, edit)
         yield from _more_replicas(pod, budget, context)
         if spent.candidate.needs_slot and is_editable:
-            yield f"annotate the PDB with {UNBLOCK_ANNOTATION}=true if responders can unblock it"
+            yield (
+                "if a responder's work unblocks the PDB, as a switchover can, let responders start "
+                f"anyway: annotate the PDB with {UNBLOCK_ANNOTATION}=true"
+            )
     # A second node can mount few volumes, and an owner may revert the label.
     is_owned = pod.workload_key in context.owners
     is_unsuited = pod.claims or is_owned or opts_out_of_surge(pod.metadata.labels)
     if spent.would_surge and not is_unsuited:
-        remedy = "use Usher's surge if it can run twice (pod label usher.dev/surge=true)"
+        remedy = f"{IF_IT_CAN_RUN_TWICE}, use Usher's surge (pod label usher.dev/surge=true)"
         is_protected = pod.responders or selecting_policies(pod, context)
-        yield f"{ONCE_IT_CAN_STOP}, {remedy}" if is_protected else remedy
+        yield f"{remedy}. Add the label to the pod template {RESTARTS}" if is_protected else remedy
     if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
         yield (
-            "if the pod may go at a time limit, apply a policy that sets wait.atMost and then "
-            "delete the PDB"
+            f"{IF_IT_MAY_LOSE_A_POD} after a time limit, apply a policy that sets wait.atMost and "
+            "then delete the PDB"
         )
 
 
@@ -129,14 +140,16 @@ def _edit_for_one_disruption(budget: DisruptionBudget) -> str:
     return "change the PDB to maxUnavailable: 1"
 
 
-def _for_only_pod(edit: str, spent: SpentPdb) -> str:
-    """Complete an edit after which the PDB requires no healthy pod.
+def _with_warning(edit: str, spent: SpentPdb, *, is_only_pod: bool) -> str:
+    """Complete an edit that relaxes the PDB.
 
-    Without ``AlwaysAllow``, such a PDB still refuses a pod that its responders have made unready.
+    Without ``AlwaysAllow``, the PDB still refuses an only pod that a responder has made unready.
     """
+    if not is_only_pod:
+        return f"{IF_IT_MAY_LOSE_A_POD}, {edit}"
     if spent.candidate.needs_slot and not spent.budget.always_evicts_unready_pods:
         edit = f"{edit} and {ALWAYS_ALLOW_REMEDY}"
-    return f"if its only pod may go down, {edit}"
+    return f"{IF_IT_MAY_GO_DOWN}, {edit}"
 
 
 def _more_replicas(

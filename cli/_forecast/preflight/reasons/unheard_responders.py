@@ -20,13 +20,13 @@ from cli._forecast.preflight.check import (
     PreflightCheck,
     PreflightContext,
 )
-from rules._drain.disruption.workload_protection import BEFORE_SURGE
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from rules._text.hazards import BEFORE_SURGE
 from rules._text.times import format_duration
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 _REMEDY: Final = "check their names and logs, and try one pod with 'usher evict'"
-_SURGE_REMEDY: Final = f"{BEFORE_SURGE}, set the chart value surge.enabled=true"
+_SURGE_REMEDY: Final = f"{BEFORE_SURGE} set the chart value surge.enabled=true"
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:

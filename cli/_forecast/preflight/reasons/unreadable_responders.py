@@ -2,8 +2,7 @@
 
 Such a pod was created before Usher's webhook was installed, or while it was unavailable.
 
-Remedy: Once the pod can stop without its policies and responders, correct its template or manifest,
-and recreate it.
+Remedy: Correct the pod's template or manifest, and recreate the pod (restarts the pods).
 
 Why: the pod's responders are unknown, so an EvictionRequest for it would be invalid.
 Source: Usher's own.
@@ -13,13 +12,13 @@ Refused: [{name: failover}]
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
-    ONCE_IT_CAN_STOP,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
 from rules._admission.responders import effective_responders_pod, responder_list_error
+from rules._text.hazards import RESTARTS
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
@@ -29,7 +28,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(
         DrainEffect.REFUSE,
         f"has an invalid responder list ({problem})",
-        f"{ONCE_IT_CAN_STOP}, correct its pod template or manifest and recreate it. Or exclude it "
+        f"correct its pod template or manifest and recreate it {RESTARTS}. Or exclude it "
         "from 'usher drain' with --pod-selector",
     )
 

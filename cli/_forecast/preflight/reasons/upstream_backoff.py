@@ -3,8 +3,8 @@
 That applies to a pod that does not list the wait responder. The gate then holds Kubernetes' own
 evictor, and the pod goes at the evictor's first call after the wait.
 
-Remedy: Turn off Kubernetes' own eviction controller. Or, once the pod can stop without its policies
-and responders, recreate it with the first responder ``wait.usher.dev/policy``.
+Remedy: Turn off Kubernetes' own eviction controller. Or recreate the pod with the first responder
+``wait.usher.dev/policy`` (restarts the pods).
 
 Why: that evictor doubles its delay after each denied call, from 5 seconds up to 10 minutes.
 Source: pkg/controller/imperativeevictionresponder of Kubernetes 1.38.0-rc.0.
@@ -14,7 +14,6 @@ Refused: a held pod without responders, while Usher stands down
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
-    RECREATE,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -26,6 +25,7 @@ from cli._forecast.preflight.upstream import (
     why_request_skips_wait,
 )
 from cli._forecast.preflight.waits import predict_wait
+from rules._text.hazards import RESTARTS
 from rules.policies import WAIT_RESPONDER
 
 
@@ -38,7 +38,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         DrainEffect.WARN,
         "can stay up to 10m after its wait under usher drain or usher evict, because Kubernetes' "
         "own evictor retries that rarely",
-        f"{TURN_OFF_UPSTREAM}. Or, {RECREATE} with the first responder {WAIT_RESPONDER}",
+        f"{TURN_OFF_UPSTREAM}. Or recreate the pod with the first responder {WAIT_RESPONDER} "
+        f"{RESTARTS}",
     )
 
 

@@ -4,8 +4,8 @@ Otherwise its policies still delay ``kubectl drain``, but an EvictionRequest ski
 applies to any pod without the wait responder, if the gate does not hold evictions in its namespace.
 ``usher drain`` and ``usher evict`` create such requests, so they stop if a policy holds the pod.
 
-Remedy: Turn off Kubernetes' own eviction controller. Or, once the pod can stop without its policies
-and responders, recreate it with the first responder ``wait.usher.dev/policy``.
+Remedy: Turn off Kubernetes' own eviction controller. Or recreate the pod with the first responder
+``wait.usher.dev/policy`` (restarts the pods).
 
 Why: only Usher's controller adds ``wait.usher.dev/policy`` to an Eviction, and no wait applies once
 a responder has started.
@@ -16,7 +16,6 @@ Refused: a held pod with only a failover responder, while Usher stands down
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import (
-    RECREATE,
     CheckFinding,
     DrainEffect,
     PreflightCheck,
@@ -24,6 +23,7 @@ from cli._forecast.preflight.check import (
 )
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM, why_request_skips_wait
 from cli._forecast.preflight.waits import predict_wait
+from rules._text.hazards import RESTARTS
 from rules.policies import WAIT_RESPONDER
 
 
@@ -35,7 +35,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
         DrainEffect.REFUSE if wait.holds_now else DrainEffect.WARN,
         "is not protected by its policy from usher drain, usher evict or other EvictionRequests, "
         f"because {cause}",
-        f"{TURN_OFF_UPSTREAM}. Or, {RECREATE} with the first responder {WAIT_RESPONDER}",
+        f"{TURN_OFF_UPSTREAM}. Or recreate the pod with the first responder {WAIT_RESPONDER} "
+        f"{RESTARTS}",
     )
 
 
