@@ -33,6 +33,8 @@ class PodOnCordonedNode(NamedTuple):
     message: str
     unschedulable: str = ""
     """The scheduler's reason for not placing a pod that this pod's PDB waits for."""
+    is_protected: bool = False
+    """Whether the pod has a policy or a responder."""
 
 
 def remaining_pods(
@@ -47,7 +49,7 @@ def remaining_pods(
             pdbs = (Key(pod.metadata.namespace, each.metadata.name) for each in result.budgets)
             reason = "".join(context.unschedulable.get(each, "") for each in pdbs)
             uid, node = pod.metadata.uid, pod.spec.node_name
-            yield PodOnCordonedNode(pod.key, uid, node, state, message, reason)
+            yield PodOnCordonedNode(pod.key, uid, node, state, message, reason, result.is_protected)
 
 
 def _describe(result: PreflightResult, *, are_pdbs_known: bool) -> tuple[str, str]:

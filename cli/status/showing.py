@@ -14,6 +14,7 @@ from cli.status.lines import change_line, overview_lines
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PodFilter
 from cli.status.table import render
+from rules._text.hazards import find_hazards
 
 _TICK_SECONDS: Final = 1.0
 """How often the table is redrawn to update ages."""
@@ -31,8 +32,10 @@ def show(overview: Overview, *, as_json: bool) -> None:
         click.echo(json.dumps(overview_json(overview), indent=2))
     elif _is_interactive(console):
         console.print(render(overview))
+        _explain_hazards(overview)
     else:
         click.echo("\n".join(overview_lines(overview)))
+        _explain_hazards(overview)
         _print_read_errors(overview)
 
 
@@ -69,6 +72,12 @@ async def _watch_as_lines(cache: StatusCache[Any], selection: PodFilter, *, as_j
 
 def _is_interactive(console: Console) -> bool:
     return console.is_terminal and not console.is_dumb_terminal
+
+
+def _explain_hazards(overview: Overview) -> None:
+    """Explain the short warnings in the remedies. Standard output keeps one line for each pod."""
+    for hazard in find_hazards([each.message for each in overview.remaining if each.is_protected]):
+        click.echo(f"{hazard.label} {hazard.explanation}", err=True)
 
 
 def _print_read_errors(overview: Overview) -> None:

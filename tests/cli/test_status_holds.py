@@ -15,6 +15,7 @@ from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import pod_evictions
+from cli.status.showing import show
 from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, record_attempt
 from rules._drain.hold.record import EvictionHold, new_hold
 from rules._drain.wait.condition import WaitingPod
@@ -173,6 +174,19 @@ def test_status_advises_always_allow_if_a_pdb_refuses_an_unready_pod():
     status = shown([eviction("db-0", {EVICTOR: "Active"}, message=message)], [request("db-0")])
     for text in (table(status), next(overview_lines(status)), str(overview_json(status))):
         assert "set unhealthyPodEvictionPolicy: AlwaysAllow" in text
+
+
+@pytest.mark.parametrize("is_protected", [False, True])
+def test_hazards_of_a_blocked_pods_remedies_are_explained_if_it_is_protected(capsys, is_protected):
+    web = "shop/Deployment/web"
+    policies = (check_scene.policy(web, wait={"atMost": "1h"}),) if is_protected else ()
+    context = PreflightContext(NOW, budgets=(check_scene.pdb(web, 1, 1),), policies=policies)
+    remaining = list(remaining_pods([check_scene.pod(web)], context))
+    show(overview(leadership=None, evictions=[], remaining=remaining), as_json=False)
+    labels = [line.partition(":")[0] for line in capsys.readouterr().err.splitlines()]
+    assert labels == (
+        ["Restarting pods", "Running twice", "Relaxing a PDB"] if is_protected else []
+    )
 
 
 def test_pods_left_on_a_cordoned_node_are_listed_until_they_are_gone():
