@@ -75,6 +75,23 @@ def test_pod_that_surge_has_replaced_keeps_no_place(may_read_scale):
     assert max(pod.deleted for pod in after.pods[:3]) - BEGIN < 90
 
 
+@pytest.mark.parametrize("replicas", [2, 3, 5])
+@pytest.mark.parametrize("kind", ["Deployment", "Rollout"])
+def test_end_of_a_rollout_frees_its_places_if_the_owner_cannot_be_asked(kind, replicas):
+    """The rollout deletes the pods that have a turn. The second drain must not wait for them."""
+    spec = web(kind, replicas, Change(Moment.ANY_TIME, 0, Action.RESTART), recreation=0.5)
+    drains = DrainSpec(NODE, boot_seconds=60), DrainSpec(SPARE)
+    after = drain(spec, drains=drains, period=65, may_read_scale=False)["web"]
+    assert not after.outages
+    assert len(evictions(after)) >= replicas
+
+
+def test_extra_pods_of_a_rollout_take_no_place_while_surge_keeps_a_replica():
+    restart = Change(Moment.SURGE, 10, Action.RESTART, seconds=DENIED_SECONDS)
+    spec = web("Deployment", 3, restart, startup=40, lists_surge=True)
+    assert drain(spec)["web"].turns[-1] > BEGIN + 30
+
+
 @pytest.mark.parametrize("kind", ["Deployment", "Rollout", "StatefulSet"])
 def test_place_stays_taken_if_the_replacement_is_deleted_and_the_next_is_denied(kind):
     changes = quota(0, Moment.GRACE, after=2), Change(Moment.GRACE, 3, Action.DELETE_POD)

@@ -18,6 +18,7 @@ from controller._add_ons.keep_available.causes import find_causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes, PodCount
 from controller._add_ons.keep_available.owners import Scale, scaled_objects
+from controller._add_ons.keep_available.places import Places, taken_places
 from controller._add_ons.keep_available.plan import (
     Applicant,
     Replica,
@@ -96,8 +97,7 @@ class AvailabilityAddOn(AddOn):
         self._records: defaultdict[Key, set[str]] = defaultdict(set)
         """The names of the records that concern each workload."""
         self._turns: dict[Key, WorkloadTurn] = {}
-        self._recreated: defaultdict[Key, set[str]] = defaultdict(set)
-        """The UIDs of the evicted pods whose replacements have existed. It saves a write each."""
+        self._places: defaultdict[Key, Places] = defaultdict(Places)
         self._tied = TiedPods(core.cluster, core.waits.nodes, core.view.pods)
         self._neighbors = Neighbors(core, self._tied)
         self._shared_pdbs = SharedPdbs(core)
@@ -116,7 +116,7 @@ class AvailabilityAddOn(AddOn):
         self._is_running = False
         self._records.clear()
         self._turns.clear()
-        self._recreated.clear()
+        self._places.clear()
         self._neighbors.clear()
         self._shared_pdbs.clear()
         self._sizes.clear()
@@ -195,7 +195,7 @@ class AvailabilityAddOn(AddOn):
         causes = await find_causes(waits, self._index, self._sizes, key, holds)
         if not self._holds_of(key):
             self._turns.pop(key, None)
-            self._recreated.pop(key, None)
+            self._places.pop(key, None)
             self._shared_pdbs.forget(key)
             self._sizes.forget(key)
             self._records.pop(key, None)
@@ -211,6 +211,8 @@ class AvailabilityAddOn(AddOn):
                 await self._publish_answers(plan.withheld(f"cannot read its state: {error}"))
                 raise
         self._turns[key] = plan.turn
+        turns = [uid for uid, answer in plan.answers.items() if answer.has_turn]
+        self._places[key].note_turns(plan.workload, turns)
         await self._publish_answers(plan, causes)
         await self._note_replacements(key, plan)
         last = (uid for uid, each in plan.answers.items() if each.protection in _ONLY_GOING_LAST)
@@ -345,33 +347,12 @@ class AvailabilityAddOn(AddOn):
         return _SEVERAL if wants_several else 0
 
     def _recorded_size(self, key: Key, replicas: Collection[str]) -> int:
-        """Return the largest size at the turn of a pod that is no longer among these UIDs.
-
-        A replacement can vanish before it is ready. Only the owner can tell that from a scale-down,
-        so without its answer, a pod is missing only until its first replacement exists.
-        """
-        evicted = self._evicted(key, replicas)
-        sizes = [self._size_at_turn(key, hold) for hold in evicted]
-        if self._sizes.can_ask(key):
-            sizes += [hold.status.workload.ready for hold in evicted]
-        return max(sizes, default=0)
-
-    def _size_at_turn(self, key: Key, evicted: EvictionHold) -> int:
-        is_recreated = evicted.metadata.name in self._recreated.get(key, ())
-        return 0 if is_recreated else evicted.status.workload.size
-
-    def _evicted(self, key: Key, replicas: Collection[str]) -> list[EvictionHold]:
-        """Return the records that keep a place for a pod that is no longer among these UIDs."""
-        return [
-            hold
-            for hold in self._holds_of(key)
-            if hold.metadata.name not in replicas
-            if hold.status.workload.name == key.name and hold.status.workload.awaits_replacement
-        ]
+        evicted = taken_places(key.name, self._holds_of(key), replicas)
+        return self._places[key].expected_pods(evicted, can_ask=self._sizes.can_ask(key))
 
     def _scaled_objects(self, key: Key) -> list[str]:
         pods = self._index.replicas(key)
-        evicted = self._evicted(key, {pod.uid for pod in pods})
+        evicted = taken_places(key.name, self._holds_of(key), {pod.uid for pod in pods})
         names = (hold.spec.pod.name for hold in evicted)
         return scaled_objects(key.name, map(template_of, pods), names)
 
@@ -412,23 +393,17 @@ class AvailabilityAddOn(AddOn):
         return answer._replace(last=last)
 
     async def _note_replacements(self, key: Key, plan: Plan) -> None:
-        workload = plan.workload
+        workload, places, can_ask = plan.workload, self._places[key], self._sizes.can_ask(key)
         if not (evicted := [e for e in plan.evicted if e.status.workload.name == workload.name]):
             return
-        available = len(workload.available)
         virtual_pods = virtual_cluster_pods(key, self._core.view.pods)
         for hold in evicted:
-            before = hold.status.workload
             if virtual_pods:
                 await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
-            elif not workload.replicas:
+            elif places.is_free(hold, workload, can_ask=can_ask):
                 await self._holds.update(hold, record_replacement)
-            elif not workload.lacks_replacement(hold.spec.pod.name, self._size_at_turn(key, hold)):
-                is_ready = available >= min(before.ready, workload.size)
-                if is_ready or not self._sizes.can_ask(key):
-                    await self._holds.update(hold, partial(record_replacement, is_ready=is_ready))
-                else:
-                    self._recreated[key].add(hold.metadata.name)
+            elif not can_ask and places.note_replacement(hold, workload):
+                await self._holds.update(hold, partial(record_replacement, is_ready=False))
 
     def _holds_of(self, workload: Key) -> list[EvictionHold]:
         """Return the records that still concern a workload, and forget the others."""

@@ -73,7 +73,9 @@ class Workload(NamedTuple):
     @property
     def wanted_size(self) -> int:
         """Its size without extra pods."""
-        return self.size if self.desired is None else min(self.size, self.desired)
+        if self.desired is None:
+            return self.size
+        return min(self.size, self.desired, self.size_without_surge or self.desired)
 
     @property
     def size_to_regain(self) -> int:

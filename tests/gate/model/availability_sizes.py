@@ -4,6 +4,7 @@ import math
 
 from tests.gate.model.availability_history import INSTANT, UNANSWERED
 from tests.gate.model.availability_judges import EARLY, TURN, delay_of
+from tests.gate.model.availability_schedules import Action
 from tests.gate.model.pod_judge import SLACK, Judge
 
 STALLED = "has all of its pods, but gave no turn within a minute"
@@ -56,7 +57,7 @@ class SizeJudge(Judge):
                 continue
             time = pod.deleted
             since = time - SLACK - (_TURN_LIFETIME if self._scene.leaderless_seconds else 0)
-            size = workload.smallest_size(since, time)
+            size = workload.smallest_size(_start_of_size(workload, since, time), time)
             needed = size - math.ceil(size / 4)
             if size == 1 and self._scene.has_surge and _can_surge(workload.spec):
                 needed = 1
@@ -64,6 +65,17 @@ class SizeJudge(Judge):
             unseen = sum(_may_be_unseen(each, since, time) for each in workload.pods)
             message = f"{pod.name} {EARLY}: {ready} of {size} are ready"
             self.check(ready + unseen >= needed, time, message)
+
+
+def _start_of_size(workload, since, time):
+    """Return since when a smaller size may count.
+
+    A quota can hide a scale-up from a turn, and from the place that the last evicted pod keeps.
+    """
+    if not any(each.action is Action.QUOTA for each in workload.spec.changes):
+        return since
+    earlier = (pod.deleted for pod in workload.pods if pod.is_evicted and pod.deleted < time)
+    return min(since, max(earlier, default=time) - _TURN_LIFETIME)
 
 
 def _can_surge(spec):
