@@ -54,7 +54,7 @@ def test_usher_check_reports_the_new_finding(tree):
         output = tree.run("usher", "check", *flags, check=False)  # Usher is not installed
     (note,) = (each for each in json.loads(output)["notes"] if each["name"] == NAME)
     assert note["subjects"] == ["default/Pod/slow"]
-    assert note["remedy"] == "lower its terminationGracePeriodSeconds"
+    assert note["remedy"] == "lower its terminationGracePeriodSeconds (restarts the pods)"
 
 
 @pytest.mark.exhaustive
