@@ -22,3 +22,8 @@ LONG = "a" * 52
 )
 def test_rollout_has_the_replica_sets_of_its_running_and_evicted_pods(workload, evicted, names):
     assert scaled_objects(workload, ["6f4b9c7d8"], evicted) == names
+
+
+@pytest.mark.parametrize(("templates", "reads"), [(10, 10), (11, 0)])
+def test_rollout_with_too_many_replica_sets_is_not_read(templates, reads):
+    assert len(scaled_objects("Rollout/web", map(str, range(templates)), [])) == reads

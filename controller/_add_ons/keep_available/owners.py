@@ -15,6 +15,8 @@ _RESOURCES: Final = {
     "StatefulSet": Resource("apps", "v1", "statefulsets"),
     _ROLLOUT: REPLICA_SETS,
 }
+_MAX_REPLICA_SETS: Final = 10
+"""Each costs a read, and a tenant can give every pod another hash."""
 _RANDOM_SUFFIX_LENGTH: Final = 5
 """The API server appends these characters to a pod's ``generateName``, which it may shorten."""
 
@@ -44,7 +46,7 @@ def scaled_objects(workload: str, templates: Iterable[str], evicted: Iterable[st
         if not prefix.endswith("-"):
             return []
         names.add(prefix.removesuffix("-"))
-    return sorted(names)
+    return sorted(names) if len(names) <= _MAX_REPLICA_SETS else []
 
 
 async def read_scale(cluster: Cluster, workload: Key, names: Iterable[str]) -> Scale | None:
