@@ -115,8 +115,8 @@ def _ignored_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 f"is annotated {' and '.join(names)}, which drains and node upgrades ignore",
-                "select it with a policy that sets wait.whileAnnotated. Or, if the pod needs no "
-                "protection, not even from an autoscaler, remove the annotation",
+                "select it with a ResponderPolicy that sets wait.whileAnnotated to true. Or, if "
+                "even autoscalers may evict the pod, remove the annotation",
             )
 
 

@@ -38,7 +38,7 @@ def _awaited(forecast: Forecast) -> Iterator[Occurrence]:
             continue
         is_bare = each.pod.controller is None
         remedy = _MOVE_BARE_POD if is_bare else _remedy(shortage.need)
-        message = f"{_message(shortage)}. Its PDB blocks the drain until those pods run"
+        message = f"{_message(shortage)}. Its PDB blocks the drain until their replacements run"
         yield Occurrence(each.subject, message, remedy)
     for each in forecast.evictions:
         if stuck := forecast.switchovers.get(each.pod.key):

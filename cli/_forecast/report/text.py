@@ -34,12 +34,12 @@ _UNAPPLIED_PROTECTION: Final = (
 )
 """The workloads of these findings have a policy or a responder that the table may not show."""
 _OUTAGE_REMEDIES: Final = {
-    OutageRemedy.POLICY: "a keepAvailable policy with surge would save",
-    OutageRemedy.REPLICA: "a second ready replica would save",
-    OutageRemedy.PDB: "a PDB that keeps one pod would save",
-    OutageRemedy.EVICTION: "the remedy of never-evicted would save",
-    OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod of",
-    OutageRemedy.NONE: "a second pod cannot run beside that of",
+    OutageRemedy.POLICY: "remedy: keepAvailable with surge",
+    OutageRemedy.REPLICA: "remedy: a second ready replica",
+    OutageRemedy.PDB: "remedy: a PDB that keeps one pod",
+    OutageRemedy.EVICTION: "remedy: see never-evicted",
+    OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod",
+    OutageRemedy.NONE: "a second pod cannot run beside the first",
 }
 """The verdict has separate lines for the pods that fit no node, and for denied replacements."""
 _MAX_OUTAGE_NAMES: Final = 2
@@ -176,12 +176,12 @@ def _workloads(report: Report, layout: _Layout) -> Iterator[Text]:
             evicted += 1
     protected.sort(key=lambda row: row.report.longest_hold, reverse=True)
     yield from _table("WORKLOAD", "PROTECTED BY", protected[:_MAX_ROWS], layout)
-    counts = [f"{pluralize(evicted, 'workload')} simply evicted"]
+    counts = [f"{pluralize(evicted, 'workload')} will be evicted without a wait"]
     if unknown := sum(each.outcome is Outcome.UNKNOWN for each in report.workloads):
         counts = [f"{pluralize(unknown, 'workload')} with unknown protection"]
     if more := len(protected[_MAX_ROWS:]):
         counts.insert(0, f"{more} more protected")
-    yield from layout.wrap(f"{', '.join(counts)}; -o wide lists all workloads and nodes.")
+    yield from layout.wrap(f"{', '.join(counts)}; -o wide lists all.")
 
 
 def _nodes(report: Report, layout: _Layout) -> Iterator[Text]:
@@ -207,8 +207,8 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     yield from _outages(verdict, layout)
     if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
         text = (
-            f"{names}. Surge starts the new pod before the old one stops. To accept an outage "
-            f"instead, see {SURGE_DOCS}."
+            f"{names}. Surge starts the new pod before the old one stops. If a workload must "
+            f"never run twice, opt it out: {SURGE_DOCS}."
         )
         yield from layout.labeled("Will briefly run twice:", "bold", text)
     yield from layout.wrap(_duration(verdict))
@@ -218,14 +218,14 @@ def _outages(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     parts = []
     for remedy, text in _OUTAGE_REMEDIES.items():
         if subjects := [each.subject for each in verdict.outages if each.remedy is remedy]:
-            parts.append(f"{text} {layout.names(subjects, _MAX_OUTAGE_NAMES)}")
+            parts.append(f"{layout.names(subjects, _MAX_OUTAGE_NAMES)} ({text})")
     if parts:
         yield from layout.labeled("No ready pod for a time:", "bold yellow", f"{'; '.join(parts)}.")
 
 
 def _duration(verdict: Verdict) -> str:
     """The verdict's times leave out the pods that hang the drain, so they are no limit for it."""
-    time = f"up to {format_duration(verdict.in_turn)} one node at a time"
+    time = f"up to {format_duration(verdict.in_turn)} in total, one node at a time"
     if verdict.together is not None and verdict.together != verdict.in_turn:
         time += f", or {format_duration(verdict.together)} all together"
     if not verdict.hangs:

@@ -98,10 +98,10 @@ def test_outages_share_one_paragraph_of_the_verdict_and_do_not_fail_the_check():
     report = build_report(cluster(*NODES, pod(WEB), pod(DB), pod("shop/Job/export")))
     text = " ".join(printed(report).split())
     assert (
-        f"No ready pod for a time: a keepAvailable policy with surge would save {WEB}; "
-        f"a second ready replica would save {DB}."
+        f"No ready pod for a time: {WEB} (remedy: keepAvailable with surge); "
+        f"{DB} (remedy: a second ready replica)."
     ) in text
-    assert "1 workload simply evicted" in text
+    assert "1 workload will be evicted without a wait" in text
     assert report.problems == ()
     assert report_json(report)["outages"][0] == {
         "namespace": "shop",

@@ -112,7 +112,7 @@ def test_shared_volume_gets_its_access_mode_in_the_persistent_volume():
 
 def test_verdict_links_the_steps_of_the_opt_out_instead_of_giving_only_the_label():
     text = " ".join(printed(build_report(cluster(*NODES, pod(WEB), KEEP))).split())
-    assert "To accept an outage instead, see docs/surge.md#opt-out." in text
+    assert "If a workload must never run twice, opt it out: docs/surge.md#opt-out." in text
     assert "usher.dev/surge" not in text
 
 

@@ -35,7 +35,7 @@ def test_70_workloads_with_12_findings_fit_60_lines_of_80_columns(report):
     lines = printed(report).splitlines()
     assert len(lines) <= 60
     assert max(map(len, lines)) <= 80
-    assert "0 workloads simply evicted; -o wide lists all workloads and nodes." in lines
+    assert "0 workloads will be evicted without a wait; -o wide lists all." in lines
     assert "Note: the drain needs --delete-emptydir-data --force --ignore-daemonsets." in lines
 
 
@@ -43,7 +43,7 @@ def test_no_row_wraps_at_120_columns(report):
     lines = printed(report, 120).splitlines()
     heading = next(n for n, line in enumerate(lines) if line.startswith("WORKLOAD"))
     assert [line.split()[2] for line in lines[heading + 1 : heading + 3]] == ["held", "held"]
-    assert "simply evicted" in lines[heading + 3]
+    assert "will be evicted without a wait" in lines[heading + 3]
     assert max(map(len, lines)) <= 120
 
 
@@ -64,11 +64,12 @@ def test_report_ends_with_the_verdict(report):
         "shop/Pod/debug-0 "
         "An operator must move: billing/StatefulSet/billing-db, "
         "longhorn-system/InstanceManager/instance-manager-* (6), orders/Cluster/orders-db "
-        "No ready pod for a time: a keepAvailable policy with surge would save "
+        "No ready pod for a time: "
         "argocd-dev/Deployment/argocd-applicationset-controller, "
-        "argocd-dev/Deployment/argocd-dex-server and 51 more. "
+        "argocd-dev/Deployment/argocd-dex-server and 51 more (remedy: keepAvailable with surge). "
         "The hang has no time limit. "
-        "Other holds and grace periods take up to 5h one node at a time, or 4h all together. "
+        "Other holds and grace periods take up to 5h in total, one node at a time, "
+        "or 4h all together. "
         "6 problems to fix."
     )
 

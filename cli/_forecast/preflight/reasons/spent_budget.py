@@ -115,8 +115,8 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         yield from _more_replicas(pod, budget, context)
         if spent.candidate.needs_slot and is_editable:
             yield (
-                "if a responder's work unblocks the PDB, as a switchover can, let responders start "
-                f"anyway: annotate the PDB with {UNBLOCK_ANNOTATION}=true"
+                "if a responder unblocks the PDB itself, for example by a switchover, annotate the "
+                f"PDB with {UNBLOCK_ANNOTATION}=true, so that responders start while it blocks"
             )
     # A second node can mount few volumes, and an owner may revert the label.
     is_owned = pod.workload_key in context.owners
