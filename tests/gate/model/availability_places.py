@@ -28,7 +28,7 @@ class PlaceJudge(Judge):
 
     def _check_workload(self, workload):
         evicted = {pod.deleted: [] for pod in workload.pods}
-        for pod in filter(_was_evicted_while_ready, workload.pods):
+        for pod in filter(_takes_a_place, workload.pods):
             evicted[pod.deleted].append(pod)
         arrivals = [span.start for pod in workload.pods for span in pod.ready]
         resizes = [since for since, _ in workload.wanted_sizes]
@@ -44,8 +44,6 @@ class PlaceJudge(Judge):
     def _is_protected(self, pod):
         """Whether the policy had to keep the pod, and no pod of its workload was at its limit."""
         time, spec = pod.deleted, pod.spec
-        if spec.max_unavailable(time) is not None or spec.max_unavailable(time - SLACK) is not None:
-            return False
         first_call = min(each.calls[0].began for each in pod.workload.pods if each.calls)
         was_ready = time - pod.ready[-1].start >= SLACK
         return was_ready and time < first_call + spec.at_most - SLACK
@@ -79,5 +77,8 @@ class PlaceJudge(Judge):
         )
 
 
-def _was_evicted_while_ready(pod):
-    return pod.is_evicted and pod.ready.at(pod.deleted - INSTANT)
+def _takes_a_place(pod):
+    """Whether the drain has evicted the pod while it was ready, and no PDB has decided that."""
+    times = pod.deleted, pod.deleted - SLACK
+    has_pdb = any(pod.spec.max_unavailable(time) is not None for time in times)
+    return pod.is_evicted and pod.ready.at(pod.deleted - INSTANT) and not has_pdb
