@@ -10,7 +10,9 @@ from cli.certs._agent import AgentProcess
 async def buffer_size():
     loop, context = asyncio.get_running_loop(), ssl.create_default_context()
     protocol = SSLProtocol(loop, asyncio.Protocol(), context, None, server_hostname="api")
-    return len(protocol.get_buffer(-1))
+    size = len(protocol.get_buffer(-1))
+    protocol.connection_lost(None)
+    return size
 
 
 def test_each_connection_of_the_agent_buffers_one_tls_record(monkeypatch):
