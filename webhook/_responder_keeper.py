@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 from cluster.event import Event, pod_reference
 from cluster.recorder import Record
 from rules._admission.kept_responders import keep_stored_responders
-from rules._text.hazards import RESTARTS
+from rules._text.hazards import RESTARTS, TEMPLATE_DOCS
 from rules.api import PodReference
 from rules.evaluate import Policy
 from rules.mutate import MutationResult
@@ -13,7 +13,7 @@ from webhook.review import Review
 
 _REMEDY: Final = (
     "a pod's responders can only be set when it is created, so recreate the pod, or change its "
-    f"template {RESTARTS}"
+    f"template {RESTARTS}; see {TEMPLATE_DOCS}"
 )
 
 

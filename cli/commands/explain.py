@@ -17,7 +17,7 @@ from cli._terminal.exits import InputError
 from cli._terminal.suggestions import did_you_mean
 from cli.validation._rule_docs import RuleDoc
 from rules import FAMILIES
-from rules._text.hazards import link_restarts
+from rules._text.hazards import find_hazards, link_restarts
 
 
 @click.command(
@@ -89,6 +89,8 @@ def _render_details(chosen: list[RuleDoc]) -> Iterator[str]:
         if entry.details:
             yield ""
             yield from (f"  {line}".rstrip() for line in entry.details.splitlines())
+        for hazard in find_hazards([" ".join(entry.details.split())]):
+            yield f"\n  {click.style(hazard.label, bold=True)} {hazard.explanation}"
         yield ""
         for label, text in _rule_doc_sections(entry):
             yield f"  {click.style(f'{label}:', bold=True)} {text}"
@@ -205,4 +207,5 @@ def _escape_markdown(text: str) -> str:
     """Escape Markdown syntax outside code spans, and link the warning of a restart."""
     parts = text.split("`")
     parts[::2] = [re.sub(r"<|\*\.|\[", r"\\\g<0>", prose) for prose in parts[::2]]
-    return link_restarts("`".join(parts))
+    linked = re.sub(r"\(docs/([\w-]+\.md#[\w-]+)\)", r"([details](\1))", "`".join(parts))
+    return link_restarts(linked)

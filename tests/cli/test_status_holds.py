@@ -206,7 +206,8 @@ def test_pods_left_on_a_cordoned_node_are_listed_until_they_are_gone():
         (
             'shop/web-0 on node-1: blocked: "The pod is held by the PodDisruptionBudget web '
             "(minAvailable: 1): it needs 1 healthy pod and has none to spare; if the workload may "
-            "go down, lower minAvailable to 0. Or run 2 replicas (with an HPA, raise its minimum). "
+            "go down, lower minAvailable to 0. Or, if it can run twice, run 2 replicas "
+            "(with an HPA, raise its minimum). "
             "Or, if it can run twice, use Usher's surge (pod label usher.dev/surge=true).\""
         ),
         (

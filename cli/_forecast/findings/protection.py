@@ -135,7 +135,10 @@ def _invalid_annotations(forecast: Forecast) -> Iterator[Occurrence]:
             value = each.pod.metadata.annotations.get(key, harmless)
             if value.lower() != harmless and not any(holding_annotations({key: value}, None, now)):
                 message = f"is annotated {key}={value}, a value that protects nothing"
-                remedy = f"set it to {valid} on the pods, and later in the pod template {RESTARTS}"
+                remedy = (
+                    f"set it to {valid}. Annotate the running pods now, and correct the pod "
+                    f"template later {RESTARTS}"
+                )
                 yield Occurrence(each.subject, message, remedy)
 
 

@@ -31,6 +31,7 @@ _UNAPPLIED_PROTECTION: Final = (
     "excluded-namespace",
     "missing-responders",
     "single-replicas-unprotected",
+    "unreadable-responders",
 )
 """The workloads of these findings have a policy or a responder that the table may not show."""
 _OUTAGE_REMEDIES: Final = {

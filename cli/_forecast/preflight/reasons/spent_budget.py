@@ -112,7 +112,8 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
         edit = _edit_for_one_disruption(budget)
         edit = _with_warning(edit, spent, is_only_pod=status.expected_pods == 1)
         yield remedy_for_pdb(budget, edit)
-        yield from _more_replicas(pod, budget, context)
+        condition = f"{IF_IT_CAN_RUN_TWICE}, " if status.expected_pods == 1 else ""
+        yield from (condition + each for each in _more_replicas(pod, budget, context))
         if spent.candidate.needs_slot and is_editable:
             yield (
                 "if a responder unblocks the PDB itself, for example by a switchover, annotate the "
