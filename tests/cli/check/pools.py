@@ -75,8 +75,12 @@ class Pool:
         return self.call("GET", self.path("pods") + query)["items"]
 
     def patch_pods(self, app, metadata):
+        """During a drain or rollout, a listed pod may be gone before its patch."""
+        body = {"metadata": metadata}
         for pod in self.pods(app):
-            self.call("PATCH", self.path("pods", pod["metadata"]["name"]), {"metadata": metadata})
+            path = self.path("pods", pod["metadata"]["name"])
+            answer = self.cluster.api("PATCH", path, body, content_type=MERGE_PATCH)
+            assert answer.ok or answer.code == 404, answer.message
 
     def node(self, number):
         """A node as the drain tools take it."""
