@@ -3,6 +3,8 @@
 The model's judges check that no pod goes without a free place, and that the last ready pod stays.
 """
 
+import asyncio
+
 import pytest
 from structlog.testing import capture_logs
 
@@ -144,6 +146,20 @@ def test_only_pod_stays_while_its_owner_cannot_be_read_for_a_time(monkeypatch):
     spec = web("StatefulSet", 1, scale(Moment.BETWEEN_DRAINS, 1))
     (evicted,) = evictions(drain(spec)["web"])
     assert 50 < evicted < 130
+
+
+def test_place_stays_taken_while_an_admitted_eviction_is_slow(monkeypatch):
+    """Another webhook takes the longest timeout, which is three times the lifetime of a turn."""
+    answer = usher.Usher.answer
+
+    async def answer_and_wait(*arguments):
+        denial = await answer(*arguments)
+        await asyncio.sleep(0 if denial else 30)
+        return denial
+
+    monkeypatch.setattr(usher.Usher, "answer", answer_and_wait)
+    after = drain(web("Deployment", 2, scale(Moment.BETWEEN_DRAINS, 2), startup=60))["web"]
+    assert (len(evictions(after)), fewest_ready_pods(after)) == (2, 1)
 
 
 def test_missing_permission_is_named_in_one_warning():
