@@ -12,6 +12,8 @@ CHECK, BUILD_IMAGE, INSTALL, _PROTECT_JOB, _DRAIN_JOB, _DRAIN_DEPLOYMENT, CLEAN_
     _PAGE, "sh"
 )
 (_DRAIN_OUTPUT,) = blocks(_PAGE, "text")
+_SHOW_EVENTS = _DRAIN_DEPLOYMENT.splitlines()[-1]
+_JOB_POLICY = "ResponderPolicy usher-demo-job"
 _JOB_FILE = "examples/quick-start/job.yaml"
 JOB = (ROOT / _JOB_FILE).read_text(encoding="utf-8")
 _DEPLOYMENT = (ROOT / "examples/quick-start/deployment.yaml").read_text(encoding="utf-8")
@@ -29,18 +31,24 @@ class QuickStart:
         """The node that was drained last."""
         return (self._terminal.folder / "node").read_text().strip()
 
-    def drain_job(self):
-        """Run steps 3 and 4, and check that the drain waits until the Job has succeeded."""
+    def drain_job(self, finish_job=lambda: None):
+        """Run steps 3 and 4, and check that the drain waits until the Job has succeeded.
+
+        ``finish_job`` is called during the drain, for a Job that does not end by itself.
+        """
         run = self._terminal.run
         (self._terminal.folder / "job.yaml").write_text(self._job)
         run(_PROTECT_JOB.replace(_JOB_FILE, "job.yaml"))
         with ThreadPoolExecutor() as threads:
             draining = threads.submit(run, f"{_DRAIN_JOB}echo $node > node")
-            eventually(
-                lambda: draining.done() or "ResponderPolicy usher-demo-job" in run("usher status"),
-                "usher status shows the policy",
-            )
-            was_running = not draining.done()
+            try:
+                eventually(
+                    lambda: draining.done() or _JOB_POLICY in run("usher status"),
+                    "usher status shows the policy",
+                )
+            finally:
+                if was_running := not draining.done():
+                    finish_job()
             printed = draining.result()
         assert was_running, printed
         for line in _DRAIN_OUTPUT.splitlines():
@@ -52,9 +60,11 @@ class QuickStart:
 
     def drain_deployment(self):
         """Run step 5, and check that the pod was replaced before it went."""
-        printed = self._terminal.run(f"{_DRAIN_DEPLOYMENT}echo $node > node", node=self.node)
-        assert "ReplacementReady" in printed
+        run = self._terminal.run
+        run(f"{_DRAIN_DEPLOYMENT}echo $node > node", node=self.node)
         assert self._get("deployment/usher-demo-web")["spec"]["replicas"] == 1
+        # The controller sends Events in the background, so the drain can end first.
+        eventually(lambda: "ReplacementReady" in run(_SHOW_EVENTS), "kubectl shows the Event")
 
     def assert_other_workloads_are_not_held(self):
         """Check that the first call evicts the pod of a Job and of a Deployment beside the demo."""

@@ -18,8 +18,10 @@ pytestmark = pytest.mark.e2e
 def plane(tmp_path_factory):
     with (
         without_usher(hardened=True) as cluster,
-        installed(cluster, tmp_path_factory.mktemp("usher")),
+        installed(cluster, tmp_path_factory.mktemp("usher")) as bed,
     ):
+        # On a busy machine, a call that times out would be admitted.
+        bed.register(lambda _kind, hook: hook | {"timeoutSeconds": 30})
         for name in ("node-1", "node-2"):
             node = {"metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}}
             assert cluster.api("POST", "/api/v1/nodes", node).ok
@@ -28,14 +30,21 @@ def plane(tmp_path_factory):
         yield cluster.plane
 
 
+def finish_held_job(terminal):
+    eventually(lambda: terminal.run("kubectl get evictionholds -o name"), "an eviction is denied")
+    pod = "$(kubectl get pods -l app=usher-demo-job -o name)"
+    patch = '{"status": {"phase": "Succeeded"}}'
+    terminal.run(f"kubectl patch {pod} --subresource status -p '{patch}'")
+
+
 def test_quick_start_holds_its_demo_pods_and_no_others(plane, tmp_path):
     environment = {"KUBECONFIG": str(plane.kubeconfig()), "HOME": str(tmp_path)}
     terminal = Terminal(SimpleNamespace(environment=environment), tmp_path, plane.binary("kubectl"))
     job = yaml.safe_load(JOB)
-    job["spec"]["template"]["metadata"]["annotations"] = {RUN_SECONDS: "30"}
+    job["spec"]["template"]["metadata"]["annotations"] = {RUN_SECONDS: "inf"}
     guide = QuickStart(terminal, yaml.safe_dump(job))
 
-    guide.drain_job()
+    guide.drain_job(lambda: finish_held_job(terminal))
     guide.drain_deployment()
     guide.assert_other_workloads_are_not_held()
 
