@@ -52,7 +52,8 @@ def test_kubectl_drains_a_single_replica_without_an_outage(shop: Shop, tmp_path:
     assert [pod["spec"]["nodeName"] for pod in shop.pods()] == [shop.other]
     (eviction,) = shop.list("evictions")
     assert states(eviction)[NAME] == "Completed"
-    assert {"ReplacingPod", "ReplacementReady"} <= shop.events("Deployment")
+    expected = {"ReplacingPod", "ReplacementReady"}
+    eventually(lambda: expected <= shop.events("Deployment"), "the Deployment has both Events")
 
 
 def test_documented_transcripts_match_kubectls_output(shop: Shop, tmp_path: Path) -> None:

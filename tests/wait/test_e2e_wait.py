@@ -88,7 +88,8 @@ class TestWithOneController:
         for node, drain in drains.items():
             drain.wait()
             node.wait_for("jobs", "backup", lambda job: job["status"].get("succeeded") == 1)
-        assert "ResponderPolicy jobs holds the pod" in older.events("EvictionHeld")[0]
+        messages = eventually(lambda: older.events("EvictionHeld"), "the pod has an Event")
+        assert "ResponderPolicy jobs holds the pod" in messages[0]
         eventually(lambda: not is_marked(older, pods[older]), "the hold ends")
 
     def test_server_dry_run_ends_and_says_what_would_hold_each_pod(self, cluster):
