@@ -41,8 +41,8 @@ _SHORT_SURGE = ExpectedFailure(
     (*_DELAYS, NEEDLESS_OUTAGE, NOT_LAST),
 )
 CLOCKS_THEME = {
-    **dict.fromkeys((19, 23, 25, 26, 44, 48, 59, 67, 78, 87, 105), _STALL),
+    **dict.fromkeys((19, 23, 25, 26, 44, 48, 59, 67, 78, 87, 103, 105), _STALL),
     **dict.fromkeys((34, 61, 71, 116, 134), _OUTAGE),
-    **dict.fromkeys((62, 68), _SHORT_SURGE),
+    62: _SHORT_SURGE,
     109: ExpectedFailure("a brief jump back makes a surge start again", (STUCK,)),
 }
