@@ -6,6 +6,9 @@ from asyncio.sslproto import SSLProtocol
 
 from cli.certs._agent import AgentProcess
 
+DEFAULT_SIZE = SSLProtocol.max_size
+"""Read at import, because an earlier test may run an agent in this process."""
+
 
 async def buffer_size():
     loop, context = asyncio.get_running_loop(), ssl.create_default_context()
@@ -16,12 +19,12 @@ async def buffer_size():
 
 
 def test_each_connection_of_the_agent_buffers_one_tls_record(monkeypatch):
+    monkeypatch.setattr(SSLProtocol, "max_size", DEFAULT_SIZE)
     sizes = [asyncio.run(buffer_size())]
 
     async def measure(_process):
         sizes.append(await buffer_size())
 
-    monkeypatch.setattr(SSLProtocol, "max_size", SSLProtocol.max_size)  # restores it afterwards
     monkeypatch.setattr(AgentProcess, "_open_and_run", measure)
     AgentProcess(None, None, (), None, None).run()
     default, own = sizes

@@ -47,7 +47,10 @@ def single_replica_returns_to_service(tool, db, folder):
         db.respond_until(lambda: drain.count("once it is unready; set unhealthyPodEvictionPolicy"))
         db.respond_until(lambda: db.ready() == 1)
         assert "AlwaysAllow" in usher(db, "status", "-n", db.namespace)
-        assert any("refuses to evict" in each for each in db.events("EvictionWithdrawn"))
+        eventually(
+            lambda: any("refuses to evict" in each for each in db.events("EvictionWithdrawn")),
+            "an Event names the PDB's refusal",
+        )
         # The backoff has passed after eight retries, and still there is no second attempt.
         if tool is KubectlDrain:
             retries = drain.count("will retry")
