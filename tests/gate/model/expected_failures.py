@@ -28,7 +28,7 @@ _REWOUND = ExpectedFailure(
 _NOT_RESET = ExpectedFailure(
     "the controller resets no clock, because the last call is in its future", (EARLY,)
 )
-CLOCK_MODEL = {39: _REWOUND, 74: _NOT_RESET, 153: _NOT_RESET, 170: _REWOUND, 213: _NOT_RESET}
+CLOCK_MODEL = {74: _NOT_RESET, 153: _NOT_RESET, 170: _REWOUND, 213: _NOT_RESET}
 
 _DELAYS = (STUCK, STALLED, "gets no turn", "was denied after its limit", "the drain never ended")
 _STALL = ExpectedFailure("the gate and the controller disagree on the time", _DELAYS)
