@@ -4,6 +4,7 @@ The model's judges check that no pod goes without a free place, and that the las
 """
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 from structlog.testing import capture_logs
@@ -107,10 +108,15 @@ def test_scale_down_of_an_argo_rollout_frees_the_place_of_the_pod_that_it_delete
     assert evictions(after)[-1] < 60
 
 
-def test_argo_rollout_still_wants_the_pod_of_a_replica_set_that_has_none_left():
-    """Both of its ReplicaSets have one pod, and each is on a node that is drained."""
+@pytest.mark.parametrize("length", [3, 55, 57], ids=["whole hash", "cut hash", "no hash"])
+def test_argo_rollout_still_wants_the_pod_of_a_replica_set_that_has_none_left(length):
+    """Both of its ReplicaSets have one pod, and each is on a node that is drained.
+
+    The length of its name decides how much of the hash is in the names of its pods.
+    """
     drains = DrainSpec(NODE, boot_seconds=20), DrainSpec(SPARE)
-    after = drain(web("Rollout", 1, *CANARY, quota(0)), drains=drains)["web"]
+    spec = replace(web("Rollout", 1, *CANARY, quota(0)), name="w" * length)
+    after = drain(spec, drains=drains)[spec.name]
     assert not after.outages
     assert len(evictions(after)) > 1
 

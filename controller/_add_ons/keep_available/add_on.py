@@ -211,7 +211,7 @@ class AvailabilityAddOn(AddOn):
                 await self._publish_answers(plan.withheld(f"cannot read its state: {error}"))
                 raise
         self._turns[key] = plan.turn
-        turns = [uid for uid, answer in plan.answers.items() if answer.has_turn]
+        turns = {uid for uid, answer in plan.answers.items() if answer.has_turn}
         self._places[key].note_turns(plan.workload, turns)
         await self._publish_answers(plan, causes)
         await self._note_replacements(key, plan)
@@ -352,9 +352,13 @@ class AvailabilityAddOn(AddOn):
 
     def _scaled_objects(self, key: Key) -> list[str]:
         pods = self._index.replicas(key)
-        evicted = taken_places(key.name, self._holds_of(key), {pod.uid for pod in pods})
-        names = (hold.spec.pod.name for hold in evicted)
-        return scaled_objects(key.name, map(template_of, pods), names)
+        templates, names = set(map(template_of, pods)), []
+        for hold in taken_places(key.name, self._holds_of(key), {pod.uid for pod in pods}):
+            if template := self._places[key].template_at_turn(hold):
+                templates.add(template)
+            else:
+                names.append(hold.spec.pod.name)
+        return scaled_objects(key.name, templates, names)
 
     def _lost_before_upgrade(self, key: Key, pods: dict[str, CachedPod]) -> LostPods:
         host = Key(key.namespace, host_owner_of(key.name))

@@ -34,7 +34,8 @@ def scaled_objects(workload: str, templates: Iterable[str], evicted: Iterable[st
     """Name the objects whose sizes add up to the workload's, or none if they are unknown.
 
     An Argo Rollout wants the sum of its ReplicaSets, as for a PDB. Its pods name those by the
-    hashes of their ``templates``. One whose pods are all ``evicted`` is left only in their names.
+    hashes of their ``templates``. Of the pods that were ``evicted`` under an earlier leader, only
+    the names are left, and a long name lacks a part of the hash.
     """
     kind, _, name = workload.partition("/")
     if kind != _ROLLOUT:

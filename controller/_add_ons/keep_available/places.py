@@ -1,6 +1,6 @@
 """Decides for how long the record of a pod that has left on a turn keeps its place."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Set
 
 from controller._add_ons.keep_available.plan import Workload
 from rules._drain.hold.record import EvictionHold
@@ -29,6 +29,8 @@ class Places:
         """The UIDs of the evicted pods whose replacements have existed. It saves a write each."""
         self._turns_in_rollout: set[str] = set()
         """The UIDs of the pods whose records may count a rollout's extra pods."""
+        self._templates: dict[str, str] = {}
+        """By UID, the templates of the pods that have had a turn."""
 
     def expected_pods(self, evicted: Iterable[EvictionHold], *, can_ask: bool) -> int:
         """Return how many pods the workload must have again, unless its owner wants fewer.
@@ -42,7 +44,12 @@ class Places:
         )
         return max(sizes, default=0)
 
-    def note_turns(self, workload: Workload, uids: Collection[str]) -> None:
+    def template_at_turn(self, evicted: EvictionHold) -> str | None:
+        """Return None if an earlier leader gave the turn."""
+        return self._templates.get(evicted.metadata.name)
+
+    def note_turns(self, workload: Workload, uids: Set[str]) -> None:
+        self._templates |= {pod.uid: pod.template for pod in workload.replicas if pod.uid in uids}
         if workload.has_extra_pods:
             self._turns_in_rollout.update(uids)
         else:

@@ -188,9 +188,10 @@ class Cluster:
     def create(self, workload, place, time, revision=0):
         spec = workload.spec
         suffix = place if spec.kind == "StatefulSet" else len(workload.pods)
-        if spec.kind == "Rollout":
-            suffix = f"{template_hash(revision)}-{suffix:05}"
-        pod = Pod(f"{spec.name}-{suffix}", workload, place, time)
+        name = f"{spec.name}-{suffix}"
+        if spec.kind == "Rollout":  # the API server cuts a generateName to 58 characters
+            name = f"{spec.name}-{template_hash(revision)}-"[:58] + f"{suffix:05}"
+        pod = Pod(name, workload, place, time)
         pod.revision, pod.incarnation = revision, workload.incarnation
         for fault in spec.faults:
             if fault.place == place and (fault.is_lasting or time < BEGIN):
