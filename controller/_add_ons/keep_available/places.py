@@ -1,6 +1,6 @@
 """Decides for how long the record of a pod that has left on a turn keeps its place."""
 
-from collections.abc import Collection, Iterable, Set
+from collections.abc import Collection, Iterable
 
 from controller._add_ons.keep_available.plan import Workload
 from rules._drain.hold.record import EvictionHold
@@ -48,7 +48,7 @@ class Places:
         """Return None if an earlier leader gave the turn."""
         return self._templates.get(evicted.metadata.name)
 
-    def note_turns(self, workload: Workload, uids: Set[str]) -> None:
+    def note_turns(self, workload: Workload, uids: set[str]) -> None:
         self._templates |= {pod.uid: pod.template for pod in workload.replicas if pod.uid in uids}
         if workload.has_extra_pods:
             self._turns_in_rollout.update(uids)
