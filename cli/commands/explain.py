@@ -89,13 +89,13 @@ def _render_details(chosen: list[RuleDoc]) -> Iterator[str]:
         if entry.details:
             yield ""
             yield from (f"  {line}".rstrip() for line in entry.details.splitlines())
-        for hazard in find_hazards([" ".join(entry.details.split())]):
-            yield f"\n  {click.style(hazard.label, bold=True)} {hazard.explanation}"
         yield ""
         for label, text in _rule_doc_sections(entry):
             yield f"  {click.style(f'{label}:', bold=True)} {text}"
         for number, field in enumerate(entry.fields):
             yield f"  {click.style('Declared by:', bold=True) if not number else ' ' * 12} {field}"
+        for hazard in find_hazards([" ".join(entry.details.split()), entry.why]):
+            yield f"\n  {click.style(hazard.label, bold=True)} {hazard.explanation}"
         if entry.example:
             # Not indented, so that multi-document YAML can be pasted unchanged.
             yield f"\n  {click.style('Example:', bold=True)}\n\n{entry.example}"

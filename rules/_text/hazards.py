@@ -34,8 +34,8 @@ _RESTART: Final = Hazard(
 _SURGE: Final = Hazard(
     "Running twice:",
     (IF_IT_CAN_RUN_TWICE, BEFORE_SURGE),
-    "surge starts a new pod before the old one stops. Two pods that write the same data can "
-    f"corrupt it. See {SURGE_DOCS}.",
+    "with surge or a second replica, two pods run at once. If both write the same data, they can "
+    f"corrupt it. For surge, see {SURGE_DOCS}.",
 )
 _RELAXED_PDB: Final = Hazard(
     "Relaxing a PDB:",

@@ -36,6 +36,20 @@ def test_list_starts_with_the_six_families_and_their_rules(usher):
     assert listed == {family: list(rules) for family, rules in FAMILIES.items()}
 
 
+@pytest.mark.parametrize(
+    ("name", "labels"),
+    [
+        ("fixed-pod-responders", ["Restarting pods"]),
+        ("spent-budget", ["Running twice", "Relaxing a PDB"]),
+        ("bare-pod", []),
+    ],
+)
+def test_each_short_warning_is_explained_once(usher, name, labels):
+    run = usher("explain", name)
+    assert run.exit_code == 0
+    assert re.findall("(Restarting pods|Running twice|Relaxing a PDB):", run.stdout) == labels
+
+
 def test_no_id_is_used_twice() -> None:
     assert len(rule_docs()) == len(RULES) + len(MUTATIONS) + len(CHECKS) + len(REASONS)
 

@@ -177,7 +177,7 @@ def _workloads(report: Report, layout: _Layout) -> Iterator[Text]:
             evicted += 1
     protected.sort(key=lambda row: row.report.longest_hold, reverse=True)
     yield from _table("WORKLOAD", "PROTECTED BY", protected[:_MAX_ROWS], layout)
-    counts = [f"{pluralize(evicted, 'workload')} will be evicted without a wait"]
+    counts = [f"{pluralize(evicted, 'other workload')} with no expected outage"]
     if unknown := sum(each.outcome is Outcome.UNKNOWN for each in report.workloads):
         counts = [f"{pluralize(unknown, 'workload')} with unknown protection"]
     if more := len(protected[_MAX_ROWS:]):
@@ -228,7 +228,7 @@ def _duration(verdict: Verdict) -> str:
     """The verdict's times leave out the pods that hang the drain, so they are no limit for it."""
     time = f"up to {format_duration(verdict.in_turn)} in total, one node at a time"
     if verdict.together is not None and verdict.together != verdict.in_turn:
-        time += f", or {format_duration(verdict.together)} all together"
+        time += f", or {format_duration(verdict.together)} for all nodes at once"
     if not verdict.hangs:
         return f"Holds and grace periods take {time}."
     others = f" Other holds and grace periods take {time}." if verdict.in_turn else ""

@@ -152,7 +152,7 @@ def test_namespaced_user_sees_own_holds_and_unknown_for_other_pods(usher, cluste
         report = json.loads(usher("check", "-n", workload.namespace, "-o", "json", *flags).stdout)
         assert [each["outcome"] for each in report["workloads"]] == [outcome]
     text = " ".join(usher("check", "-n", other.namespace, *flags).stdout.split())
-    assert "will be evicted without a wait" not in text
+    assert "with no expected outage" not in text
     assert "cannot judge which pods a cluster-wide policy holds" in text
     assert "Free room was not checked without the permission to list nodes" in text
 

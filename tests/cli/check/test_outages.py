@@ -101,7 +101,7 @@ def test_outages_share_one_paragraph_of_the_verdict_and_do_not_fail_the_check():
         f"No ready pod for a time: {WEB} (remedy: keepAvailable with surge); "
         f"{DB} (remedy: a second ready replica)."
     ) in text
-    assert "1 workload will be evicted without a wait" in text
+    assert "1 other workload with no expected outage" in text
     assert report.problems == ()
     assert report_json(report)["outages"][0] == {
         "namespace": "shop",

@@ -35,7 +35,7 @@ def test_70_workloads_with_12_findings_fit_60_lines_of_80_columns(report):
     lines = printed(report).splitlines()
     assert len(lines) <= 60
     assert max(map(len, lines)) <= 80
-    assert "0 workloads will be evicted without a wait; -o wide lists all." in lines
+    assert "0 other workloads with no expected outage; -o wide lists all." in lines
     assert "Note: the drain needs --delete-emptydir-data --force --ignore-daemonsets." in lines
 
 
@@ -43,7 +43,7 @@ def test_no_row_wraps_at_120_columns(report):
     lines = printed(report, 120).splitlines()
     heading = next(n for n, line in enumerate(lines) if line.startswith("WORKLOAD"))
     assert [line.split()[2] for line in lines[heading + 1 : heading + 3]] == ["held", "held"]
-    assert "will be evicted without a wait" in lines[heading + 3]
+    assert "with no expected outage" in lines[heading + 3]
     assert max(map(len, lines)) <= 120
 
 
@@ -69,7 +69,7 @@ def test_report_ends_with_the_verdict(report):
         "argocd-dev/Deployment/argocd-dex-server and 51 more (remedy: keepAvailable with surge). "
         "The hang has no time limit. "
         "Other holds and grace periods take up to 5h in total, one node at a time, "
-        "or 4h all together. "
+        "or 4h for all nodes at once. "
         "6 problems to fix."
     )
 

@@ -48,7 +48,7 @@ def test_field_that_is_not_evaluated_is_named_and_is_no_success(spec, field):
     report = drained(ROOMY, pod(WEB, spec=spec), pod(WEB, 1, node="node-2"))
     assert reasons(report) == [f"sets {field}, which the check does not evaluate"]
     assert report_json(report)["verdict"]["notChecked"] == [WEB]
-    assert "0 workloads will be evicted without a wait" in printed(report)
+    assert "0 other workloads with no expected outage" in printed(report)
     assert printed(report).rstrip().endswith("but the check cannot rule out a hang.")
 
 
