@@ -25,6 +25,7 @@ RELEASES = (
     "18b351e7",
     "1cfe26c3",
     "3b6c93fa",
+    "a9a46b8b",
 )
 
 every_release = pytest.mark.parametrize("release", RELEASES)

@@ -16,7 +16,7 @@ from tests.fewer import count
 ROOT = Path(__file__).parents[2]
 LAST_TWO = RELEASES[-2:]
 _COMPARED = LAST_TWO[-count(2, in_ci=1) :]
-_VERSIONS = {"1cfe26c3": "0.12", "3b6c93fa": "0.13"}
+_VERSIONS = {"3b6c93fa": "0.13", "a9a46b8b": "0.14"}
 
 # Each command runs in a fork, so that a release is imported only once.
 _RUNNER = """

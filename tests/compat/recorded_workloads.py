@@ -16,6 +16,7 @@ FORMAT_12 = Snapshot.load("cb082fc9/workloads.jsonl")
 FORMAT_13 = Snapshot.load("18b351e7/workloads.jsonl")
 FORMAT_13_BY_0_12 = Snapshot.load("1cfe26c3/workloads.jsonl")
 FORMAT_13_BY_0_13 = Snapshot.load("3b6c93fa/workloads.jsonl")
+FORMAT_13_BY_0_14 = Snapshot.load("a9a46b8b/workloads.jsonl")
 RETRY_SECONDS = 5
 since_format_8 = pytest.mark.parametrize(
     "snapshot",
@@ -28,6 +29,7 @@ since_format_8 = pytest.mark.parametrize(
         FORMAT_13,
         FORMAT_13_BY_0_12,
         FORMAT_13_BY_0_13,
+        FORMAT_13_BY_0_14,
     ],
     ids=lambda each: each.release,
 )

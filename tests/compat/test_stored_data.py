@@ -329,6 +329,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("18b351e7", 76),
         ("1cfe26c3", 76),
         ("3b6c93fa", 76),
+        ("a9a46b8b", 76),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):

@@ -69,6 +69,7 @@ SNAPSHOTS = (
     Snapshot.load("18b351e7/holds.jsonl"),
     Snapshot.load("1cfe26c3/holds.jsonl"),
     Snapshot.load("3b6c93fa/holds.jsonl"),
+    Snapshot.load("a9a46b8b/holds.jsonl"),
 )
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 

@@ -19,6 +19,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_13,
     FORMAT_13_BY_0_12,
     FORMAT_13_BY_0_13,
+    FORMAT_13_BY_0_14,
     since_format_8,
 )
 from tests.fakes.keda_cluster import ManagedWorld
@@ -145,7 +146,16 @@ async def test_surge_finishes_with_the_replacement_that_an_earlier_release_start
 )
 @pytest.mark.parametrize(
     "snapshot",
-    [FORMAT_9, FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13, FORMAT_13_BY_0_12, FORMAT_13_BY_0_13],
+    [
+        FORMAT_9,
+        FORMAT_10,
+        FORMAT_11,
+        FORMAT_12,
+        FORMAT_13,
+        FORMAT_13_BY_0_12,
+        FORMAT_13_BY_0_13,
+        FORMAT_13_BY_0_14,
+    ],
     ids=lambda each: each.release,
 )
 async def test_canceled_stored_surge_removes_its_mark_for_karpenter(snapshot, deployment, own):

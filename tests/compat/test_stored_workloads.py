@@ -74,6 +74,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_13,
     FORMAT_13_BY_0_12,
     FORMAT_13_BY_0_13,
+    FORMAT_13_BY_0_14,
     RETRY_SECONDS,
     Drain,
     since_format_8,
@@ -90,6 +91,7 @@ FAILURES = (
     Snapshot.load("18b351e7/failure.jsonl"),
     Snapshot.load("1cfe26c3/failure.jsonl"),
     Snapshot.load("3b6c93fa/failure.jsonl"),
+    Snapshot.load("a9a46b8b/failure.jsonl"),
 )
 
 every_format = pytest.mark.parametrize(
@@ -104,12 +106,21 @@ every_format = pytest.mark.parametrize(
         FORMAT_13,
         FORMAT_13_BY_0_12,
         FORMAT_13_BY_0_13,
+        FORMAT_13_BY_0_14,
     ],
     ids=lambda each: each.release,
 )
 since_format_10 = pytest.mark.parametrize(
     "snapshot",
-    [FORMAT_10, FORMAT_11, FORMAT_12, FORMAT_13, FORMAT_13_BY_0_12, FORMAT_13_BY_0_13],
+    [
+        FORMAT_10,
+        FORMAT_11,
+        FORMAT_12,
+        FORMAT_13,
+        FORMAT_13_BY_0_12,
+        FORMAT_13_BY_0_13,
+        FORMAT_13_BY_0_14,
+    ],
     ids=lambda each: each.release,
 )
 every_failure = pytest.mark.parametrize("snapshot", FAILURES, ids=lambda each: each.release)
@@ -329,7 +340,7 @@ async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gon
 
 
 @in_virtual_time
-@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7", "1cfe26c3", "3b6c93fa"])
+@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7", "1cfe26c3", "3b6c93fa", "a9a46b8b"])
 async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upgrade(release):
     drain = Drain(Snapshot.load(f"{release}/forced.jsonl"), "forced")
     store = drain.world.store
