@@ -10,6 +10,8 @@ from tests.gate.model.pod_judge import SLACK, Judge
 STALLED = "has all of its pods, but gave no turn within a minute"
 _TURN_LIFETIME = 10
 """A turn that no leader withdraws is valid for so long."""
+_SURGE_PATIENCE = 60
+"""For how long surge waits for a replacement that is denied."""
 
 
 class SizeJudge(Judge):
@@ -79,8 +81,8 @@ def _start_of_size(workload, since, time):
 
 
 def _can_surge(spec):
-    """Surge hands an only pod over if a quota or a pause keeps its replacement away."""
-    may_fail = any(change.seconds for change in spec.changes)
+    """Surge hands an only pod over if a quota or a pause outlasts its wait for a replacement."""
+    may_fail = any(change.seconds >= _SURGE_PATIENCE for change in spec.changes)
     return spec.kind == "Deployment" and not may_fail
 
 
