@@ -20,6 +20,7 @@ from controller._add_ons.keep_available import plan as availability_plan
 from controller._add_ons.keep_available import ties, workload_pass
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
+from controller._add_ons.keep_available.sizes import Sizes
 from controller._add_ons.surge import plan as surge_plan
 from controller._add_ons.surge._karpenter import marker
 from controller._add_ons.surge._pod_states import PodStates
@@ -163,7 +164,7 @@ def test_places_stay_taken_whatever_delays_a_replacement(seed):
 
 
 def test_model_check_fails_if_a_turn_records_no_size(monkeypatch):
-    monkeypatch.setattr(availability_plan.Workload, "size_to_regain", 0)
+    monkeypatch.setattr(Sizes, "to_regain", 0)
     monkeypatch.setattr(OwnerSizes, "can_ask", lambda *_: False)
     assert availability_model_reports(availability_places.TOO_MANY, PLACES)
 
@@ -295,7 +296,7 @@ def test_model_check_fails_if_a_broken_pod_blocks_other_replicas_too_long(monkey
 
 def test_model_check_fails_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
     monkeypatch.setattr(availability_plan, "_stuck_pods", lambda *_: set())
-    monkeypatch.setattr(availability_plan.Workload, "desired", None)
+    monkeypatch.setattr(Sizes, "wanted", Sizes.expected)
     assert availability_model_reports(availability_judges.BLOCKED_BY_ROLLOUT)
 
 

@@ -11,13 +11,14 @@ from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB
 from tests.builders.holds import policy
+from tests.builders.workload_sizes import sizes_of
 from tests.counted_calls import count_calls
 from tests.wait.times import at
 
 
-def workload(names, unavailable="", missing=0, new=""):
+def workload(names, unavailable="", missing=0, new="", **known):
     replicas = [Replica(f"web-{n}", n, n not in unavailable, "v2" * (n in new)) for n in names]
-    return Workload(WEB, replicas, len(names) + missing, has_surge=True)
+    return Workload(WEB, replicas, sizes_of(len(names), departed=missing, **known), has_surge=True)
 
 
 def plan(state, called, turn=None, seconds=0, **options):
@@ -83,8 +84,8 @@ def test_pods_under_a_pdb_are_left_to_the_pdb_and_get_no_turn():
     [
         (workload("abc"), 3),
         (workload("abc", new="c"), 3),
-        (workload("abc", new="c")._replace(desired=2), 2),
-        (workload("abc")._replace(size_without_surge=2), 2),
+        (workload("abc", new="c", scale=2), 2),
+        (workload("abc", without_surge=2), 2),
     ],
     ids=["steady", "rollout without the owner's answer", "rollout", "surge"],
 )
@@ -127,9 +128,9 @@ def test_surge_is_added_only_for_deployments(policies, owner, has_surge, wanted)
     assert [each.name for each in found] == wanted
 
 
-def troubled(names, unready, since=-10, new="", **changes):
+def troubled(names, unready, since=-10, new="", scale=None, **changes):
     """A workload whose ``unready`` pods became unready ``since`` seconds into the drain."""
-    state = workload(names, unready, new=new)
+    state = workload(names, unready, new=new, scale=scale)
     replicas = [
         e if e.is_available else e._replace(unready_since=at(since)) for e in state.replicas
     ]
@@ -149,8 +150,8 @@ def troubled(names, unready, since=-10, new="", **changes):
         pytest.param(troubled("ab", "b", -300, "b"), 0, "", id="stuck, last ready pod"),
         pytest.param(troubled("abcd", "d", -300, "abc", ready_before=4), 0, "", id="old template"),
         pytest.param(troubled("abc", "c", -300, "c", name="StatefulSet/web"), 0, "", id="no extra"),
-        pytest.param(troubled("abcd", "d", new="d", desired=3), 0, "a", id="extra pod"),
-        pytest.param(troubled("abcd", "d", new="d", desired=4), 0, "", id="maxSurge 0"),
+        pytest.param(troubled("abcd", "d", new="d", scale=3), 0, "a", id="extra pod"),
+        pytest.param(troubled("abcd", "d", new="d", scale=4), 0, "", id="maxSurge 0"),
         pytest.param(troubled("abcd", "d", new="d"), 0, "", id="unknown replicas"),
     ],
 )
@@ -194,12 +195,12 @@ def test_only_its_own_ordinal_replaces_a_pod_that_a_stateful_set_still_wants(
     kind, ordinals, evicted, is_lacking
 ):
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in ordinals]
-    scaled = Workload(f"{kind}/web", pods, size=2, has_surge=False)
+    scaled = Workload(f"{kind}/web", pods, sizes_of(len(pods), recorded=2), has_surge=False)
     assert scaled.lacks_replacement(f"web-{evicted}", size_at_turn=3) == is_lacking
 
 
 def test_stateful_set_that_skips_an_ordinal_lacks_no_pod_once_as_many_are_ready():
     """OpenKruise's ``reserveOrdinals`` does that, and so does a raised ``spec.ordinals.start``."""
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in (1, 2, 3)]
-    whole = Workload("StatefulSet/web", pods, size=3, has_surge=False)
+    whole = Workload("StatefulSet/web", pods, sizes_of(3), has_surge=False)
     assert not whole.lacks_replacement("web-0", size_at_turn=3)

@@ -16,7 +16,7 @@ from cluster.failures import ClusterFailure
 from cluster.key import Key
 from controller._add_ons.keep_available.causes import find_causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
-from controller._add_ons.keep_available.owner_sizes import OwnerSizes, PodCount
+from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.owners import Scale, scaled_objects
 from controller._add_ons.keep_available.places import Places, taken_places
 from controller._add_ons.keep_available.plan import (
@@ -27,8 +27,9 @@ from controller._add_ons.keep_available.plan import (
     plan_answers,
 )
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
+from controller._add_ons.keep_available.sizes import Sizes, compute_sizes
 from controller._add_ons.keep_available.ties import TiedPods
-from controller._add_ons.keep_available.unready import UnreadyTimes
+from controller._add_ons.keep_available.unready import UnreadyTimes, unready_pods_that_delay_turns
 from controller._add_ons.keep_available.virtual_records import (
     LostPods,
     count_lost_pods,
@@ -51,11 +52,7 @@ from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.routing import WorkItem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.virtual_clusters import host_owner_of
-from rules._drain.disruption.workload_protection import (
-    Protection,
-    can_surge,
-    opts_out_of_surge,
-)
+from rules._drain.disruption.workload_protection import Protection, opts_out_of_surge
 from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
 from rules._drain.hold.phases import HoldInputs
 from rules._drain.hold.record import LAPSE_TIME, EvictionHold, is_recent
@@ -82,7 +79,6 @@ _DELAY_STEP_SECONDS: Final = 0.05
 _MAX_DELAY_SECONDS: Final = 0.5
 """The gate waits 1.5 seconds for the answer to a pod's first call."""
 _ONLY_GOING_LAST: Final = (Protection.NONE, Protection.LAST)
-_SEVERAL: Final = 2
 
 
 class AvailabilityAddOn(AddOn):
@@ -102,7 +98,7 @@ class AvailabilityAddOn(AddOn):
         self._neighbors = Neighbors(core, self._tied)
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
-        self._sizes = OwnerSizes(core.cluster, self._scaled_objects)
+        self._owners = OwnerSizes(core, self._scaled_objects)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -119,7 +115,7 @@ class AvailabilityAddOn(AddOn):
         self._places.clear()
         self._neighbors.clear()
         self._shared_pdbs.clear()
-        self._sizes.clear()
+        self._owners.clear()
         self._index.follow(())
 
     def on_pod_event(self, document: Encoded) -> None:
@@ -187,22 +183,19 @@ class AvailabilityAddOn(AddOn):
         key = item.key
         inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
         self._index.follow(self._records)
-        desired = None
-        if inputs:
-            await self._read_unready_pods(key)
-            desired = await self._sizes.follow(key, self._count_pods(key))
+        scale = await self._follow_pods(key) if inputs else None
         waits, holds = self._core.waits, self._holds_of(key)
-        causes = await find_causes(waits, self._index, self._sizes, key, holds)
+        causes = await find_causes(waits, self._index, self._owners, key, holds)
         if not self._holds_of(key):
             self._turns.pop(key, None)
             self._places.pop(key, None)
             self._shared_pdbs.forget(key)
-            self._sizes.forget(key)
+            self._owners.forget(key)
             self._records.pop(key, None)
             self._index.follow(self._records)
             return None
         pdbs = pdbs_in_namespace(self._core.view, key.namespace)
-        facts = Facts(self._index.replicas(key), pdbs, inputs, desired)
+        facts = Facts(self._index.replicas(key), pdbs, inputs, scale)
         plan = await self._plan(key, facts)
         if plan.leaving:
             try:
@@ -218,6 +211,13 @@ class AvailabilityAddOn(AddOn):
         last = (uid for uid, each in plan.answers.items() if each.protection in _ONLY_GOING_LAST)
         nodes = {plan.called[uid].hold.spec.node for uid in last}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
+
+    async def _follow_pods(self, key: Key) -> int | None:
+        """Read since when pods are unready, and return the owner's answer if that matters."""
+        for pod in unready_pods_that_delay_turns(self._index.replicas(key)):
+            await self._unready.read(pod)
+        pods = self._index.replicas(key)
+        return await self._owners.follow(key, pods, self._sizes(key, pods, scale=None))
 
     async def _plan(self, key: Key, facts: Facts) -> Plan:
         """Answer for each pod that a drain calls for. Nothing is stored yet, not even a turn."""
@@ -258,13 +258,13 @@ class AvailabilityAddOn(AddOn):
             for pod in called
             for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
         }
-        if not pdbs or self._has_one_replica(key, facts):
+        if not pdbs or self._sizes(key, facts.replicas, facts.scale).expected <= 1:
             return []  # the protection of an only pod does not depend on its PDB
         return [pdb for pdb in pdbs.values() if not await self._shared_pdbs.is_shared(key, pdb)]
 
     async def _read_ties(self, key: Key, facts: Facts) -> dict[str, Tie]:
         """Find the pods that can return only to a drained node. An only pod goes last anyway."""
-        if self._has_one_replica(key, facts):
+        if self._sizes(key, facts.replicas, facts.scale).expected <= 1:
             return {}
         pods = {pod.uid: pod for pod in facts.replicas if not self._is_leaving(pod)}
         holds = {
@@ -284,24 +284,18 @@ class AvailabilityAddOn(AddOn):
                 ties[uid] = Tie(node, awaits or self._neighbors.are_calls_arriving(node))
         return ties
 
-    def _has_one_replica(self, key: Key, facts: Facts) -> bool:
-        """Count the replicas that have yet to be recreated too."""
-        if len(facts.replicas) > 1:
-            return False
-        return self._workload(key, facts, self._holds_of(key)).size <= 1
-
     async def _read_uncached(self, key: Key, cached: Facts, plan: Plan) -> Facts:
         """Read again what lets the pods of ``plan.leaving`` go."""
         leaving = plan.leaving.values()
         if any(each.is_tied or each.protection is Protection.NONE for each in leaving):
             await self._neighbors.refresh()
         if any(each.is_for_only_pod for each in leaving):
-            scale = await self._sizes.read_for_last_pod(key)
-            if scale == Scale(wanted=1, existing=1) and len(cached.replicas) == 1:
+            answer = await self._owners.read_for_last_pod(key)
+            if answer == Scale(wanted=1, existing=1) and len(cached.replicas) == 1:
                 return cached  # neither a PDB nor a list of pods could change the answer
-            desired = scale.wanted if scale and cached.desired is not None else None
+            scale = answer.wanted if answer and cached.scale is not None else None
         else:
-            desired = None if cached.desired is None else await self._sizes.read(key)
+            scale = None if cached.scale is None else await self._owners.read(key)
         pdbs = cached.pdbs
         if any(pdbs_for_pod(pod_for_pdb_check(pod), pdbs) for pod in cached.replicas):
             pdbs = await read_pdbs(self._core.cluster, key.namespace)
@@ -310,45 +304,44 @@ class AvailabilityAddOn(AddOn):
         details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
         doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
         entries = [pod.entry for pod in replicas]
-        return cached._replace(replicas=entries, pdbs=pdbs, desired=desired, doubtful=doubtful)
+        return cached._replace(replicas=entries, pdbs=pdbs, scale=scale, doubtful=doubtful)
 
     def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
         """Describe a workload from ``facts``, which may be newer than the cache."""
-        pods, cached = {pod.uid: pod for pod in facts.replicas}, self._index.replicas(key)
-        replicas = [self._replica(pod, facts.doubtful) for pod in pods.values()]
-        own = [hold for hold in holds if hold.status.workload.name == key.name]
-        lost = self._lost_before_upgrade(key, pods)
-        sizes = [self._recorded_size(key, pods), len(pods) + lost.without_replacement]
-        ready_before = _ready_before_turns(own, replicas)
-        if lost.without_ready_replacement:
-            ready = sum(each.is_available for each in replicas) + lost.without_ready_replacement
-            ready_before = max(ready_before, min(ready, max(sizes)))
-        opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods.values())
-        unseen = {each.uid for each in replicas if each.is_available}
-        unseen -= {pod.uid for pod in cached if pod.value.health.is_ready}
-        expected = max(len(cached) + self._index.missing(key), *sizes)
-        if facts.desired is not None:
-            expected = min(expected, facts.desired)
+        pods, sizes = facts.replicas, self._sizes(key, facts.replicas, facts.scale)
+        replicas = [self._replica(pod, facts.doubtful) for pod in pods]
+        available = {each.uid for each in replicas if each.is_available}
+        used_turns = taken_places(key.name, holds, available)
+        ready_before = max((hold.status.workload.ready for hold in used_turns), default=0)
+        if lost := self._lost_before_upgrade(key, pods).without_ready_replacement:
+            ready = min(len(available) + lost, self._recorded_size(key, pods))
+            ready_before = max(ready_before, ready)
+        opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods)
+        seen = {pod.uid for pod in self._index.replicas(key) if pod.value.health.is_ready}
         return Workload(
             key.name,
             replicas,
-            size=max(len(pods), expected, self._smallest_size(key)),
+            sizes,
             has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
-            has_newly_ready_pod=bool(unseen) or self._index.has_newly_ready_pod(key),
+            has_newly_ready_pod=bool(available - seen) or self._index.has_newly_ready_pod(key),
             ready_before=ready_before,
-            desired=facts.desired,
-            size_without_surge=self._core.waits.sizes_without_surge.get(key),
         )
 
-    def _smallest_size(self, key: Key) -> int:
-        """An only pod is the last of several if its owner wants more. Surge's own do not count."""
-        wanted = self._core.waits.sizes_without_surge.get(key)
-        wants_several = self._sizes.wants_several(key) if wanted is None else wanted > 1
-        return _SEVERAL if wants_several else 0
+    def _sizes(self, key: Key, pods: Sequence[CachedPod], scale: int | None) -> Sizes:
+        return compute_sizes(
+            existing=len(pods),
+            cached=len(self._index.replicas(key)),
+            departed=self._index.missing(key),
+            recorded=self._recorded_size(key, pods),
+            scale=scale,
+            without_surge=self._core.waits.sizes_without_surge.get(key),
+            wants_several=self._owners.wants_several(key),
+        )
 
-    def _recorded_size(self, key: Key, replicas: Collection[str]) -> int:
-        evicted = taken_places(key.name, self._holds_of(key), replicas)
-        return self._places[key].expected_pods(evicted, can_ask=self._sizes.can_ask(key))
+    def _recorded_size(self, key: Key, pods: Sequence[CachedPod]) -> int:
+        evicted = taken_places(key.name, self._holds_of(key), {pod.uid for pod in pods})
+        recorded = self._places[key].recorded_size(evicted, can_ask=self._owners.can_ask(key))
+        return max(recorded, len(pods) + self._lost_before_upgrade(key, pods).without_replacement)
 
     def _scaled_objects(self, key: Key) -> list[str]:
         pods = self._index.replicas(key)
@@ -360,27 +353,12 @@ class AvailabilityAddOn(AddOn):
                 names.append(hold.spec.pod.name)
         return scaled_objects(key.name, templates, names)
 
-    def _lost_before_upgrade(self, key: Key, pods: dict[str, CachedPod]) -> LostPods:
+    def _lost_before_upgrade(self, key: Key, pods: Sequence[CachedPod]) -> LostPods:
         host = Key(key.namespace, host_owner_of(key.name))
         holds = (*self._holds_of(key), *self._holds_of(host)) if host != key else ()
-        evicted = (hold for hold in holds if hold.metadata.name not in pods)
+        uids = {pod.uid for pod in pods}
+        evicted = (hold for hold in holds if hold.metadata.name not in uids)
         return count_lost_pods(key, evicted, self._core.view.pods)
-
-    def _count_pods(self, key: Key) -> PodCount:
-        pods = self._index.replicas(key)
-        is_rolling_out = can_surge(key.name) and len(set(map(template_of, pods))) > 1
-        recorded = self._recorded_size(key, {pod.uid for pod in pods})
-        return PodCount(
-            existing=len(pods),
-            expected=max(len(pods) + self._index.missing(key), recorded, self._smallest_size(key)),
-            has_terminating_pod=any(pod.value.health.is_deleted for pod in pods),
-            may_have_extra_pods=is_rolling_out and bool(_unready_pods_that_delay_turns(pods)),
-        )
-
-    async def _read_unready_pods(self, key: Key) -> None:
-        """Read since when each is unready."""
-        for pod in _unready_pods_that_delay_turns(self._index.replicas(key)):
-            await self._unready.read(pod)
 
     async def _with_last_place(
         self, held: HeldPod, answer: WorkloadAnswer, neighbors: WorkloadNeighbors
@@ -397,16 +375,17 @@ class AvailabilityAddOn(AddOn):
         return answer._replace(last=last)
 
     async def _note_replacements(self, key: Key, plan: Plan) -> None:
-        workload, places, can_ask = plan.workload, self._places[key], self._sizes.can_ask(key)
+        workload, places, can_ask = plan.workload, self._places[key], self._owners.can_ask(key)
         if not (evicted := [e for e in plan.evicted if e.status.workload.name == workload.name]):
             return
         virtual_pods = virtual_cluster_pods(key, self._core.view.pods)
+        places.note_replacements(workload, evicted)
         for hold in evicted:
             if virtual_pods:
                 await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
             elif places.is_free(hold, workload, can_ask=can_ask):
                 await self._holds.update(hold, record_replacement)
-            elif not can_ask and places.note_replacement(hold, workload):
+            elif not can_ask and places.was_replaced(hold):
                 await self._holds.update(hold, partial(record_replacement, is_ready=False))
 
     def _holds_of(self, workload: Key) -> list[EvictionHold]:
@@ -448,7 +427,7 @@ class AvailabilityAddOn(AddOn):
         """Whether the policy has asked for a surge, and the owner still wants only this pod."""
         hold = self._holds.get(pod.key.namespace, pod.uid)
         is_surged = hold is not None and hold.status.workload.is_surged
-        return is_surged and not self._smallest_size(workload_key(pod))
+        return is_surged and not self._owners.wants_several(workload_key(pod))
 
     def _applicant(
         self,
@@ -495,19 +474,6 @@ class AvailabilityAddOn(AddOn):
         if goes_last or (answer.problem and has_new_problem and not is_surged):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
-
-
-def _unready_pods_that_delay_turns(pods: Sequence[CachedPod]) -> list[CachedPod]:
-    """The last ready pod gets no turn anyway."""
-    unready = [pod for pod in pods if not pod.value.health.is_ready]
-    return unready if len(pods) - len(unready) > 1 else []
-
-
-def _ready_before_turns(holds: list[EvictionHold], replicas: list[Replica]) -> int:
-    """Count the ready pods that a workload had before the turns that have been used."""
-    available = {each.uid for each in replicas if each.is_available}
-    answers = (hold.status.workload for hold in holds if hold.metadata.name not in available)
-    return max((each.ready for each in answers if each.awaits_replacement), default=0)
 
 
 def _is_serving(pod: CachedPod) -> bool:

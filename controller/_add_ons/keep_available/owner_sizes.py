@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from functools import partial
 from time import monotonic
-from typing import Final, NamedTuple
+from typing import Final
 
 import structlog
 
@@ -21,10 +21,14 @@ from cluster._responses.missing_permissions import (
     is_refusal_new,
     retry_until_decided,
 )
-from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from controller._add_ons.keep_available.owners import Scale, has_scale, read_scale
+from controller._add_ons.keep_available.sizes import Sizes
+from controller._add_ons.keep_available.unready import unready_pods_that_delay_turns
+from controller._add_ons.wait_responder._workloads import CachedPod, template_of
+from controller.add_on import AddOnContext
+from rules._drain.disruption.workload_protection import is_deployment
 
 _POLL_SECONDS: Final = 40.0
 """Longer than a default grace period, and short enough to give a turn within a minute."""
@@ -50,18 +54,6 @@ _FIRST_READ_SECONDS: Final = {
 }
 
 
-class PodCount(NamedTuple):
-    """What the pod cache and the records say about a workload's size."""
-
-    existing: int
-    expected: int
-    """Its pods, and those that have left and may get a replacement."""
-    has_terminating_pod: bool
-    """Only an owner that replaces a pod after its end counts such a pod."""
-    may_have_extra_pods: bool
-    """Whether a Deployment's rollout has unready pods."""
-
-
 @dataclass
 class _Inquiry:
     """What Usher has asked and learned since a workload's pods last matched its size."""
@@ -69,30 +61,30 @@ class _Inquiry:
     mismatch: _Mismatch
     since: float
     next_read: float
-    desired: int | None = None
+    scale: int | None = None
     """None before the first read, and after one without an answer."""
 
 
 class OwnerSizes:
-    def __init__(self, cluster: Cluster, scaled_objects: Callable[[Key], Sequence[str]]) -> None:
+    def __init__(self, core: AddOnContext, scaled_objects: Callable[[Key], Sequence[str]]) -> None:
         """``scaled_objects`` names the objects whose sizes add up to that of a workload."""
-        self._cluster = cluster
+        self._core = core
         self._scaled_objects = scaled_objects
         self._inquiries: dict[Key, _Inquiry] = {}
         self._unreadable: set[Key] = set()
         """The workloads whose last read has found no owner, or no permission."""
         self._reported_permissions: set[str] = set()
 
-    async def follow(self, workload: Key, count: PodCount) -> int | None:
+    async def follow(self, workload: Key, pods: Sequence[CachedPod], sizes: Sizes) -> int | None:
         """Ask the owner if that is due. Return its last answer, if Usher expects more pods."""
-        if (mismatch := _find_mismatch(count)) is None:
+        if (mismatch := _find_mismatch(workload.name, pods, sizes)) is None:
             self._inquiries.pop(workload, None)
             return None
         inquiry = self._note_mismatch(workload, mismatch)
         if monotonic() >= inquiry.next_read:
             await self.read(workload)
-        desired = inquiry.desired
-        return desired if desired is not None and desired < count.expected else None
+        scale = inquiry.scale
+        return scale if scale is not None and scale < sizes.expected else None
 
     async def read(self, workload: Key) -> int | None:
         """Ask the owner of a followed workload now. Return None if it does not answer."""
@@ -100,7 +92,7 @@ class OwnerSizes:
             return None
         with suppress(ClusterFailure):
             await self._ask(workload, inquiry)
-        return inquiry.desired
+        return inquiry.scale
 
     async def read_for_last_pod(self, workload: Key) -> Scale | None:
         """Ask before a workload goes down. Return None if that is impossible.
@@ -111,8 +103,10 @@ class OwnerSizes:
         return await retry_until_decided(partial(self._ask, workload, inquiry))
 
     def wants_several(self, workload: Key) -> bool:
+        """During a surge, the owner's answer includes surge's replicas, which do not count."""
         inquiry = self._inquiries.get(workload)
-        return inquiry is not None and (inquiry.desired or 0) > 1
+        scale = inquiry.scale if inquiry else None
+        return self._core.waits.sizes_without_surge.get(workload, scale or 0) > 1
 
     def can_ask(self, workload: Key) -> bool:
         """Whether an answer may come. A read that fails for a while does not change that."""
@@ -127,7 +121,7 @@ class OwnerSizes:
         if not self.is_pod_missing(workload):
             return False
         inquiry = self._inquiries[workload]
-        return inquiry.desired is None and monotonic() - inquiry.since >= _UNEXPLAINED_SECONDS
+        return inquiry.scale is None and monotonic() - inquiry.since >= _UNEXPLAINED_SECONDS
 
     def forget(self, workload: Key) -> None:
         self._inquiries.pop(workload, None)
@@ -139,9 +133,9 @@ class OwnerSizes:
 
     async def _ask(self, workload: Key, inquiry: _Inquiry) -> Scale | None:
         """Raises ClusterFailure if a later read may succeed."""
-        inquiry.desired, inquiry.next_read = None, monotonic() + _POLL_SECONDS
+        inquiry.scale, inquiry.next_read = None, monotonic() + _POLL_SECONDS
         try:
-            scale = await read_scale(self._cluster, workload, self._scaled_objects(workload))
+            scale = await read_scale(self._core.cluster, workload, self._scaled_objects(workload))
         except ClusterFailure as failure:
             _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
             if not is_refusal_final(failure):
@@ -154,7 +148,7 @@ class OwnerSizes:
             self._unreadable.add(workload)
         else:
             self._unreadable.discard(workload)
-            inquiry.desired = scale.wanted
+            inquiry.scale = scale.wanted
         return scale
 
     def _report_missing_permission(self, explanation: str) -> None:
@@ -171,9 +165,10 @@ class OwnerSizes:
         return inquiry
 
 
-def _find_mismatch(count: PodCount) -> _Mismatch | None:
-    if count.expected > count.existing:
+def _find_mismatch(workload: str, pods: Sequence[CachedPod], sizes: Sizes) -> _Mismatch | None:
+    if sizes.expected > sizes.existing:
         return _Mismatch.MISSING
-    if count.may_have_extra_pods:
+    is_rolling_out = is_deployment(workload) and len(set(map(template_of, pods))) > 1
+    if is_rolling_out and unready_pods_that_delay_turns(pods):
         return _Mismatch.ROLLOUT
-    return _Mismatch.TERMINATING if count.has_terminating_pod else None
+    return _Mismatch.TERMINATING if any(pod.value.health.is_deleted for pod in pods) else None

@@ -19,7 +19,7 @@ def taken_places(
 
 
 class Places:
-    """What the leader has seen of one workload. A new leader only keeps a place for longer.
+    """What the leader has seen of one workload. A new leader starts without it.
 
     In its methods, ``can_ask`` says whether the workload's owner can be asked for its size.
     """
@@ -32,7 +32,7 @@ class Places:
         self._templates: dict[str, str] = {}
         """By UID, the templates of the pods that have had a turn."""
 
-    def expected_pods(self, evicted: Iterable[EvictionHold], *, can_ask: bool) -> int:
+    def recorded_size(self, evicted: Iterable[EvictionHold], *, can_ask: bool) -> int:
         """Return how many pods the workload must have again, unless its owner wants fewer.
 
         A replacement can vanish before it is ready. Only the owner can tell that from a scale-down,
@@ -55,18 +55,20 @@ class Places:
         else:
             self._turns_in_rollout.difference_update(uids)
 
+    def note_replacements(self, workload: Workload, evicted: Iterable[EvictionHold]) -> None:
+        for hold in evicted:
+            if not workload.lacks_replacement(hold.spec.pod.name, self._size_at_turn(hold)):
+                self._recreated.add(hold.metadata.name)
+
     def is_free(self, evicted: EvictionHold, workload: Workload, *, can_ask: bool) -> bool:
         """Whether the workload has recovered from the eviction."""
         if not workload.replicas or (not can_ask and self._has_rollout_ended(evicted, workload)):
             return True
-        if not self.note_replacement(evicted, workload):
-            return False
-        return len(workload.available) >= min(evicted.status.workload.ready, workload.size)
+        ready = min(evicted.status.workload.ready, workload.sizes.expected)
+        return self.was_replaced(evicted) and len(workload.available) >= ready
 
-    def note_replacement(self, evicted: EvictionHold, workload: Workload) -> bool:
-        """Return whether the pod has had a replacement, ready or not, or needs none."""
-        if not workload.lacks_replacement(evicted.spec.pod.name, self._size_at_turn(evicted)):
-            self._recreated.add(evicted.metadata.name)
+    def was_replaced(self, evicted: EvictionHold) -> bool:
+        """Whether the pod has had a replacement, ready or not, or needs none."""
         return evicted.metadata.name in self._recreated
 
     def _size_at_turn(self, evicted: EvictionHold) -> int:

@@ -6,6 +6,7 @@ from copy import deepcopy
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
+from controller._add_ons.keep_available.sizes import Sizes
 from controller._add_ons.wait_responder._turns import WorkloadState, WorkloadTurn
 from rules._drain.disruption.workload_protection import (
     Protection,
@@ -59,28 +60,11 @@ class Applicant(NamedTuple):
 class Workload(NamedTuple):
     name: str
     replicas: Collection[Replica]
-    size: int
-    """Its replicas, and the pods that have left and whose replacement is still to come."""
+    sizes: Sizes
     has_surge: bool
     has_newly_ready_pod: bool = False
     ready_before: int = 0
     """Its ready pods before the evictions from which it has not recovered."""
-    desired: int | None = None
-    """Its owner's ``spec.replicas``, if that was read."""
-    size_without_surge: int | None = None
-    """During a surge, the ``spec.replicas`` to which its Deployment returns."""
-
-    @property
-    def wanted_size(self) -> int:
-        """Its size without extra pods."""
-        if self.desired is None:
-            return self.size
-        return min(self.size, self.desired, self.size_without_surge or self.desired)
-
-    @property
-    def size_to_regain(self) -> int:
-        """What a turn records. If it includes a rollout's extra pods, the owner says so later."""
-        return min(self.wanted_size, self.size_without_surge or self.size)
 
     @property
     def available(self) -> frozenset[str]:
@@ -100,7 +84,7 @@ class Workload(NamedTuple):
 
         A rollout's controller does not use evictions, and it may not see one in time.
         """
-        return self.size == _PAIR and self.is_rolling_out and self.has_newly_ready_pod
+        return self.sizes.expected == _PAIR and self.is_rolling_out and self.has_newly_ready_pod
 
     def lacks_replacement(self, pod_name: str, size_at_turn: int) -> bool:
         """Whether the replacement of a pod that has left may still come.
@@ -111,7 +95,7 @@ class Workload(NamedTuple):
         """
         if len(self.available) >= size_at_turn:
             return False
-        if len(self.replicas) < min(size_at_turn, self.size):
+        if self.sizes.existing < min(size_at_turn, self.sizes.expected):
             return True
         names = {each.name for each in self.replicas}
         if not self.name.startswith("StatefulSet/") or pod_name in names:
@@ -156,7 +140,7 @@ def _answer_without_turn(
     workload: Workload, pod: Applicant, available: Collection[str], *, are_all_called: bool
 ) -> WorkloadAnswer:
     protection = choose_protection(
-        workload.name, workload.size, has_pdb=pod.has_pdb, has_surge=workload.has_surge
+        workload.name, workload.sizes.expected, has_pdb=pod.has_pdb, has_surge=workload.has_surge
     )
     if protection in (Protection.SURGE, Protection.NONE):
         return WorkloadAnswer(workload.name, protection, may_go_down=True)
@@ -197,7 +181,7 @@ def _hand_out_turns(
     together = {pod.uid for pod in first}
     if not _has_places_for_all(first, turn, now):
         deferred |= together
-    size = workload.size_to_regain
+    size = workload.sizes.to_regain
     ready = min(len(workload.available), size)
     changed = {}
     for pod in sorted(in_line, key=lambda pod: pod.uid not in together):
@@ -242,15 +226,14 @@ def _has_places_for_all(group: Collection[Applicant], turn: WorkloadTurn, now: d
 
 def _places_for_turns(workload: Workload, applicants: Collection[Applicant], now: datetime) -> int:
     """Count the pods that the workload can spare now, including those that have a turn."""
-    available = len(workload.available)
-    unavailable = workload.size - available
+    available, sizes = len(workload.available), workload.sizes
+    unavailable = sizes.expected - available
     emptied = min(max(workload.ready_before - available, 0), unavailable)
     waiting = [each for each in applicants if each.wants_turn]
     stuck, broken = _stuck_pods(workload, waiting, now), _broken_pods(workload, waiting, now)
 
-    size = workload.size - min(len(stuck), unavailable - emptied)
-    size = min(size, workload.wanted_size)
-    places = free_places(size, available)
+    without_stuck = sizes.expected - min(len(stuck), unavailable - emptied)
+    places = free_places(min(without_stuck, sizes.wanted), available)
     has_lost_no_pod = _has_lost_no_pod(workload, waiting, now)
     if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):
         places = max(places, 1)
@@ -292,7 +275,7 @@ def _has_lost_no_pod(workload: Workload, waiting: Collection[Applicant], now: da
     A pod that is unready since the second half may replace one that has had a turn.
     """
     times = [each.unready_since for each in workload.replicas if not each.is_available]
-    if len(workload.replicas) < workload.size or not all(times):
+    if workload.sizes.existing < workload.sizes.expected or not all(times):
         return False
     available, latest = len(workload.available), max(filter(None, times), default=None)
     return any(
@@ -304,7 +287,7 @@ def _has_lost_no_pod(workload: Workload, waiting: Collection[Applicant], now: da
 
 def _problem(workload: Workload, ahead: str, places: int) -> str:
     """Name a pod only in a small workload: each new message costs a write per waiting pod."""
-    if (limit := max_unavailable(workload.size)) > 1:
+    if (limit := max_unavailable(workload.sizes.expected)) > 1:
         return f"{limit} of its pods are already unavailable or being evicted"
     if places > 0:
         return f"pod {ahead} goes first"
@@ -312,6 +295,6 @@ def _problem(workload: Workload, ahead: str, places: int) -> str:
         return f"pod {min(doubtful)} has only just become ready, on a node that is being drained"
     if unavailable := [each.name for each in workload.replicas if not each.is_available]:
         return f"pod {min(unavailable)} is unavailable"
-    if len(workload.replicas) < workload.size:
+    if workload.sizes.existing < workload.sizes.expected:
         return "one of its pods has not been replaced yet"
     return "its rollout may be about to delete one of its two pods"

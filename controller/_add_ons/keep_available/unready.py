@@ -4,6 +4,7 @@ A kubelet's clock may be wrong, so its timestamp counts only for a change that U
 and only within the pod's life so far.
 """
 
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime
 from typing import Final
@@ -48,6 +49,12 @@ class UnreadyTimes:
             stamp = ready.last_transition_time if ready else None
             changed = max(filter(None, (stamp, stored.metadata.creation_timestamp)), default=None)
             self._times[pod.uid] = changed and min(changed, self._cluster.time.now())
+
+
+def unready_pods_that_delay_turns(pods: Sequence[CachedPod]) -> list[CachedPod]:
+    """The last ready pod gets no turn anyway."""
+    unready = [pod for pod in pods if not pod.value.health.is_ready]
+    return unready if len(pods) - len(unready) > 1 else []
 
 
 def is_unready(pod: CachedPod) -> bool:

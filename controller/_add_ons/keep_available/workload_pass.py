@@ -25,7 +25,8 @@ class Facts(NamedTuple):
     pdbs: Sequence[DisruptionBudget]
     inputs: Mapping[str, HoldInputs]
     """By pod UID, like the mappings of a plan."""
-    desired: int | None
+    scale: int | None
+    """How many pods the owner wants, if Usher would otherwise expect more."""
     doubtful: frozenset[str] = frozenset()
     """The UIDs of the ready replicas that the gate may have admitted while they were unready."""
 

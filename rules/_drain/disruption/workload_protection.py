@@ -71,9 +71,13 @@ def has_pod_template(workload: str) -> bool:
     return replaces_early(workload) or _kind(workload) == "StatefulSet"
 
 
-def can_surge(workload: str) -> bool:
-    """Usher cannot scale a virtual cluster's Deployment."""
+def is_deployment(workload: str) -> bool:
+    """A virtual cluster's Deployment is none, because Usher can neither read nor scale it."""
     return workload.startswith("Deployment/")
+
+
+def can_surge(workload: str) -> bool:
+    return is_deployment(workload)
 
 
 def opts_out_of_surge(labels: Mapping[str, str]) -> bool:

@@ -1,0 +1,32 @@
+"""The table of a workload's sizes under ``keepAvailable``."""
+
+import pytest
+
+from controller._add_ons.keep_available.sizes import Sizes
+from tests.builders.workload_sizes import sizes_of
+
+TABLE = {
+    # What Usher knows: existing, expected, wanted, to_regain
+    "steady": ({}, Sizes(4, 4, 4, 4)),
+    "only pod": ({}, Sizes(1, 1, 1, 1)),
+    "pod has just left": ({"departed": 1}, Sizes(3, 4, 4, 4)),
+    "cache still has a pod that has left": ({"cached": 4}, Sizes(3, 4, 4, 4)),
+    "cache lacks a new pod": ({"cached": 3}, Sizes(4, 4, 4, 4)),
+    "replacement is denied": ({"recorded": 4}, Sizes(3, 4, 4, 4)),
+    "pod on a turn counts once": ({"departed": 1, "recorded": 4}, Sizes(3, 4, 4, 4)),
+    "second pod leaves without a turn": ({"departed": 2, "recorded": 3}, Sizes(2, 4, 4, 4)),
+    "scale-down removes the missing pod": ({"recorded": 4, "scale": 3}, Sizes(3, 3, 3, 3)),
+    "scale-down removes one of two": ({"recorded": 8, "scale": 7}, Sizes(6, 7, 7, 7)),
+    "scale-down to zero": ({"recorded": 4, "scale": 0}, Sizes(3, 3, 0, 0)),
+    "scale-up adds no expected pod": ({"recorded": 4, "scale": 9}, Sizes(3, 4, 4, 4)),
+    "rollout has an extra pod": ({"scale": 4}, Sizes(5, 5, 4, 4)),
+    "only pod whose owner wants several": ({"wants_several": True}, Sizes(1, 2, 2, 2)),
+    "surge has added a pod": ({"without_surge": 2}, Sizes(3, 3, 3, 2)),
+    "surge in a rollout": ({"scale": 4, "without_surge": 3}, Sizes(5, 5, 3, 3)),
+    "surge of a Deployment that is scaled to zero": ({"without_surge": 0}, Sizes(2, 2, 2, 2)),
+}
+
+
+@pytest.mark.parametrize(("known", "sizes"), TABLE.values(), ids=TABLE)
+def test_sizes_follow_from_what_usher_knows(known, sizes):
+    assert sizes_of(sizes.existing, **known) == sizes
