@@ -114,6 +114,8 @@ class PreflightContext:
     """The ``spec.replicas`` of each Deployment that has been read, by workload."""
     shared_pdbs: frozenset[Key] = frozenset()
     """The PDBs that select the pods of several workloads."""
+    may_be_single: frozenset[Key] = frozenset()
+    """The workloads in a rollout that have one pod of each template."""
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

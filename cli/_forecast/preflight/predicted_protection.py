@@ -1,6 +1,6 @@
 """Predict how ``wait.keepAvailable`` protects a pod's workload."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
@@ -16,6 +16,8 @@ from rules._drain.disruption.workload_protection import (
     choose_protection,
     counts_as_replica,
     free_places,
+    has_one_pod_per_template,
+    is_pdb_for_several,
     is_service,
     opts_out_of_surge,
 )
@@ -38,8 +40,14 @@ def with_workload_sizes(context: PreflightContext, pods: Iterable[DrainedPod]) -
         )
     ]
     ready = (pod for pod in replicas if pod.is_active and not pod.is_unready)
+    controllers = defaultdict(list)
+    for pod in replicas:
+        controllers[pod.workload_key].append(pod.controller)
     return replace(
         context,
+        may_be_single=frozenset(
+            key for key, each in controllers.items() if has_one_pod_per_template(key.name, each)
+        ),
         workload_sizes=Counter(pod.workload_key for pod in replicas),
         ready_counts=Counter(pod.workload_key for pod in ready),
     )
@@ -79,7 +87,12 @@ def predict_protection(
         return Protection.NONE
     has_surge = context.settings.has_surge and not context.settings.is_standing_down
     pdbs = context.pdbs_of(pod) if pdbs is None else pdbs
-    keys = {Key(each.metadata.namespace, each.metadata.name) for each in pdbs}
+    may_be_single = pod.workload_key in context.may_be_single
+    keys = {
+        Key(each.metadata.namespace, each.metadata.name)
+        for each in pdbs
+        if is_pdb_for_several(each, may_be_single=may_be_single)
+    }
     return choose_protection(
         pod.workload,
         context.workload_sizes.get(pod.workload_key, _SEVERAL),

@@ -7,6 +7,7 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import DISRUPTION_BUDGETS
 from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.disruption.workload_protection import is_pdb_for_several
 from rules.decode import DecodeError
 from rules.policies import selector_matches
 
@@ -17,12 +18,18 @@ async def read_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget,
 
 
 async def read_pdb_problem(cluster: Cluster, namespace: str, labels: Mapping[str, str]) -> str:
-    """Return why a pod with these labels cannot be left to a PDB, or "" if one selects it."""
+    """Return why a pod with these labels cannot be left to a PDB, or "" if it can."""
     try:
         pdbs = await read_pdbs(cluster, namespace)
     except (ClusterFailure, DecodeError) as error:
         return f"cannot read its PodDisruptionBudget: {error}"
-    selectors = (each.spec.selector for each in pdbs)
-    if any(each is not None and selector_matches(each, labels) for each in selectors):
-        return ""
-    return "no PodDisruptionBudget selects the pod any more"
+    selecting = [
+        each
+        for each in pdbs
+        if each.spec.selector is not None and selector_matches(each.spec.selector, labels)
+    ]
+    if not selecting:
+        return "no PodDisruptionBudget selects the pod any more"
+    if not any(map(is_pdb_for_several, selecting)):
+        return "its PodDisruptionBudget now expects only one pod"
+    return ""

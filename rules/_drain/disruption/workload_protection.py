@@ -1,12 +1,12 @@
 """How ``wait.keepAvailable`` keeps a workload up. The controller and ``usher check`` share this."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Hashable, Mapping
 from datetime import timedelta
 from enum import StrEnum
 from math import ceil
 from typing import Final
 
-from rules._drain.disruption.pdbs import READY
+from rules._drain.disruption.pdbs import READY, DisruptionBudget
 from rules._drain.disruption.virtual_clusters import parse_virtual_workload
 from rules.api import ApiType, EvictionResponder
 from rules.policies import SURGE_RESPONDER
@@ -83,6 +83,21 @@ def can_surge(workload: str) -> bool:
 def opts_out_of_surge(labels: Mapping[str, str]) -> bool:
     """Whether a pod's labels forbid starting its replacement while it still runs."""
     return labels.get(SURGE_LABEL) == "false"
+
+
+def has_one_pod_per_template(workload: str, templates: Collection[Hashable]) -> bool:
+    """Whether pods with these templates may be a single replica and its rollout's extra pods."""
+    return replaces_early(workload) and 1 < len(templates) == len(set(templates))
+
+
+def is_pdb_for_several(pdb: DisruptionBudget, *, may_be_single: bool = False) -> bool:
+    """Whether a pod may be left to this PDB. One for a single replica can let that pod go.
+
+    The PDB's ``expectedPods`` is what the owner wanted when Kubernetes computed the allowed
+    disruptions. Only with a number as ``minAvailable`` does it count pods, which may be extra.
+    """
+    counts_pods = isinstance(pdb.spec.min_available, int)
+    return pdb.status.expected_pods != 1 and not (counts_pods and may_be_single)
 
 
 def choose_protection(workload: str, size: int, *, has_pdb: bool, has_surge: bool) -> Protection:
