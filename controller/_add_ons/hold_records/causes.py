@@ -125,6 +125,11 @@ class ReplacementCauses:
         """Give the next pod that the workload lacks its own time to appear."""
         self._subjects.pop(workload, None)
 
+    def is_overdue(self, workload: Key) -> bool:
+        """Whether :meth:`of_missing_pod` has found that the workload's missing pod is overdue."""
+        subject = self._subjects.get(workload)
+        return subject is not None and subject.is_overdue
+
     def of_surge(self, workload: Key) -> str:
         """Only surge knows whether it has asked for its extra pod yet, so this reads nothing."""
         return self._surge_errors.get(workload, "")

@@ -14,7 +14,8 @@ from cluster._responses.missing_permissions import retry_until_decided
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from controller._add_ons.keep_available.causes import find_causes
+from controller._add_ons.hold_records.prompts import Prompts
+from controller._add_ons.keep_available.causes import Causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.owners import Scale, scaled_objects
@@ -104,6 +105,8 @@ class AvailabilityAddOn(AddOn):
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
         self._owners = OwnerSizes(core, self._scaled_objects)
+        self._prompts = Prompts(core.cluster, is_permitted=has_surge)
+        self._causes = Causes(core.waits, self._index, self._owners, self._prompts)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -121,6 +124,7 @@ class AvailabilityAddOn(AddOn):
         self._neighbors.clear()
         self._shared_pdbs.clear()
         self._owners.clear()
+        self._prompts.clear()
         self._index.follow(())
 
     def on_pod_event(self, document: Encoded) -> None:
@@ -189,8 +193,8 @@ class AvailabilityAddOn(AddOn):
         inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
         self._index.follow(self._records)
         scale = await self._follow_pods(key) if inputs else None
-        waits, holds = self._core.waits, self._holds_of(key)
-        causes = await find_causes(waits, self._index, self._owners, key, holds)
+        await self._causes.prompt_controllers(key, self._holds_of(key))
+        causes = await self._causes.find(key, self._holds_of(key))
         if not self._holds_of(key):
             self._turns.pop(key, None)
             self._places.pop(key, None)

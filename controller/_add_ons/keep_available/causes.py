@@ -1,14 +1,22 @@
-"""Chooses the replacements to explain to the pods of a workload that wait for them."""
+"""Explains the replacements that held pods wait for, and has the denied ones tried again."""
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from cluster.key import Key
 from controller._add_ons.hold_records.checker import WaitChecker
+from controller._add_ons.hold_records.prompts import Prompts, advice_for_new_replica_set
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.unready import is_unready
-from controller._add_ons.wait_responder._workloads import WorkloadIndex
+from controller._add_ons.wait_responder._workloads import (
+    WorkloadIndex,
+    has_several_templates,
+    template_of,
+)
+from rules._drain.disruption.workload_protection import replaces_early
 from rules._drain.hold.record import EvictionHold
+from rules.api import PodReference
 
 _MANY_WAITING_PODS: Final = 10
 """Each new cause costs a write per waiting pod, so more pods get one only if the drain stalls."""
@@ -17,35 +25,57 @@ _MAX_NAMED_RECORDS: Final = 4
 """Once these are deleted, the message names the next ones."""
 
 
-async def find_causes(
-    waits: WaitChecker,
-    index: WorkloadIndex,
-    sizes: OwnerSizes,
-    workload: Key,
-    holds: Sequence[EvictionHold],
-) -> list[str]:
-    """Say why the workload's pods are missing or unready, if a held pod waits for them."""
-    waits.causes.expect_replacements(workload.namespace)
-    waiting = [hold for hold in holds if _waits_for_replacement(hold)]
-    if not waiting or (len(waiting) > _MANY_WAITING_PODS and index.has_newly_ready_pod(workload)):
-        waits.causes.note_no_missing_pod(workload)
-        return []
-    pods, causes = index.replicas(workload), []
-    limit = min(filter(None, (hold.status.limit_time for hold in waiting)), default=None)
-    if error := waits.causes.of_surge(workload):
-        causes.append(error)
-    elif not sizes.is_pod_missing(workload):
-        waits.causes.note_no_missing_pod(workload)
-    elif owner := waits.pods.owner(
-        Key(workload.namespace, waiting[0].spec.pod.name), waiting[0].metadata.name
-    ):
-        causes.append(await waits.causes.of_missing_pod(workload, owner, limit))
-    unready = sorted((pod.key, pod.uid) for pod in pods if is_unready(pod))
-    for key, uid in unready[: _MAX_CAUSES - len(causes)]:
-        causes.append(await waits.causes.of_unready_pod(key, uid, limit))
-    if sizes.may_be_scaled_down(workload):
-        causes.append(_scale_down_advice(workload, holds, {pod.uid for pod in pods}))
-    return list(filter(None, causes))
+@dataclass
+class Causes:
+    waits: WaitChecker
+    index: WorkloadIndex
+    owners: OwnerSizes
+    prompts: Prompts
+
+    async def find(self, workload: Key, holds: Sequence[EvictionHold]) -> list[str]:
+        """Say why the workload's pods are missing or unready, if a held pod waits for them."""
+        known, pods = self.waits.causes, self.index.replicas(workload)
+        known.expect_replacements(workload.namespace)
+        waiting = [hold for hold in holds if _waits_for_replacement(hold)]
+        is_many = len(waiting) > _MANY_WAITING_PODS
+        if not waiting or (is_many and self.index.has_newly_ready_pod(workload)):
+            known.note_no_missing_pod(workload)
+            return []
+        limit = min(filter(None, (hold.status.limit_time for hold in waiting)), default=None)
+        causes, held = [], waiting[0].spec.pod
+        if error := known.of_surge(workload):
+            causes.append(error)
+        elif not self._may_lack_pod(workload):
+            known.note_no_missing_pod(workload)
+        elif owner := self.waits.pods.owner(Key(workload.namespace, held.name), held.uid):
+            if denial := await known.of_missing_pod(workload, owner, limit):
+                causes.append(self.prompts.with_advice(denial, workload, owner))
+            elif self.owners.is_pod_missing(workload) and known.is_overdue(workload):
+                causes.append(advice_for_new_replica_set(workload))
+        unready = sorted((pod.key, pod.uid) for pod in pods if is_unready(pod))
+        for key, uid in unready[: _MAX_CAUSES - len(causes)]:
+            causes.append(await known.of_unready_pod(key, uid, limit))
+        if self.owners.may_be_scaled_down(workload):
+            causes.append(_scale_down_advice(workload, holds, {pod.uid for pod in pods}))
+        return list(filter(None, causes))
+
+    async def prompt_controllers(self, workload: Key, holds: Sequence[EvictionHold]) -> None:
+        pods = self.index.replicas(workload)
+        # A StatefulSet may create its next pod only once an earlier one is ready.
+        is_starting = not replaces_early(workload.name) and any(map(is_unready, pods))
+        is_due = not is_starting or self.waits.causes.is_overdue(workload)
+        if is_due and any(map(_waits_for_replacement, holds)) and self._may_lack_pod(workload):
+            by_template = {template_of(pod): PodReference(pod.key.name, pod.uid) for pod in pods}
+            await self.prompts.repeat(workload, by_template.values())
+        else:
+            await self.prompts.stop(workload)
+
+    def _may_lack_pod(self, workload: Key) -> bool:
+        """The extra pods of a stalled rollout can hide a missing one."""
+        pods = self.index.replicas(workload)
+        has_extra_pods = replaces_early(workload.name) and has_several_templates(pods)
+        is_stalled = has_extra_pods and not self.index.has_newly_ready_pod(workload)
+        return is_stalled or self.owners.is_pod_missing(workload)
 
 
 def _scale_down_advice(workload: Key, holds: Sequence[EvictionHold], replicas: set[str]) -> str:

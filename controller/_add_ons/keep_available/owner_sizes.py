@@ -26,7 +26,7 @@ from cluster.key import Key
 from controller._add_ons.keep_available.owners import Scale, has_scale, read_scale
 from controller._add_ons.keep_available.sizes import Sizes
 from controller._add_ons.keep_available.unready import unready_pods_that_delay_turns
-from controller._add_ons.wait_responder._workloads import CachedPod, template_of
+from controller._add_ons.wait_responder._workloads import CachedPod, has_several_templates
 from controller.add_on import AddOnContext
 from rules._drain.disruption.workload_protection import is_deployment
 
@@ -168,7 +168,10 @@ class OwnerSizes:
 def _find_mismatch(workload: str, pods: Sequence[CachedPod], sizes: Sizes) -> _Mismatch | None:
     if sizes.expected > sizes.existing:
         return _Mismatch.MISSING
-    is_rolling_out = is_deployment(workload) and len(set(map(template_of, pods))) > 1
-    if is_rolling_out and unready_pods_that_delay_turns(pods):
+    if (
+        is_deployment(workload)
+        and has_several_templates(pods)
+        and unready_pods_that_delay_turns(pods)
+    ):
         return _Mismatch.ROLLOUT
     return _Mismatch.TERMINATING if any(pod.value.health.is_deleted for pod in pods) else None

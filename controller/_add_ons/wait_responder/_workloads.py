@@ -1,6 +1,6 @@
 """Find a workload's pods in the pod cache, which has no index by workload to save memory."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from time import monotonic
 from typing import Final, TypeAlias
 
@@ -29,6 +29,11 @@ def workload_key(pod: CachedPod) -> Key:
 def template_of(pod: CachedPod) -> str:
     """Return the revision of its workload's pod template that the pod was created from."""
     return next((value for label, value in pod.value.labels if label in TEMPLATE_LABELS), "")
+
+
+def has_several_templates(pods: Iterable[CachedPod]) -> bool:
+    """Whether these pods of one workload show an unfinished rollout."""
+    return len(set(map(template_of, pods))) > 1
 
 
 def is_replica(pod: CachedPod) -> bool:
