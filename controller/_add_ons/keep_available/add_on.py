@@ -2,10 +2,11 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Awaitable, Collection, Iterator, Sequence
 from copy import deepcopy
 from datetime import datetime, timedelta
 from functools import partial
+from time import monotonic
 from typing import Final
 
 from cluster._caches.store import Change
@@ -68,7 +69,6 @@ from rules._drain.hold.workload_answer import (
     availability_limit,
     concerns_workload,
     record_answer,
-    record_replacement,
     wants_turn,
 )
 from rules.decode import DecodeError, Encoded
@@ -210,13 +210,13 @@ class AvailabilityAddOn(AddOn):
             try:
                 plan = await self._plan(key, await self._read_uncached(key, facts, plan))
             except (ClusterFailure, DecodeError) as error:
-                await self._publish_answers(plan.withheld(f"cannot read its state: {error}"))
+                await self._store(key, plan.withheld(f"cannot read its state: {error}"))
                 raise
         self._turns[key] = plan.turn
         turns = {uid for uid, answer in plan.answers.items() if answer.has_turn}
         self._places[key].note_turns(plan.workload, turns)
-        await self._publish_answers(plan, causes)
-        await self._note_replacements(key, plan)
+        if not await self._store(key, plan, causes):
+            return timedelta()
         last = (uid for uid, each in plan.answers.items() if each.protection in _ONLY_GOING_LAST)
         nodes = {plan.called[uid].hold.spec.node for uid in last}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
@@ -235,7 +235,6 @@ class AvailabilityAddOn(AddOn):
         # Nothing is awaited until the turns are taken, so the caches are read at one moment.
         now, holds = self._core.cluster.time.now(), self._holds_of(key)
         pods = {pod.uid: pod for pod in facts.replicas}
-        evicted = [hold for hold in holds if hold.metadata.name not in pods]
         workload = self._workload(key, facts, holds)
         called = {
             uid: HeldPod(hold, facts.inputs[uid])
@@ -257,7 +256,7 @@ class AvailabilityAddOn(AddOn):
         neighbors = WorkloadNeighbors(self._neighbors, key)
         for uid, answer in answers.items():
             answers[uid] = await self._with_last_place(called[uid], answer, neighbors)
-        return Plan(now, workload, called, evicted, answers, turn)
+        return Plan(now, workload, called, answers, turn)
 
     async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
         """Return the PDBs of the called pods that are for several pods, all of this workload."""
@@ -368,8 +367,7 @@ class AvailabilityAddOn(AddOn):
     def _lost_before_upgrade(self, key: Key, pods: Sequence[CachedPod]) -> LostPods:
         host = Key(key.namespace, host_owner_of(key.name))
         holds = (*self._holds_of(key), *self._holds_of(host)) if host != key else ()
-        uids = {pod.uid for pod in pods}
-        evicted = (hold for hold in holds if hold.metadata.name not in uids)
+        evicted = taken_places(host.name, holds, {pod.uid for pod in pods})
         return count_lost_pods(key, evicted, self._core.view.pods)
 
     async def _with_last_place(
@@ -386,20 +384,6 @@ class AvailabilityAddOn(AddOn):
         )
         return answer._replace(last=last)
 
-    async def _note_replacements(self, key: Key, plan: Plan) -> None:
-        workload, places, can_ask = plan.workload, self._places[key], self._owners.can_ask(key)
-        if not (evicted := [e for e in plan.evicted if e.status.workload.name == workload.name]):
-            return
-        virtual_pods = virtual_cluster_pods(key, self._core.view.pods)
-        places.note_replacements(workload, evicted)
-        for hold in evicted:
-            if virtual_pods:
-                await self._holds.update(hold, partial(record_recovery, pods=virtual_pods))
-            elif places.is_free(hold, workload, can_ask=can_ask):
-                await self._holds.update(hold, record_replacement)
-            elif not can_ask and places.was_replaced(hold):
-                await self._holds.update(hold, partial(record_replacement, is_ready=False))
-
     def _holds_of(self, workload: Key) -> list[EvictionHold]:
         """Return the records that still concern a workload, and forget the others."""
         names = self._records.get(workload, set())
@@ -414,18 +398,9 @@ class AvailabilityAddOn(AddOn):
         return await waits.inputs(key, pod)
 
     def _replica(self, pod: CachedPod, doubtful: Collection[str]) -> Replica:
-        if pod.uid in doubtful:
-            return Replica(
-                pod.key.name,
-                pod.uid,
-                is_available=False,
-                template=template_of(pod),
-                is_doubtful=True,
-            )
-        is_available = pod.value.health.is_ready and not self._is_leaving(pod)
-        return Replica(
-            pod.key.name, pod.uid, is_available, template_of(pod), self._unready.since(pod)
-        )
+        is_doubtful, since = pod.uid in doubtful, self._unready.since(pod)
+        is_available = pod.value.health.is_ready and not (is_doubtful or self._is_leaving(pod))
+        return Replica(pod.key.name, pod.uid, is_available, template_of(pod), since, is_doubtful)
 
     def _is_leaving(self, pod: CachedPod) -> bool:
         namespace, waits = pod.key.namespace, self._core.waits
@@ -472,9 +447,26 @@ class AvailabilityAddOn(AddOn):
                     turn.take(pod.name, pod.uid, time)
         return self._turns[key]
 
-    async def _publish_answers(self, plan: Plan, causes: Sequence[str] = ()) -> None:
-        for uid, answer in sorted(plan.answers.items(), key=lambda each: not each[1].has_turn):
-            await self._publish(plan.called[uid], answer.with_causes(causes), plan.time)
+    async def _store(self, key: Key, plan: Plan, causes: Sequence[str] = ()) -> bool:
+        """Return False if slow writes have left some out, so that the next turns need not wait."""
+        takes_turns = any(each.protection is Protection.TURNS for each in plan.answers.values())
+        next_pass = monotonic() + _RESYNC.total_seconds()
+        for write in self._writes(key, plan, causes):
+            await write
+            if takes_turns and monotonic() >= next_pass:
+                return False
+        return True
+
+    def _writes(self, key: Key, plan: Plan, causes: Sequence[str]) -> Iterator[Awaitable[object]]:
+        workload, places, can_ask = plan.workload, self._places[key], self._owners.can_ask(key)
+        evicted = taken_places(key.name, self._holds_of(key), {e.uid for e in workload.replicas})
+        places.note_replacements(workload, evicted)
+        for uid in sorted(plan.answers, key=plan.urgency):
+            yield self._publish(plan.called[uid], plan.answers[uid].with_causes(causes), plan.time)
+        change = partial(places.recovered, workload=workload, can_ask=can_ask)
+        if evicted and (virtual_pods := virtual_cluster_pods(key, self._core.view.pods)):
+            change = partial(record_recovery, pods=virtual_pods)
+        yield from (self._holds.update(hold, change) for hold in evicted)
 
     async def _publish(self, held: HeldPod, answer: WorkloadAnswer, now: datetime) -> None:
         change = partial(record_answer, answer=answer, inputs=held.inputs, now=now)

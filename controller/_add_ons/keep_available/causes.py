@@ -9,11 +9,7 @@ from controller._add_ons.hold_records.checker import WaitChecker
 from controller._add_ons.hold_records.prompts import Prompts, advice_for_new_replica_set
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.unready import is_unready
-from controller._add_ons.wait_responder._workloads import (
-    WorkloadIndex,
-    has_several_templates,
-    template_of,
-)
+from controller._add_ons.wait_responder._workloads import WorkloadIndex, template_of
 from rules._drain.disruption.workload_protection import replaces_early
 from rules._drain.hold.record import EvictionHold
 from rules.api import PodReference
@@ -72,10 +68,7 @@ class Causes:
 
     def _may_lack_pod(self, workload: Key) -> bool:
         """The extra pods of a stalled rollout can hide a missing one."""
-        pods = self.index.replicas(workload)
-        has_extra_pods = replaces_early(workload.name) and has_several_templates(pods)
-        is_stalled = has_extra_pods and not self.index.has_newly_ready_pod(workload)
-        return is_stalled or self.owners.is_pod_missing(workload)
+        return self.owners.is_pod_missing(workload) or self.index.has_stalled_rollout(workload)
 
 
 def _scale_down_advice(workload: Key, holds: Sequence[EvictionHold], replicas: set[str]) -> str:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable
 
 from controller._add_ons.keep_available.plan import Workload
 from rules._drain.hold.record import EvictionHold
+from rules._drain.hold.workload_answer import record_replacement
 
 
 def taken_places(
@@ -60,16 +61,17 @@ class Places:
             if not workload.lacks_replacement(hold.spec.pod.name, self._size_at_turn(hold)):
                 self._recreated.add(hold.metadata.name)
 
-    def is_free(self, evicted: EvictionHold, workload: Workload, *, can_ask: bool) -> bool:
-        """Whether the workload has recovered from the eviction."""
+    def recovered(
+        self, evicted: EvictionHold, workload: Workload, *, can_ask: bool
+    ) -> EvictionHold:
+        """Return the record without the counts that the workload has regained."""
         if not workload.replicas or (not can_ask and self._has_rollout_ended(evicted, workload)):
-            return True
+            return record_replacement(evicted)
         ready = min(evicted.status.workload.ready, workload.sizes.expected)
-        return self.was_replaced(evicted) and len(workload.available) >= ready
-
-    def was_replaced(self, evicted: EvictionHold) -> bool:
-        """Whether the pod has had a replacement, ready or not, or needs none."""
-        return evicted.metadata.name in self._recreated
+        is_ready = len(workload.available) >= ready
+        if evicted.metadata.name in self._recreated and (is_ready or not can_ask):
+            return record_replacement(evicted, is_ready=is_ready)
+        return evicted
 
     def _size_at_turn(self, evicted: EvictionHold) -> int:
         return 0 if evicted.metadata.name in self._recreated else evicted.status.workload.size

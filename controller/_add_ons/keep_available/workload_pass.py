@@ -11,6 +11,7 @@ from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.hold.phases import HoldInputs
 from rules._drain.hold.record import EvictionHold
 from rules._drain.hold.workload_answer import WorkloadAnswer, needs_fresh_facts
+from rules._text.times import ZERO
 
 
 class HeldPod(NamedTuple):
@@ -42,7 +43,6 @@ class Plan(NamedTuple):
     time: datetime
     workload: Workload
     called: Mapping[str, HeldPod]
-    evicted: Sequence[EvictionHold]
     answers: Mapping[str, WorkloadAnswer]
     turn: WorkloadTurn
 
@@ -54,6 +54,11 @@ class Plan(NamedTuple):
             for uid, answer in self.answers.items()
             if needs_fresh_facts(self.called[uid].hold, answer, self.time)
         }
+
+    def urgency(self, uid: str) -> tuple[bool, bool, datetime]:
+        """Return a sort key: withdrawn turns, then turns with the oldest first, then the rest."""
+        stored, has_turn = self.called[uid].hold.status.workload, self.answers[uid].has_turn
+        return has_turn or not stored.has_turn(self.time), not has_turn, stored.turn_time or ZERO
 
     def withheld(self, problem: str) -> "Plan":
         """Return the plan without the answers that let a pod go."""

@@ -10,7 +10,7 @@ from cluster._caches.store import Entry, Store
 from cluster.key import Key
 from controller.eviction._pod_labels import TEMPLATE_LABELS
 from controller.eviction.caches import PodCacheEntry
-from rules._drain.disruption.workload_protection import counts_as_replica
+from rules._drain.disruption.workload_protection import counts_as_replica, replaces_early
 from rules.api import TERMINAL_PHASES
 
 CachedPod: TypeAlias = Entry[PodCacheEntry]
@@ -80,6 +80,12 @@ class WorkloadIndex:
     def has_newly_ready_pod(self, workload: Key) -> bool:
         """After a start of the controller, every ready pod counts as newly ready."""
         return workload in self._newly_ready
+
+    def has_stalled_rollout(self, workload: Key) -> bool:
+        """Whether a rollout with extra pods is unfinished, and no pod has just become ready."""
+        if not replaces_early(workload.name) or self.has_newly_ready_pod(workload):
+            return False
+        return has_several_templates(self.replicas(workload))
 
     def remove(self, pod: CachedPod) -> None:
         self._members.get(workload_key(pod), set()).discard(pod.key)
