@@ -3,7 +3,7 @@
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
 eighth for each theme about turns. A half has owners that change their workloads, and another half
-has replacements that are denied or late.
+has replacements that are denied or late. A quarter has workloads that only waiting keeps up.
 """
 
 import math
@@ -13,8 +13,10 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from cluster._drain.hold import pdbs as uncached_pdbs
 from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
 from controller._add_ons.gate_requests._surge_line import NO_LINE
+from controller._add_ons.hold_records.prompts import Prompts
 from controller._add_ons.keep_available import add_on as availability_add_on
 from controller._add_ons.keep_available import plan as availability_plan
 from controller._add_ons.keep_available import ties, workload_pass
@@ -41,6 +43,8 @@ from tests.gate.model import (
     availability_judges,
     availability_model,
     availability_owner_schedules,
+    availability_patience,
+    availability_patience_schedules,
     availability_place_schedules,
     availability_places,
     availability_schedules,
@@ -63,7 +67,9 @@ AVAILABILITY_SEEDS = range(math.ceil(SCHEDULES / availability_schedules.PER_CLUS
 SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER))
 TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / availability_schedules.PER_CLUSTER))
 OWNER_SEEDS = range(math.ceil(SCHEDULES / 2 / availability_schedules.PER_CLUSTER))
+PATIENCE_SEEDS = range(math.ceil(SCHEDULES / 4 / availability_schedules.PER_CLUSTER))
 OWNERS = availability_owner_schedules.THEME
+PATIENCE = availability_patience_schedules.THEME
 PLACES = availability_place_schedules.THEME
 
 
@@ -161,6 +167,23 @@ def test_whole_workload_spares_a_pod_whatever_its_owner_does(seed):
 def test_places_stay_taken_whatever_delays_a_replacement(seed):
     result = availability_model.run(seed, theme=PLACES)
     assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", PATIENCE_SEEDS)
+def test_no_workload_goes_down_that_waiting_would_have_saved(seed):
+    result = availability_model.run(seed, theme=PATIENCE)
+    assert not result.violations, result.report()
+
+
+def test_model_check_fails_if_no_controller_is_prompted(monkeypatch):
+    monkeypatch.setattr(Prompts, "repeat", AsyncMock())
+    assert availability_model_reports(availability_patience.NOT_RETRIED, PATIENCE, (2, 5, 8))
+
+
+def test_model_check_fails_if_a_single_replica_is_left_to_its_pdb(monkeypatch):
+    for module in (availability_add_on, uncached_pdbs):
+        monkeypatch.setattr(module, "is_pdb_for_several", lambda *_, **__: True)
+    assert availability_model_reports(availability_judges.EARLY, PATIENCE, (1, 4, 7))
 
 
 def test_model_check_fails_if_a_turn_records_no_size(monkeypatch):

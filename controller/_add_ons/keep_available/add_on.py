@@ -469,7 +469,12 @@ class AvailabilityAddOn(AddOn):
         yield from (self._holds.update(hold, change) for hold in evicted)
 
     async def _publish(self, held: HeldPod, answer: WorkloadAnswer, now: datetime) -> None:
-        change = partial(record_answer, answer=answer, inputs=held.inputs, now=now)
+        def change(hold: EvictionHold) -> EvictionHold:
+            """After a slow write's conflict, a turn would be about to lapse when it is stored."""
+            is_late = hold is not held.hold and self._core.cluster.time.now() - now >= _RESYNC
+            is_useless = is_late and answer.has_turn
+            return hold if is_useless else record_answer(hold, answer, held.inputs, now)
+
         before, after = await self._holds.update(held.hold, change)
         has_new_problem = after.status.workload.problem and not before.status.workload.problem
         has_new_neighbor = _awaited_pod(after) and not _awaited_pod(before)

@@ -202,6 +202,8 @@ class ClusterApi(HoldWorld):
         uid = stored["uid"]
         self._annotations.setdefault(uid, {})[manager] = metadata["annotations"]
         pod, annotations = self._pods[uid], self._annotations_of(uid)
+        pod.annotation_changes += annotations != pod.annotations
+        pod.annotations = annotations
         pod.deletion_cost = int(annotations.get(_DELETION_COST, 0))
         pod.do_not_disrupt_until = -NEVER
         if duration := annotations.get(_DO_NOT_DISRUPT):
@@ -367,6 +369,8 @@ def _container_state(pod, now):
 def _pod_status(pod, kubelet_ahead):
     if not pod.node:
         condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
+        if pod.spec.conflict:
+            condition["message"] = f"0/2 nodes are available: {pod.spec.conflict}."
         return {"phase": "Pending", "conditions": [condition]}
     since = pod.scheduled
     if pod.ready:

@@ -4,6 +4,7 @@ It knows nothing of Usher, so the plays with and without Usher run the same code
 """
 
 import asyncio
+import math
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
@@ -18,7 +19,7 @@ from tests.gate.model.availability_history import (
     template_hash,
 )
 from tests.gate.model.availability_owners import owner_of
-from tests.gate.model.availability_schedules import NEVER, SPARE, Ban, Moment
+from tests.gate.model.availability_schedules import NEVER, NEW_NODE, SPARE, Ban, Moment
 
 _TIMER_MARGIN = 1e-6
 """The event loop may run a timer a rounding error early."""
@@ -39,6 +40,7 @@ class Cluster:
         for spec in scene.workloads:
             self._deploy(spec)
         self.at(BEGIN, self.announce, Moment.ANY_TIME)
+        self.at(BEGIN + scene.new_node_after, self.add_node, NEW_NODE, math.inf)
         self.reconcile()
 
     @property
@@ -83,11 +85,7 @@ class Cluster:
     def _count_for_pdb(self, workload):
         """Kubernetes counts again when a pod or the PDB changes, but not when only replicas do."""
         now = self.seconds
-        pods = [
-            (pod.node, pod.ready.is_open, pod.deleted, now < pod.gone, pod.deletion_cost)
-            for pod in workload.pods
-        ]
-        state = workload.spec.max_unavailable(now), pods
+        state = workload.spec.max_unavailable(now), [pod.state(now) for pod in workload.pods]
         if self._counted_states.get(workload) != state:
             self._counted_states[workload], workload.counted_replicas = state, workload.replicas
         if workload.counted_replicas <= workload.replicas:
@@ -216,7 +214,7 @@ class Cluster:
             self.log(pod, f"scheduled on {pod.node.name}")
 
     def _fits(self, pod, node):
-        if node.cordons.is_open:
+        if node.cordons.is_open or (pod.spec.conflict and node.name != NEW_NODE):
             return False
         if pod.is_tied:
             return node.name == pod.home

@@ -53,5 +53,4 @@ class CostJudge(Judge):
         is_restored = workload.wanted - may_be_undone <= workload.replicas <= workload.wanted
         self.check(is_restored, end, f"another number of replicas of {spec.name} {TRACE}")
         for pod in workload.active_pods:
-            is_marked = pod.deletion_cost or pod.do_not_disrupt_until > -NEVER
-            self.check(not is_marked, end, f"an annotation of {pod.name} {TRACE}")
+            self.check(not pod.annotations, end, f"an annotation of {pod.name} {TRACE}")

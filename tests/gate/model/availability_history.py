@@ -28,6 +28,10 @@ class Spans(list):
     def at(self, time):
         return next((span for span in self if time in span), None)
 
+    def covers(self, start, end):
+        span = self.at(start)
+        return span is not None and end in span
+
     @property
     def is_open(self):
         return bool(self) and self[-1].end == NEVER
@@ -105,6 +109,8 @@ class Pod:
     revision: int = 0
     incarnation: int = 0
     deletion_cost: int = 0
+    annotations: dict[str, str] = field(default_factory=dict)
+    annotation_changes: int = 0
     do_not_disrupt_until: float = -NEVER
     ready: Spans = field(default_factory=Spans)
     prepared: Spans = field(default_factory=Spans)
@@ -132,6 +138,16 @@ class Pod:
     def busy_until(self):
         is_held = self.spec.busy_seconds and self.created < BEGIN
         return BEGIN + self.spec.busy_seconds if is_held else -NEVER
+
+    def state(self, time):
+        """Return something that differs after each change which a controller would see."""
+        return (
+            self.node,
+            self.ready.is_open,
+            self.deleted,
+            time < self.gone,
+            self.annotation_changes,
+        )
 
     def is_pending(self, time):
         return self.created <= time < min(self.scheduled, self.deleted)
@@ -173,6 +189,8 @@ class Workload:
     is_paused: bool = False
     is_denied: bool = False
     """Whether a quota has denied its controller's last attempt to create a pod."""
+    backoffs: Spans = field(default_factory=Spans)
+    """When only the backoff of a controller that has a pod kept it from creating another."""
     counted_replicas: int = 0
     """The replicas that the disruption controller found when it last counted."""
     miscounts: Spans = field(default_factory=Spans)

@@ -14,13 +14,18 @@ from structlog.testing import capture_logs
 
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import BEGIN, seconds_of
-from tests.gate.model import availability_owner_schedules, availability_place_schedules
+from tests.gate.model import (
+    availability_owner_schedules,
+    availability_patience_schedules,
+    availability_place_schedules,
+)
 from tests.gate.model.availability_api import ClusterApi, SurgeLink
 from tests.gate.model.availability_cluster import Cluster
 from tests.gate.model.availability_consent import ConsentJudge
 from tests.gate.model.availability_costs import CostJudge
 from tests.gate.model.availability_downtime import DowntimeJudge
 from tests.gate.model.availability_judges import TURN, PodJudge, delay_of
+from tests.gate.model.availability_patience import PatienceJudge
 from tests.gate.model.availability_places import PlaceJudge
 from tests.gate.model.availability_schedules import NEVER, PER_CLUSTER, Moment, draw
 from tests.gate.model.availability_sizes import SizeJudge
@@ -32,6 +37,11 @@ from tests.gate.model.usher import Usher, play, wait_in_status
 _CLEANUP_SECONDS = 30
 """For how long Usher runs after the drains, so that it can undo a surge."""
 _SETTLING_SECONDS = 300
+_THEMES = (
+    availability_owner_schedules,
+    availability_place_schedules,
+    availability_patience_schedules,
+)
 
 
 class PlainPlay(Judge):
@@ -144,7 +154,7 @@ class Result(NamedTuple):
 
 def run(seed, scene=None, theme=""):
     """Play and judge the seed's scene, or ``scene`` with the seed's latencies."""
-    for schedules in (availability_owner_schedules, availability_place_schedules):
+    for schedules in _THEMES:
         if theme == schedules.THEME:
             scene = scene or schedules.draw(seed)
     scene = scene or draw(seed, theme)
@@ -167,11 +177,13 @@ def _judge(seed, protected, plain):
     sizes.check_workloads()
     places = PlaceJudge(cluster)
     places.check_workloads()
+    patience = PatienceJudge(cluster)
+    patience.check_workloads()
     costs = CostJudge(cluster, plain.cluster)
     costs.compare()
     consent = ConsentJudge(cluster, plain.cluster)
     consent.compare()
-    judges = (plain, protected, downtime, sizes, places, costs, consent)
+    judges = (plain, protected, downtime, sizes, places, patience, costs, consent)
     violations = [*(each for judge in judges for each in judge.violations), *of_pods]
     return Result(seed, violations, downtime.exceptions, cluster, plain.cluster)
 

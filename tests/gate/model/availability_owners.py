@@ -1,7 +1,7 @@
 """The controllers of the availability model's workloads whose owners change them.
 
 They follow kube-controller-manager with its default settings, except that a scale during a rollout
-is not spread over the old ReplicaSets, and that a denied pod is retried without a backoff.
+is not spread over the old ReplicaSets.
 """
 
 import math
@@ -14,8 +14,27 @@ from tests.gate.model.availability_schedules import NEVER, Action, Moment
 _REACTION_SECONDS = 0.02
 _RECREATION_SECONDS = 2
 """For how long a workload that is deleted and created again does not exist."""
-_RETRY_SECONDS = 4
-"""When a controller tries again to create a pod that a quota has denied."""
+_FIRST_RETRY_SECONDS = 0.005
+_LONGEST_RETRY_SECONDS = 1000
+
+
+class Backoff:
+    """The delay of client-go's work queue for one ReplicaSet or StatefulSet that is denied a pod.
+
+    Each failure doubles it. A change of the object or of one of its pods causes an attempt at once,
+    and a retry that is already queued keeps its time.
+    """
+
+    def __init__(self):
+        self._delay, self.retry_time, self._state = _FIRST_RETRY_SECONDS, -NEVER, None
+
+    def is_due(self, now, state):
+        return now >= self.retry_time or state != self._state
+
+    def note_failure(self, now, state):
+        if now >= self.retry_time:
+            self.retry_time = now + self._delay
+        self._delay, self._state = min(2 * self._delay, _LONGEST_RETRY_SECONDS), state
 
 
 class Owner:
@@ -26,6 +45,8 @@ class Owner:
         self._pending = [each for each in workload.spec.changes if each.after >= 0]
         self._is_sync_due = self._is_creation_due = False
         self._victim, self._quotas = None, []
+        self._backoffs = {}
+        """By revision, for the controllers whose last attempt was denied."""
         for change in workload.spec.changes:
             if change.moment is Moment.ANY_TIME and change.after < 0:
                 cluster.at(BEGIN + change.after, self._apply, change)
@@ -58,6 +79,7 @@ class Owner:
             cluster.at(end, lambda: self._pause(is_paused=False))
         elif change.action is Action.QUOTA:
             self._quotas.append((end, change.replicas))
+            cluster.at(end, self.wake)
         elif change.action is Action.DELETE_POD:
             for pod in workload.active_pods[-1:]:
                 pod.is_deleted_by_user = True
@@ -92,28 +114,60 @@ class Owner:
             cluster.delete(pod, "deleted by its controller")
         workload = self._workload
         workload.record_size(cluster.seconds)
-        if workload.is_denied and not self._missing_pods():
+        now, lacking = cluster.seconds, {revision for _, revision in self._missing_pods()}
+        self._backoffs = {each: self._backoffs[each] for each in lacking & self._backoffs.keys()}
+        if workload.is_denied and not self._backoffs:
             workload.is_denied = False
             cluster.reconcile()
-        if self._missing_pods() and not self._is_creation_due:
+        has_pod = any(
+            self._is_controlled(pod, each)
+            for each in self._backoffs
+            for pod in workload.active_pods
+        )
+        workload.backoffs.record(now, is_true=has_pod and self._has_quota())
+        if any(map(self._is_attempt_due, lacking)) and not self._is_creation_due:
             self._is_creation_due = True
-            allowed = cluster.seconds + (_RETRY_SECONDS if workload.is_denied else 0)
-            if allowed >= BEGIN:
-                allowed = max(allowed, BEGIN + self._spec.quota_seconds)
-            cluster.at(allowed + self._spec.recreation, self._create_missing_pods)
+            allowed = max(now, BEGIN + self._spec.quota_seconds) if now >= BEGIN else now
+            delay = 0 if self._backoffs else self._spec.recreation
+            cluster.at(allowed + delay, self._create_missing_pods)
+
+    def _has_quota(self):
+        """Whether one more pod is allowed."""
+        now = self._cluster.seconds
+        limit = min((pods for end, pods in self._quotas if now < end), default=math.inf)
+        return sum(now < pod.gone for pod in self._workload.pods) < limit
+
+    def _is_controlled(self, pod, revision):
+        return self._spec.kind == "StatefulSet" or pod.revision == revision
+
+    def _state(self, revision):
+        workload, now = self._workload, self._cluster.seconds
+        pods = [pod.state(now) for pod in workload.pods if self._is_controlled(pod, revision)]
+        return workload.replicas, workload.replica_sets[revision], pods
+
+    def _is_attempt_due(self, revision):
+        backoff = self._backoffs.get(revision)
+        return backoff is None or backoff.is_due(self._cluster.seconds, self._state(revision))
 
     def _create_missing_pods(self):
         cluster, self._is_creation_due = self._cluster, False
         workload, now = self._workload, cluster.seconds
-        limit = min((pods for end, pods in self._quotas if now < end), default=math.inf)
-        was_denied, workload.is_denied = workload.is_denied, False
-        for place, revision in self._missing_pods():
-            if sum(now < pod.gone for pod in workload.pods) < limit:
+        due = [each for each in self._missing_pods() if self._is_attempt_due(each[1])]
+        denied = set()
+        for place, revision in due:
+            if self._has_quota():
                 cluster.log(cluster.create(workload, place, now, revision), "created")
             else:
-                workload.is_denied = True
-        if workload.is_denied and not was_denied:
+                denied.add(revision)
+        for revision in sorted({revision for _, revision in due}):
+            backoff = self._backoffs.pop(revision, Backoff())
+            if revision in denied:
+                self._backoffs[revision] = backoff
+                backoff.note_failure(now, self._state(revision))
+                cluster.at(backoff.retry_time, self.wake)
+        if denied and not workload.is_denied:
             cluster.log(self._spec, "its quota denies a pod")
+        workload.is_denied = bool(self._backoffs)
         cluster.reconcile()
 
     def _surplus_pods(self):

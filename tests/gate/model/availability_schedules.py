@@ -18,6 +18,7 @@ PER_CLUSTER = 12
 """The pods of one scene. Each counts as a schedule."""
 SPARE = "spare"
 """The node that nothing drains."""
+NEW_NODE = "new"
 NEVER = math.inf
 LONG_LIMIT = 12 * 3600
 """An ``atMost`` that no drain of a healthy workload reaches."""
@@ -132,6 +133,8 @@ class WorkloadSpec:
     quick_pods: int = 0
     """How many of its first places have pods that stop at once, despite their grace period."""
     lists_surge: bool = False
+    conflict: str = ""
+    """Why its new pods fit only a node that is added later, in the scheduler's words."""
 
     @property
     def size(self):
@@ -152,7 +155,7 @@ class WorkloadSpec:
         return self.budget or None
 
     def is_left_to_pdb(self, time):
-        return self.max_unavailable(time) is not None and self.size + len(self.stuck_nodes) > 1
+        return self.max_unavailable(time) is not None and self.size > 1
 
     @property
     def takes_turns(self):
@@ -235,6 +238,8 @@ class Scene:
     may_read_scale: bool = True
     leaderless_seconds: float = 0
     """If set, the leader stops just after the first eviction, and the next starts so much later."""
+    new_node_after: float = NEVER
+    """When a node with room for every pod is added, in seconds after the first drain begins."""
 
     def is_controller_late(self, time):
         return bool(self.lag) and self.lag.process == CONTROLLER and self.lag.is_active(time)

@@ -35,10 +35,10 @@ class SizeJudge(Judge):
                 if call.denial in ("", UNANSWERED) or not pod.calls_in_attempt(start):
                     continue
                 is_called = pod.node.attempts.at(start) is pod.node.attempts.at(end)
-                if not (is_called and _covers(workload.whole, start, end)):
+                if not (is_called and workload.whole.covers(start, end)):
                     continue
                 has_given_turn = any(start <= time <= end for time in workload.turns)
-                is_ready = _covers(pod.ready, start, end)
+                is_ready = pod.ready.covers(start, end)
                 if is_ready and not (has_given_turn or self._may_be_delayed(pod, start, end)):
                     yield end
 
@@ -101,8 +101,3 @@ def _may_be_unseen(pod, since, time):
     is_replaced = any(pod.deleted < each.created <= time for each in candidates)
     needs_replacement = pod.revision < pod.workload.revision or pod.is_deleted_by_user
     return pod.deleted >= since or (needs_replacement and not is_replaced)
-
-
-def _covers(spans, start, end):
-    span = spans.at(start)
-    return span is not None and end in span
