@@ -11,11 +11,19 @@ from cluster.resources import EVENTS
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, Lag
 from tests.fakes.stateful_set_cluster import HOLDS, GateLink
-from tests.gate.model import usher
+from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import ClusterApi
 from tests.gate.model.availability_patience_schedules import CONFLICTS
 from tests.gate.model.availability_scenes import NODE, drain
-from tests.gate.model.availability_schedules import LONG_LIMIT, Action, Change, Moment, WorkloadSpec
+from tests.gate.model.availability_schedules import (
+    LONG_LIMIT,
+    Action,
+    Change,
+    DrainSpec,
+    Moment,
+    Scene,
+    WorkloadSpec,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -23,7 +31,7 @@ QUOTA_END = 170
 """By then, the controller's next retry is more than two minutes away."""
 QUOTA = Change(Moment.ANY_TIME, -3, Action.QUOTA, 0, QUOTA_END + 3)
 BROKEN_ROLLOUT = Change(Moment.ANY_TIME, -40, Action.RESTART, seconds=2000)
-COMMAND = "kubectl annotate --overwrite -n shop {} usher.dev/retry=$(date +%s)"
+COMMAND = "kubectl annotate --overwrite -n default {} usher.dev/retry=$(date +%s)"
 
 
 def web(kind, replicas, *changes, **options):
@@ -118,8 +126,8 @@ def test_message_gives_the_command_if_the_prompt_is_forbidden(monkeypatch):
         raise Forbidden("forbidden", permission="patch pods/status")
 
     monkeypatch.setattr(ClusterApi, "annotate_pod", forbid)
-    after = drain(web("Deployment", 4, QUOTA))["web"]
-    assert COMMAND.format("ReplicaSet/web-old") in messages(after)
+    result = availability_model.run(0, Scene((web("Deployment", 4, QUOTA),), (DrainSpec(NODE),)))
+    assert COMMAND.format("ReplicaSet/web-old") in messages(result.cluster.workloads["web"])
 
 
 def test_message_names_the_deployment_if_no_replica_set_with_pods_reports_a_denial():

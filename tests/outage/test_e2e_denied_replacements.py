@@ -1,11 +1,16 @@
 """Drains during which a quota denies every new pod, with Kubernetes' own controllers."""
 
+import os
 import re
+import subprocess
 from contextlib import ExitStack
 from functools import partial
 
 import pytest
 
+from cluster.key import Key
+from controller._add_ons.hold_records.prompts import Prompts, advice_for_new_replica_set
+from rules.api import OwnerReference
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool
@@ -13,6 +18,7 @@ from tests.e2e.waiting import eventually
 from tests.gate.tools import KubectlDrain
 from tests.outage.history import recording
 from tests.outage.node_bound import protect
+from tests.outage.owner_changes import ChangingPool
 
 pytestmark = pytest.mark.e2e
 
@@ -51,11 +57,25 @@ class FullPool(Pool):
         pod = {"metadata": {"name": "new"}, "spec": {"containers": [{"name": "c", "image": "c"}]}}
         return not self.cluster.api("POST", self.path("pods") + "?dryRun=All", pod).ok
 
+    def lengthen_backoff(self, resource):
+        """Each change of a ReplicaSet or StatefulSet that lacks a pod doubles its delay."""
+        for number in range(30):
+            for each in self.call("GET", self.path(resource))["items"]:
+                change = {"metadata": {"annotations": {"test.usher.dev/change": str(number)}}}
+                self.call("PATCH", self.path(resource, each["metadata"]["name"]), change)
+
     def lift_quota(self):
-        """Also change the workload's pods, so that its controller need not end its backoff."""
         self.call("DELETE", self.path("resourcequotas", "pods"))
         eventually(lambda: not self._denies_pods(), "the quota is gone")
-        self.patch_pods("web", {"annotations": {"test.usher.dev/quota": "lifted"}})
+
+    def has_trace_of_a_prompt(self):
+        return any(re.search("usher.(dev/)?retry", str(pod)) for pod in self.pods("web"))
+
+    def run(self, command):
+        plane = self.cluster.plane
+        environment = {"KUBECONFIG": str(plane.kubeconfig()), "HOME": str(plane.folder)}
+        environment["PATH"] = f"{plane.binary('kubectl').parent}:{os.environ['PATH']}"
+        subprocess.run(["sh", "-c", command], env=environment, check=True)
 
     def replicas(self):
         return self.call("GET", self.path(self.kind, "web"))["spec"]["replicas"]
@@ -71,17 +91,22 @@ def handed_over_pair(cluster):
 def scaled_up_deployment(cluster):
     pool = FullPool(cluster, 1)
     pool.scale(2)
+    pool.lengthen_backoff("replicasets")
     return pool
 
 
 def scaled_up_stateful_set(cluster):
     pool = FullPool(cluster, 1, "statefulsets")
     pool.scale(2)
+    pool.lengthen_backoff("statefulsets")
     return pool
 
 
 def test_last_ready_pod_stays_until_the_quota_allows_another(cluster, tmp_path_factory):
-    """The first drain names the quota only after a minute, so all pods have stayed that long."""
+    """The first drain names the quota only after a minute, so all pods have stayed that long.
+
+    By then, two of the controllers would not retry for many minutes without Usher's prompts.
+    """
     pools = [
         create(cluster)
         for create in (handed_over_pair, scaled_up_deployment, scaled_up_stateful_set)
@@ -94,12 +119,51 @@ def test_last_ready_pod_stays_until_the_quota_allows_another(cluster, tmp_path_f
             drains.append((pool, history, KubectlDrain(pool.node(0), tmp_path_factory.mktemp("d"))))
         for pool, _, drain in drains:
             eventually(partial(names_the_quota, drain), "the drain names the quota", patience=180)
+            eventually(lambda pool=pool: not pool.has_trace_of_a_prompt(), "no prompt is left")
             pool.lift_quota()
         for pool, history, drain in drains:
             drain.wait()
             pool.wait_for_workload("web", pool.kind)
             history.catch_up(pool, "web")
             assert (history.fewest_ready["web"], pool.replicas()) == (1, 2)
+
+
+def test_command_in_the_message_ends_the_backoff(cluster):
+    """A ReplicaSet that has no pod gets the annotation from its Deployment."""
+    old, stateful = scaled_up_deployment(cluster), scaled_up_stateful_set(cluster)
+    new = FullPool(cluster, 1)
+    restart = {"spec": {"template": {"metadata": {"annotations": {"restarted": "now"}}}}}
+    new.call("PATCH", new.path("deployments", "web"), restart)
+    eventually(lambda: len(new.call("GET", new.path("replicasets"))["items"]) == 2, "a rollout")
+    new.lengthen_backoff("replicasets")
+    messages = {new: advice_for_new_replica_set(Key(new.namespace, "Deployment/web"))}
+    for pool in (old, stateful):
+        (owner,) = pool.pods("web")[0]["metadata"]["ownerReferences"]
+        owner = OwnerReference(kind=owner["kind"], name=owner["name"])
+        prompts = Prompts(None, is_permitted=False)
+        messages[pool] = prompts.with_advice("denied", Key(pool.namespace, "web"), owner)
+    for pool, message in messages.items():
+        before = {pod["metadata"]["name"] for pod in pool.pods("web")}
+        pool.lift_quota()
+        pool.run(message.partition("retry with: ")[2])
+        eventually(partial(has_new_pod, pool, before), "the controller creates the pod")
+
+
+def has_new_pod(pool, before):
+    return {pod["metadata"]["name"] for pod in pool.pods("web")} - before
+
+
+def test_single_replica_in_a_rollout_is_not_left_to_its_pdb(cluster, tmp_path):
+    pool = ChangingPool(cluster, "deployments", 1)
+    pool.budget("web", maxUnavailable=1)
+    protect(pool, "web", atMost="10m", keepAvailable=True)
+    with recording(pool) as history:
+        pool.restart()
+        eventually(partial(has_new_pod, pool, {pool.old_pods[0]["metadata"]["name"]}), "a rollout")
+        KubectlDrain(pool.node(0), tmp_path).wait()
+        pool.wait_for_workload("web")
+        history.catch_up(pool, "web")
+    assert history.fewest_ready["web"] == 1
 
 
 def names_the_quota(drain):
@@ -116,6 +180,7 @@ def test_surge_that_gets_no_replacement_leaves_the_pdb_open(cluster, tmp_path, h
         drain = KubectlDrain(pool.node(0), tmp_path)
         eventually(lambda: history.deletion_times, "the PDB lets one pod go", patience=120)
         pool.lift_quota()
+        pool.patch_pods("web", {"annotations": {"test.usher.dev/quota": "lifted"}})
         drain.wait()
         pool.wait_for_workload("web")
         history.catch_up(pool, "web")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from rules._drain.disruption.pdbs import BudgetSpec, BudgetStatus, DisruptionBudget
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import (
     PodCondition,
@@ -10,6 +11,8 @@ from rules._drain.disruption.workload_protection import (
     choose_protection,
     counts_as_replica,
     free_places,
+    has_one_pod_per_template,
+    is_pdb_for_several,
     is_ready,
     is_service,
     max_unavailable,
@@ -60,6 +63,30 @@ def test_keep_available_chooses_its_method_by_workload_size_pdb_and_surge_suppor
     workload, size, has_pdb, has_surge, wanted
 ):
     assert choose_protection(workload, size, has_pdb=has_pdb, has_surge=has_surge) is wanted
+
+
+@pytest.mark.parametrize(
+    ("workload", "setting", "expected_pods", "templates", "is_for_several"),
+    [
+        pytest.param(WEB, {"max_unavailable": 1}, 2, "aa", True, id="pair"),
+        pytest.param(WEB, {"max_unavailable": 1}, 2, "a", True, id="pair that lacks a pod"),
+        pytest.param(WEB, {"max_unavailable": 1}, 2, "ab", True, id="pair in a rollout"),
+        pytest.param(WEB, {"max_unavailable": 1}, 1, "ab", False, id="single in a rollout"),
+        pytest.param(WEB, {"max_unavailable": 1}, 1, "aa", False, id="scaled down to one"),
+        pytest.param(WEB, {"min_available": "50%"}, 2, "ab", True, id="percentage"),
+        pytest.param(WEB, {"min_available": 0}, 2, "ab", False, id="counts an extra pod"),
+        pytest.param(WEB, {"min_available": 1}, 3, "aab", True, id="two pods of a template"),
+        pytest.param(WEB, {"min_available": 1}, 2, "a", True, id="counts a stopping pod"),
+        pytest.param("StatefulSet/db", {"min_available": 1}, 2, "ab", True, id="no extra pods"),
+    ],
+)
+def test_pod_is_left_only_to_a_pdb_whose_workload_wants_several(
+    workload, setting, expected_pods, templates, is_for_several
+):
+    status = BudgetStatus(expected_pods=expected_pods)
+    pdb = DisruptionBudget(spec=BudgetSpec(**setting), status=status)
+    may_be_single = has_one_pod_per_template(workload, templates)
+    assert is_pdb_for_several(pdb, may_be_single=may_be_single) is is_for_several
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """``usher check`` shows a workload as held if ``keepAvailable`` is certain to delay a pod."""
 
 import pytest
+from msgspec.structs import replace
 
 from cli._cluster.leadership import Leadership
 from cli._forecast.report.building import build_report
@@ -69,6 +70,23 @@ def test_extra_pod_of_a_rollout_takes_no_place_without_surge_either():
 
 def test_pods_that_are_left_to_their_pdb_are_not_held():
     assert outcomes(*replicas(1, 1), pdb(WEB, healthy=2, desired=1)) == ["evicted"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "expected"), [({"maxUnavailable": 1}, 1), ({"minAvailable": 0}, 2)]
+)
+def test_pdb_that_keeps_no_pod_changes_nothing_for_a_single_replica_in_a_rollout(setting, expected):
+    owner = {"kind": "ReplicaSet", "name": "web-new", "controller": True}
+    labels = {"app": "web", "pod-template-hash": "new"}
+    pods = pod(WEB), unready(pod(WEB, 1, node="node-2", ownerReferences=[owner], labels=labels))
+    budget = pdb(WEB, healthy=1, desired=0, **setting)
+    budget = replace(budget, status=replace(budget.status, expected_pods=expected))
+    alone, with_pdb = (
+        build_report(cluster(*NODES, *KEPT, *pods, *pdbs, **deployment(replicas=1)))
+        for pdbs in ([], [budget])
+    )
+    assert [each.outcome for each in with_pdb.workloads] == ["held"]
+    assert with_pdb.verdict == alone.verdict
 
 
 def test_pod_that_goes_last_is_held_as_long_as_its_neighbor_is():
