@@ -15,12 +15,13 @@ from cli._forecast.preflight.results import PreflightResult, check_pod
 from cli._forecast.reading.preflight import holds_by_pod_uid
 from cli._forecast.reading.targets import list_pods
 from cli.drain import _out_of_order
+from cli.drain._arrivals import UNCHECKED, UNCORDONED, Arrivals, is_uncordoned, read_node
 from cli.drain._authorization import authorize_eviction
 from cli.drain._retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
 from cli.drain._slot_queue import SlotQueue
 from cli.drain._volumes import DetachWait
 from cli.drain.pdb_limits import list_pdbs
-from cli.drain.planning import DrainHistory, DrainProgress, drain_progress, plan_drain
+from cli.drain.planning import DrainHistory, DrainProgress, RemainingPod, drain_progress, plan_drain
 from cli.drain.spec import DrainSpec
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
@@ -80,6 +81,7 @@ class Drain:
         """The UIDs of the pods that matched the pod selector."""
         self._authorized: set[str] = set()
         """The UIDs of the pods that passed a dry-run eviction."""
+        self._arrivals = Arrivals(observer.pods().values())
         self._last_order_check = ZERO
         self._pod_failures = FailureTracker()
         """By pod UID. A final failure leaves that pod on its node."""
@@ -98,7 +100,7 @@ class Drain:
 
     def _is_target_pod(self, pod: DrainedPod) -> bool:
         is_selected = not self._spec.pod_selector or pod.metadata.uid in self._selected
-        return is_selected and self._spec.includes_pod(pod)
+        return is_selected and self._spec.includes_pod(pod) and not self._arrivals.is_ignored(pod)
 
     def preflight_results(self) -> tuple[PreflightResult, ...]:
         """Return the preflight result of every targeted pod."""
@@ -148,7 +150,9 @@ class Drain:
     async def _cordon(self, *, dry_run: bool = False) -> None:
         for node in self._spec.nodes if self._spec.is_node_drain else ():
             change = {"spec": {"unschedulable": True}}
-            await self._cluster.merge(NODES, Key("", node), change, dry_run=dry_run)
+            cordoned = await self._cluster.merge(NODES, Key("", node), change, dry_run=dry_run)
+            if self._spec.whole_nodes and not dry_run:
+                self._arrivals.record_cordon(cordoned)
 
     async def run_until_done(self, show: Show) -> None:
         """Request evictions and wait until the drain is over. Safe to cancel."""
@@ -158,6 +162,7 @@ class Drain:
 
     async def reconcile_once(self, show: Show) -> bool:
         """Show the progress and request the next evictions. Return False if the drain is over."""
+        await self._check_arrivals()
         progress = self.progress()
         show(progress)
         self._check_cache()
@@ -174,11 +179,26 @@ class Drain:
             await self._queue.keep_after_deadline(progress.standing.waiting)
         if self._cache.pods_failure is not None:  # a pod may have arrived unseen
             return True
-        if self._volumes is None:
-            return not progress.standing.is_over
-        if await self._volumes.check(progress.standing):
+        if self._volumes is not None and await self._volumes.check(progress.standing):
             show(progress)
-        return self._volumes.is_waiting or not progress.standing.is_over
+        awaits_volumes = self._volumes is not None and self._volumes.is_waiting
+        return awaits_volumes or not progress.standing.is_over or bool(self._unchecked_pods())
+
+    def _unchecked_pods(self) -> list[DrainedPod]:
+        """Return the new pods whose node has yet to be read."""
+        new = filter(self._arrivals.is_unchecked, self._cache.pods().values())
+        return list(filter(self._is_target_pod, new))
+
+    async def _check_arrivals(self) -> None:
+        """Read each node that has new pods, to learn whether they are the drain's concern."""
+        unchecked = self._unchecked_pods()
+        for name in {pod.spec.node_name for pod in unchecked}:
+            pods = [pod for pod in unchecked if pod.spec.node_name == name]
+            is_drained = self._volumes is not None and name not in self._volumes.unconfirmed
+            with self._retrying(f"node/{name}"):  # the pods stay unchecked
+                node = await read_node(self._cluster, name)
+                refusals = self._arrivals.record_node(name, node, pods, is_drained=is_drained)
+                self._history.refusals |= refusals
 
     def raise_if_cut_off(self) -> None:
         """Raise the ClusterFailure that keeps the drain from acting, or from seeing its pods."""
@@ -224,8 +244,15 @@ class Drain:
         )
         overview = overview._replace(evictions=list(denied))
         evictions = {each.uid: each for each in overview.evictions}
-        results, requests = self.preflight_results(), self._cache.requests()
+        results, unchecked = [], []
+        for result in self.preflight_results():
+            if result.is_skipped or not self._arrivals.is_unchecked(result.pod):
+                results.append(result)
+            else:
+                unchecked.append(RemainingPod.from_pod(result.pod, UNCHECKED))
+        requests = self._cache.requests()
         state = plan_drain(results, requests, evictions, self._spec, history, now=overview.now)
+        state = state._replace(left=(*state.left, *unchecked))
         history.seen |= {pod.metadata.uid: pod for pod in state.unfinished}
         for pod in state.waiting:
             history.asked.setdefault(pod.metadata.uid, ZERO)
@@ -260,12 +287,11 @@ class Drain:
             awaited = list(_out_of_order.unready_pods_that_block(local, protection))
             if standbys := _out_of_order.movable_standbys(local, protection):
                 pods = await list_decoded(self._cluster, PODS, DrainedPod, namespace)
+                nodes = set(self._spec.nodes) - self._arrivals.done_nodes
                 awaited += [
                     pod
                     for pod in standbys
-                    if _out_of_order.can_move_standby(
-                        pod, pods, self._spec.nodes, self._history, now
-                    )
+                    if _out_of_order.can_move_standby(pod, pods, nodes, self._history, now)
                 ]
             self._history.out_of_order.update(pod.metadata.uid for pod in awaited)
 
@@ -286,11 +312,9 @@ class Drain:
         """Give up on the pods whose node has been uncordoned, and return the others."""
         refusals = self._history.refusals
         for name in {pod.spec.node_name for pod in due if self._spec.is_node_drain}:
-            with ignoring_missing_object(name):
-                node = await self._cluster.get(NODES, Key("", name))
-                if not node["spec"].get("unschedulable"):
-                    uids = (pod.metadata.uid for pod in due if pod.spec.node_name == name)
-                    refusals |= dict.fromkeys(uids, "was not evicted: its node was uncordoned")
+            if is_uncordoned(await read_node(self._cluster, name)):
+                uids = (pod.metadata.uid for pod in due if pod.spec.node_name == name)
+                refusals |= dict.fromkeys(uids, UNCORDONED)
         return [pod for pod in due if pod.metadata.uid not in refusals]
 
     async def _call_api_for_each_pod(

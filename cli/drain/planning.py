@@ -182,10 +182,10 @@ def _reasons_not_evictable(
 ) -> Iterator[str]:
     uid = result.pod.metadata.uid
     yield from (each.text for each in result.remarks if each.effect is DrainEffect.REFUSE)
-    if spec.is_node_drain and _pod_ignores_cordon(result.pod, history):
-        yield "started on the cordoned node; its replacement would probably do the same"
     if uid in history.refusals:
         yield history.refusals[uid]
+    if spec.is_node_drain and _pod_ignores_cordon(result.pod, history):
+        yield "started on the cordoned node; its replacement would probably do the same"
     if uid not in history.asked or (request is not None and is_queued(request)):
         return
     if request is None or not (wants_eviction(request) or is_done(request)):

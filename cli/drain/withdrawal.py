@@ -10,6 +10,7 @@ import click
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.reading.preflight import Attempt, holds_by_pod_uid, list_holds, once
 from cli._forecast.reading.targets import list_pods
+from cli.drain._arrivals import is_uncordoned, read_node
 from cli.drain._retries import ignoring_missing_object, retry_during_startup
 from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
@@ -82,10 +83,18 @@ async def withdraw_requests(
             result.count += 1
             result.callers.add(hold.status.last_caller)
     for node in spec.whole_nodes:
-        uncordon = {"spec": {"unschedulable": None}}
-        await attempt(partial(_patch, cluster, NODES, Key("", node), uncordon, dry_run))
-        result.uncordoned.append(node)
+        if await attempt(partial(_uncordon, cluster, node, dry_run)):
+            result.uncordoned.append(node)
     return result
+
+
+async def _uncordon(cluster: Cluster, name: str, dry_run: DryRun) -> bool:
+    """Return False if the node is not cordoned, or has been deleted."""
+    node = await read_node(cluster, name)
+    if node is None or is_uncordoned(node):
+        return False
+    await _patch(cluster, NODES, Key("", name), {"spec": {"unschedulable": None}}, dry_run)
+    return True
 
 
 async def _withdraw_request(cluster: Cluster, key: Key, dry_run: DryRun) -> bool:

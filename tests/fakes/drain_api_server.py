@@ -86,7 +86,7 @@ class ScriptedCluster(Cluster):
             "spec": {"nodeName": "old"},
             "status": {"phase": "Running"},
         }
-        self.node = {"metadata": {"name": "old"}, "spec": {}}
+        self.node = {"metadata": {"name": "old", "uid": "n"}, "spec": {}}
         self.objects = {"pods": [self.pod], "nodes": [self.node], "evictionrequests": []}
         self._hold, self._removal_time = hold, inf
         self._fault_times = {}
@@ -98,11 +98,12 @@ class ScriptedCluster(Cluster):
 
     def drain(self, *, withdraw=False, **flags):
         """Return the exit code, or raise the ClusterFailure that makes it 3."""
-        run = DrainRun(DrainOptions(nodes=("old",), force=True, **flags).settings())
+        nodes = tuple(each["metadata"]["name"] for each in self.objects["nodes"])
+        run = DrainRun(DrainOptions(nodes=nodes, force=True, **flags).settings())
 
         async def work():
             async with asyncio.timeout(_LONGEST_RUN_SECONDS):
-                return await (run.withdraw if withdraw else run.run)(self, Targets(("old",)))
+                return await (run.withdraw if withdraw else run.run)(self, Targets(nodes))
 
         return virtual_time.run(work(), "cluster")
 
