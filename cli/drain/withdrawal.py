@@ -82,17 +82,20 @@ async def withdraw_requests(
         if hold.is_open and hold.status.callers and hold.spec.pod.uid not in counted:
             result.count += 1
             result.callers.add(hold.status.last_caller)
-    for node in spec.whole_nodes:
-        if await attempt(partial(_uncordon, cluster, node, dry_run)):
-            result.uncordoned.append(node)
+    result.uncordoned = [
+        node
+        for node in spec.whole_nodes
+        if await attempt(partial(_uncordon, cluster, node, dry_run))
+    ]
     return result
 
 
 async def _uncordon(cluster: Cluster, name: str, dry_run: DryRun) -> bool:
     """Return False if the node is not cordoned, or has been deleted."""
-    node = await read_node(cluster, name)
-    if node is None or is_uncordoned(node):
-        return False
+    with suppress(Forbidden):  # with a selector, a role may allow only to list and patch nodes
+        node = await read_node(cluster, name)
+        if node is None or is_uncordoned(node):
+            return False
     await _patch(cluster, NODES, Key("", name), {"spec": {"unschedulable": None}}, dry_run)
     return True
 

@@ -65,18 +65,18 @@ class Pool(ScriptedCluster):
         node = request.query.get("fieldSelector", "").removeprefix("spec.nodeName=")
         match request.call.verb, request.call.name:
             case "watch", "pods":
-                return Response(200, readline=lambda **_: self._next_pod_event(node))
+                response = Response(200, readline=lambda **_: self._next_pod_event(node))
             case "list", "pods":
                 pods = [pod for pod in self._pods.values() if pod["spec"]["nodeName"] == node]
-                return Response(200, {"metadata": {"resourceVersion": "1"}, "items": pods})
+                response = Response(200, {"metadata": {"resourceVersion": "1"}, "items": pods})
             case "get", "nodes" if name not in self.nodes:
-                return Response(404, {"message": f'nodes "{name}" not found'})
+                response = Response(404, {"message": f'nodes "{name}" not found'})
             case "get", "nodes":
-                return Response(200, self.nodes[name])
+                response = Response(200, self.nodes[name])
             case "patch", "nodes":
                 self._script = self._script or asyncio.create_task(self._play())
                 self.nodes[name]["spec"] |= request.body["spec"]
-                return Response(200, self.nodes[name])
+                response = Response(200, self.nodes[name])
             case "patch", "evictionrequests":
                 self.requested.add(request.body["spec"]["target"]["pod"]["name"])
                 self._requests[name] = self.objects["evictionrequests"][0]
@@ -176,4 +176,12 @@ def test_withdrawal_names_only_the_nodes_that_it_uncordons(capsys):
     cordon(pool)
     assert pool.drain(withdraw=True) == 0
     assert capsys.readouterr().out == "node/a uncordoned\n0 requests withdrawn\n"
+    assert not pool.nodes["a"]["spec"]["unschedulable"]
+
+
+def test_withdrawal_uncordons_a_node_that_it_may_not_read():
+    pool = Pool()
+    cordon(pool)
+    fail_reads(FORBIDDEN)(pool)
+    assert pool.drain(withdraw=True) == 0
     assert not pool.nodes["a"]["spec"]["unschedulable"]
