@@ -6,7 +6,7 @@ from pathlib import Path
 from tempfile import mkdtemp
 
 from tests.chart.cluster import Cluster
-from tests.examples.shell import ROOT, page, run_shell
+from tests.examples.shell import ROOT, fill_in, page, run_shell
 from tools.controlplane import binary_path
 
 
@@ -48,7 +48,8 @@ class Terminal:
         """The content of each file that the reader has saved, by name."""
 
     def run(self, command: str, exit_code: int = 0, **variables: str) -> str:
-        """Run a command with shell ``variables``, check its exit code, and return its output."""
+        """Run a command with ``variables`` filled in, check its exit code, return its output."""
+        command = fill_in(command, **variables)
         directory = Path(mkdtemp(dir=self._folder))
         for name in ("charts", "examples"):
             (directory / name).symlink_to(ROOT / name)

@@ -39,13 +39,14 @@ def bed(tmp_path_factory):
 def history(bed, tmp_path):
     """Runs the command until it prints the line ``last``. Returns the lines without their times."""
     (command,) = ANSWER.blocks("sh")
+    _example, query = command.split("\n", 1)
 
     def run(users, pod):
         folder = Path(mkdtemp(dir=tmp_path))
         events = bed[0].plane.audit_events()  # only complete lines
         assert {each["level"] for each in events} == {"Metadata"}
         (folder / "audit.log").write_text("\n".join(map(json.dumps, events)), encoding="utf-8")
-        result = run_shell(command, folder, namespace=users.namespace, pod=pod)
+        result = run_shell(f"namespace={users.namespace} pod={pod}\n{query}", folder)
         assert result.returncode == 0, result.stderr
         lines = (line.split("\t") for line in result.stdout.splitlines())
         return [(user, int(code), what) for _time, user, code, what in lines]

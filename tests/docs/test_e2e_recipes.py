@@ -22,7 +22,7 @@ from tests.controller.program import (
 )
 from tests.docs.answer import Answer
 from tests.e2e.waiting import eventually
-from tests.examples.shell import ROOT, blocks, page, role_example, run_shell
+from tests.examples.shell import ROOT, blocks, fill_in, page, role_example, run_shell
 from tests.patience import PATIENCE
 from tests.skips import deselect_if
 from tools.controlplane import Mode, binary_path
@@ -78,6 +78,7 @@ class Shell:
         return text.replace("-n db", f"-n {self._namespace}")
 
     def attempt(self, script: str, **variables: str):
+        script = fill_in(script, **variables)
         variables |= {"KUBECONFIG": str(self._kubeconfig), "HOME": str(self._folder)}
         folder = Path(mkdtemp(dir=self._folder))
         return run_shell(self._in_namespace(script), folder, self._kubectl.parent, **variables)
@@ -118,10 +119,10 @@ def request_of(pod):
 
 
 def active_turn(responder):
-    """Return the variables that a reader sets from the only Active row."""
+    """Return the words that a reader takes from the only Active row."""
     rows = [line.split() for line in responder.run(LIST_TURNS).splitlines()]
     ((name, version),) = (row[:2] for row in rows if row[-1] == "Active")
-    return {"eviction": name, "version": version}
+    return {"name": name, "version": version}
 
 
 @also_with_the_oldest_kubectl

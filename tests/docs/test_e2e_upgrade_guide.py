@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cli.check.bed import installed, without_usher
-from tests.cli.check.pools import Pool, is_ready
+from tests.cli.check.pools import Pool, is_ready, node_affinity
 from tests.docs.answer import Answer
 from tests.docs.upgrade_guide import (
     APPLY_POLICY,
@@ -13,7 +13,10 @@ from tests.docs.upgrade_guide import (
     DRAIN_REST,
     DRAIN_WITH_BARE_PODS,
     OUTAGE_LINE,
+    PROTECT_JOBS,
     RELEASE,
+    REMOVE_NODE,
+    RETURN_NODE,
     WATCH,
     UpgradeGuide,
 )
@@ -94,7 +97,7 @@ def add_primary(pool, app):
     return switch_over
 
 
-def add_held_job(pool):
+def add_job(pool):
     """Start a Job with an emptyDir that never ends by itself. Return its pod's name."""
     spec = {
         "containers": [{"name": "c", "image": "c"}],
@@ -108,7 +111,6 @@ def add_held_job(pool):
         "spec": {"template": {"metadata": metadata, "spec": spec}},
     }
     pool.call("POST", pool.path("jobs"), job)
-    pool.policy("report", wait={"atMost": "1h"})
     (pod,) = eventually(lambda: list(filter(is_ready, pool.pods("report"))), "the Job runs")
     return pod["metadata"]["name"]
 
@@ -118,6 +120,46 @@ def add_bare_pod(pool):
     metadata = {"name": "debug", "labels": {"app": "debug"}}
     pool.call("POST", pool.path("pods"), {"metadata": metadata, "spec": spec})
     eventually(lambda: nodes_of(pool, "debug"), "the pod runs")
+
+
+def test_guide_waits_for_a_job_upgrades_one_node_in_place_and_removes_another(pool, guide):
+    upgraded = pool.add_node(pool="old")
+    job_pod = add_job(pool)
+    pool.deploy("web", 1)
+    removed = pool.add_node(pool="old")
+    # This pod keeps step 4 running until the first node is back.
+    pool.deploy("busy", 1, node_affinity(HOSTNAME, "NotIn", upgraded), labels=PRIMARY)
+    pool.policy("busy", wait={"atMost": "1h", "while": {"matchLabels": PRIMARY}})
+    new = pool.add_node(pool="new")
+
+    guide.run(PROTECT_JOBS, namespace=pool.namespace)
+    guide.run(APPLY_POLICY)
+    guide.run(CHECK, exit_codes=(0, 1))
+    guide.run(CORDON)
+    with guide.start(DRAIN_HELD) as drain:
+        eventually(lambda: "ResponderPolicy jobs" in drain.output or drain.has_ended, "a hold")
+        states = Answer("node-pool-upgrade.md", "Watch")
+        states.assert_explains(guide.run(WATCH), "waiting for wait.usher.dev/policy")
+        assert nodes_of(pool, "report") == [upgraded]
+        finished = {"status": {"phase": "Succeeded"}}
+        pool.call("PATCH", pool.path("pods", job_pod) + "/status", finished)
+        drain.wait()
+
+    with guide.start(DRAIN_REST) as drain:
+        eventually(lambda: f"node/{upgraded} drained" in drain.output or drain.has_ended, "a node")
+        guide.run(RETURN_NODE, node=upgraded)
+        pool.deploy("later", 1, {"nodeSelector": {HOSTNAME: upgraded}})
+        assert not drain.has_ended
+        pool.patch_pods("busy", {"labels": {"role": None}})
+        assert drain.wait().endswith(f"node/{removed} drained\n2 of 2 pods are gone\n")
+    guide.run(REMOVE_NODE, node=removed)
+
+    assert pool.call("GET", "/api/v1/nodes?labelSelector=pool%3Dold")["items"] == []
+    assert (nodes_of(pool, "web"), nodes_of(pool, "later")) == ([new], [upgraded])
+    eventually(
+        lambda: pool.call("GET", pool.path("jobs", "report"))["status"].get("succeeded"),
+        "the Job succeeds",
+    )
 
 
 def test_guide_keeps_a_single_replica_up_and_needs_force_for_a_bare_pod(pool, guide):
@@ -155,7 +197,8 @@ def test_guide_empties_a_pool_with_a_primary_a_job_and_hard_spread(pool, guide):
     pool.call("POST", pool.path("poddisruptionbudgets"), {"metadata": {"name": "db"}, "spec": pdb})
     assert pool.deploy("bus", 3, spread_over_hosts("bus")) == 3
     pool.budget("bus", maxUnavailable=1)
-    job_pod = add_held_job(pool)
+    job_pod = add_job(pool)
+    pool.policy("report", wait={"atMost": "1h"})
     new = pool.add_node(pool="new")
 
     guide.run(APPLY_POLICY)

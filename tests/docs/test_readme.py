@@ -65,4 +65,6 @@ def test_readme_installs_and_enforces_with_the_commands_that_the_guides_test():
     guides = blocks(page("admission-webhook.md"), "console") + blocks(page("install.md"), "sh")
     typed = "\n".join(re.findall(r"^(?:\$ |make |docker |    --).*", "".join(guides), re.MULTILINE))
     install, enforce = blocks(README.partition("## Three uses")[2], "sh")[:2]
-    assert [each for each in commands(install + enforce) if each not in commands(typed)] == []
+    *steps, clean_up = commands(install + enforce)
+    assert clean_up == ["kubectl", "delete", "pod/db-0", "role/requests", "rolebinding/jane"]
+    assert [each for each in steps if each not in commands(typed)] == []

@@ -119,6 +119,13 @@ def test_step_that_relaxes_a_pdb_links_the_explanation():
     assert _offenders(lambda step: relaxes.search(step) and "#relaxing-a-pdb" not in step) == []
 
 
+def test_step_that_adds_a_replica_says_that_the_workload_must_be_able_to_run_twice():
+    adds = re.compile(
+        r"(?<!not )\b(add|ask for|give it) (a|a second|another) replica", re.IGNORECASE
+    )
+    assert _offenders(lambda step: adds.search(step) and "run twice" not in step) == []
+
+
 def test_link_about_running_twice_leads_to_the_opt_out():
     wrong = re.compile(r"run twice\]\((?![^)]*#opt-out\))")
     assert _offenders(wrong.search) == []

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
-from tests.examples.shell import ROOT, blocks, page
+from tests.examples.shell import ROOT, blocks, fill_in, page
 from tools.controlplane import ControlPlane
 
 _PAGE = page("node-pool-upgrade.md")
@@ -29,6 +29,7 @@ _PAGE = page("node-pool-upgrade.md")
     DRAIN_REST,
     DRAIN_WITH_BARE_PODS,
     REMOVE_NODE,
+    RETURN_NODE,
     WATCH,
     RELEASE,
     PAUSE,
@@ -112,20 +113,21 @@ class UpgradeGuide:
         label = f"test.usher.dev/retry={uuid.uuid4().hex}"
         self._plane.kubectl("label", "nodes", "--all", "--overwrite", label, check=True)
 
-    def run(self, command: str, exit_codes: tuple[int, ...] = (0,), **variables: str) -> str:
-        """Run a command with shell ``variables``, check its exit code, and return its output."""
-        with self.start(command, **variables) as running:
+    def run(self, command: str, exit_codes: tuple[int, ...] = (0,), **words: str) -> str:
+        """Run a command with ``words`` filled in, check its exit code, and return its output."""
+        with self.start(command, **words) as running:
             return running.wait(exit_codes)
 
     @contextmanager
-    def start(self, command: str, **variables: str) -> Iterator[RunningCommand]:
+    def start(self, command: str, **words: str) -> Iterator[RunningCommand]:
         """Run a command in the background. Leaving the block stops it, and prints its output."""
+        command = fill_in(command, **words)
         log = self._folder / f"{uuid.uuid4().hex}.log"
         with log.open("wb") as output:
             process = subprocess.Popen(
                 ["bash", "-euo", "pipefail", "-c", command],
                 cwd=self._folder,
-                env=self._environment | variables,
+                env=self._environment,
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,

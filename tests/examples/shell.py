@@ -28,6 +28,14 @@ def blocks(text: str, language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
 
 
+def fill_in(script: str, **values: str) -> str:
+    """Replace a page's words in capitals, as its reader does: ``node="a"`` replaces ``NODE``."""
+    for name, value in values.items():
+        if name.islower():  # the others are environment variables
+            script = re.sub(rf"(?<![\w$.]){name.upper()}(?![\w:=.])", value, script)
+    return script
+
+
 def run_shell(
     script: str, folder: Path, programs: Path | None = None, **environment: str
 ) -> subprocess.CompletedProcess[str]:

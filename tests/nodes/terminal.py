@@ -2,7 +2,7 @@
 
 import uuid
 
-from tests.examples.shell import ROOT, run_shell
+from tests.examples.shell import ROOT, fill_in, run_shell
 from tools.binaries import binary_path
 
 
@@ -18,6 +18,7 @@ class Terminal:
 
     def run(self, script, exit_codes=(0,), **variables):
         """Run a script, check its exit code, and return its output."""
+        script = fill_in(script, **variables)
         script = f"trap 'kill $(jobs -p) 2>/dev/null || true' EXIT; cd {self.folder}\n{script}"
         own, programs = self.folder / uuid.uuid4().hex, self.folder / "bin"
         done = run_shell(script, own, programs, **self._environment, **variables)

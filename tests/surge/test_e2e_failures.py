@@ -36,7 +36,7 @@ from tests.controller.program import Program, running, states
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tests.examples.shell import blocks, page, run_shell
+from tests.examples.shell import blocks, fill_in, page, run_shell
 from tests.fakes.programs.metrics_server import autoscale
 from tests.gate.scene import controlled
 from tests.surge.bed import MEMORY, NO_LEADER_ELECTION, Shop, surging
@@ -142,8 +142,8 @@ def test_documented_commands_find_and_undo_a_surge_whose_record_is_lost(
 ) -> None:
     def run(script: str, **names: str) -> str:
         plane, folder = shop.cluster.plane, tmp_path / uuid4().hex
-        names["namespace"] = shop.namespace
-        environment = {"KUBECONFIG": str(plane.kubeconfig()), "HOME": str(tmp_path), **names}
+        script = fill_in(script, namespace=shop.namespace, **names)
+        environment = {"KUBECONFIG": str(plane.kubeconfig()), "HOME": str(tmp_path)}
         result = run_shell(script, folder, plane.binary("kubectl").parent, **environment)
         assert result.returncode == 0, result.stderr
         return result.stdout
