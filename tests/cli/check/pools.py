@@ -20,6 +20,7 @@ DATA_CLAIMS = [{"metadata": {"name": "data"}, "spec": _CLAIM}]
 _CORDON = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
 _GROUPS = {
     "deployments": "apis/apps/v1",
+    "replicasets": "apis/apps/v1",
     "statefulsets": "apis/apps/v1",
     "horizontalpodautoscalers": "apis/autoscaling/v2",
     "jobs": "apis/batch/v1",
