@@ -8,6 +8,7 @@ from typing import Final
 from cluster._pod_id import PodId
 from cluster.client import Cluster
 from cluster.key import Key
+from controller._add_ons.surge._original_replicas import replicas_without_surge
 from controller._add_ons.surge._pdbs import PdbMargin, without_surge
 from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge._turn import WaitingTurn
@@ -100,7 +101,7 @@ class ProtectionReader:
             hold = hold or _ABANDONED
         pdbs, checked = observed.pdbs, pod.for_pdb_check()
         if surge:
-            original = surge.replicas.adopt_live_replicas(deployment.replicas).users
+            original = replicas_without_surge(surge, deployment.replicas)
             pdbs = without_surge(pdbs, deployment, original)
         denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
         waiter.refused_since = denial and (waiter.refused_since or self._cluster.time.now())

@@ -24,6 +24,7 @@ from cluster.resources import (
 from controller._add_ons.claims import ClaimReader
 from controller._add_ons.surge import model
 from controller._add_ons.surge._claims import doubtful_claims
+from controller._add_ons.surge._original_replicas import replicas_without_surge
 from controller._add_ons.surge._pdbs import PdbMargin, desired_healthy
 from controller._add_ons.surge.deployments import (
     AutoscalerObject,
@@ -140,8 +141,7 @@ class Reader:
         planned = summarize_deployment(found, pods, autoscaler, self._cluster.time.now())._replace(
             spreads=[each async for each in self._spread_constraints(active)],
         )
-        count = found.spec.replicas
-        original = surge.replicas.adopt_live_replicas(count).users if surge else count
+        original = replicas_without_surge(surge, found.spec.replicas)
         if claim := await self._find_exclusive_claim(key.namespace, active, original):
             obstacle = planned.obstacle or _unreadable_claim_problem(claim)
             planned = planned._replace(exclusive_claim=claim.name, obstacle=obstacle)
@@ -206,9 +206,9 @@ class Reader:
         for uid, name in {(each.uid, each.name) for each in owners if each.kind == "Deployment"}:
             with suppress(NotFound):
                 found = await self._cluster.get(DEPLOYMENTS, Key(namespace, name))
-                count, surge = decode(DeploymentObject, found).spec.replicas, surges(uid)
+                count = decode(DeploymentObject, found).spec.replicas
                 live += count
-                original += surge.replicas.adopt_live_replicas(count).users if surge else count
+                original += replicas_without_surge(surges(uid), count)
         # Usher may not read other workloads. Only the status knows of their missing pods.
         others = sum(each.kind != "Deployment" for each in owners)
         return original + (others and max(others, pdb.status.expected_pods - live))

@@ -38,6 +38,7 @@ from controller._add_ons.surge._field_owners import field_owners
 from controller._add_ons.surge._handover import STARTING
 from controller._add_ons.surge._karpenter.marker import KarpenterMarker
 from controller._add_ons.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
+from controller._add_ons.surge._original_replicas import replicas_without_surge
 from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge._protection import ProtectionReader
 from controller._add_ons.surge._removal import RemovalChecker
@@ -442,7 +443,7 @@ class SurgeReconciler:
         needs_own_reads = is_uncached and (is_protected or any(turn.hold for turn in turns))
         if seen.basis is Basis.NEW_READ and not needs_own_reads:
             self._observer.allow_reuse(item)
-        wanted = _replicas_without_surge(surge, observed.deployment)
+        wanted = replicas_without_surge(surge, observed.deployment.replicas)
         if self._states:
             self._states.note_size(item.key, wanted)
             trouble = observed.deployment.trouble
@@ -593,11 +594,6 @@ def _needed_basis(planned: SurgePlan, seen: Observation) -> Basis:
         # The replica count is restored already. An autoscaler has yet to get its field back.
         return Basis.NEW_READ if has_autoscaler else Basis.WATCH
     return Basis.WATCH if planned.write is None and not planned.failure else Basis.LAST_READ
-
-
-def _replicas_without_surge(surge: Surge | None, deployment: model.Deployment) -> int:
-    replicas = deployment.replicas
-    return surge.replicas.adopt_live_replicas(replicas).users if surge else replicas
 
 
 def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> bool:
