@@ -25,11 +25,22 @@ def keep_pod_for_recount(
     if pod.uid in after.pod_uids(ReplacementPhase.GIVEN_UP):
         return after, pod.uid
     entry = known.get(pod.uid) or Replacement(pod.uid, pod.name, since=now, cost=pod.cost)
-    entry = replace(entry, phase=ReplacementPhase.GIVEN_UP, trouble=None, held_since=None)
-    return replace(after, replacements=(*after.replacements, entry)), pod.uid
+    return replace(after, replacements=(*after.replacements, _as_cost_record(entry))), pod.uid
 
 
 def without_recount_pod(surge: Surge) -> Surge:
-    """Drop the entry that only stores a cost. A replacement that has failed also has a cause."""
-    kept = (e for e in surge.replacements if e.trouble or e.phase is not ReplacementPhase.GIVEN_UP)
+    kept = (each for each in surge.replacements if not _is_cost_record(each))
     return replace(surge, replacements=tuple(kept))
+
+
+def _as_cost_record(entry: Replacement) -> Replacement:
+    """Return an entry that only stores the deletion cost of a pod, which may be healthy.
+
+    Earlier releases could not read a new phase. So it borrows GivenUp, the only phase in which a
+    pod stays and has no extra replica. Unlike a replacement that has failed, it has no cause.
+    """
+    return replace(entry, phase=ReplacementPhase.GIVEN_UP, trouble=None, held_since=None)
+
+
+def _is_cost_record(entry: Replacement) -> bool:
+    return entry.phase is ReplacementPhase.GIVEN_UP and entry.trouble is None

@@ -26,7 +26,8 @@ class ReplacementPhase(StrEnum):
     LEAVING = "Leaving"
     """The extra replica is removed, and the ReplicaSet is about to delete the pod."""
     GIVEN_UP = "GivenUp"
-    """The replacement failed. It is retried only while a PDB would refuse the eviction."""
+    """The replacement failed. It is retried only while a PDB would refuse the eviction. An entry
+    without a cause is no failure: it only stores a pod's deletion cost during a recount."""
     SURPLUS = "Surplus"
     """This pod is an unneeded replacement. Unless it is held, the ReplicaSet will delete it."""
 
