@@ -16,6 +16,7 @@ from controller._add_ons.surge.model import (
     ReplacementProblem,
     Replica,
     SetReplicas,
+    TopologySpread,
 )
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.hold.limits import WaitDecision
@@ -35,31 +36,55 @@ from tests.surge.planner_scenes import (
 
 QUOTA = ReplacementProblem(FailureReason.NOT_CREATED, "exceeded quota")
 ROLLOUT = "1 of 2 pods are new"
-
-
-@pytest.mark.parametrize(
-    "words",
-    [
-        "node(s) didn't match pod anti-affinity rules",
-        "node(s) didn't satisfy existing pods anti-affinity rules",
-        "node(s) didn't match pod affinity rules",
-        "node(s) didn't match pod topology spread constraints",
-        "node(s) didn't have free ports for the requested pod ports",
-        "node(s) had no available disk",
-        "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode",
-        "resourceclaim in use",
-        "resourceclaim not available on the node",
-    ],
+CONFLICTS = (
+    "node(s) didn't match pod anti-affinity rules",
+    "node(s) didn't satisfy existing pods anti-affinity rules",
+    "node(s) didn't match pod affinity rules",
+    "node(s) didn't match pod topology spread constraints",
+    "node(s) didn't have free ports for the requested pod ports",
+    "node(s) had no available disk",
+    "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode",
+    "resourceclaim in use",
+    "resourceclaim not available on the node",
 )
+
+
+@pytest.mark.parametrize("words", CONFLICTS)
 @pytest.mark.parametrize("is_refused", [False, True])
-def test_surge_gives_up_on_a_scheduling_conflict_unless_the_pdb_refuses_the_eviction(
+def test_surge_of_several_replicas_gives_up_on_a_conflict_unless_the_pdb_refuses_the_eviction(
     words, is_refused
 ):
-    world = surging(1, "web-1")
+    world = surging(2, "web-1")
     world.turn_facts["web-1"] = REFUSED if is_refused else {}
-    break_pod(world, "web-2", ReplacementProblem(FailureReason.UNSCHEDULABLE, words))
+    break_pod(world, "web-3", ReplacementProblem(FailureReason.UNSCHEDULABLE, words))
     assert bool(converge(world).given_up) != is_refused
-    assert world.replicas == 1 + is_refused
+    assert world.replicas == 2 + is_refused
+
+
+@pytest.mark.parametrize("words", [*CONFLICTS, NO_ROOM.message])
+@pytest.mark.parametrize("last_failure", [None, NO_ROOM, UNREADY], ids=["first", "room", "start"])
+@pytest.mark.parametrize("gets_node", [False, True])
+def test_only_pod_waits_for_a_new_node_until_the_timeout(words, last_failure, gets_node):
+    world = surging(1, "web-1")
+    world.facts["last_failure"] = last_failure
+    break_pod(world, "web-2", ReplacementProblem(FailureReason.UNSCHEDULABLE, words))
+    world.now += PATIENCE - timedelta(seconds=1)
+    assert converge(world).progress == {"web-1": f"waiting for web-2 to be scheduled: {words}"}
+    if gets_node:
+        assert not converge(world, ready=True).given_up
+        assert (set(world.pods), world.least_available) == ({"web-2"}, 1)
+    else:
+        world.now += timedelta(seconds=1)
+        assert converge(world).given_up["web-1"].message == f"timed out after 10m: web-2: {words}"
+    assert world.replicas == 1
+
+
+def test_replacement_of_an_only_pod_stays_where_the_scheduler_has_put_it():
+    world = surging(1, "web-1")
+    world.spreads = (TopologySpread("zone", 1, {"web-1": "a", "web-2": "b", "neighbor": "b"}),)
+    assert not converge(world).given_up
+    converge(world, ready=True)
+    assert (set(world.pods), world.least_available) == ({"web-2"}, 1)
 
 
 @pytest.mark.parametrize("count", [2, 3])
@@ -130,9 +155,12 @@ def test_min_ready_seconds_may_exceed_the_timeout():
     assert not converge(world).given_up
 
 
-@pytest.mark.parametrize(("problem", "wait"), [("free ports", MINUTE), ("crashing", PATIENCE)])
-def test_rollout_without_a_progress_deadline_is_not_waited_for_forever(problem, wait):
-    world = surging(1)
+@pytest.mark.parametrize(
+    ("replicas", "problem", "wait"),
+    [(2, "free ports", MINUTE), (1, "free ports", PATIENCE), (2, "crashing", PATIENCE)],
+)
+def test_rollout_without_a_progress_deadline_is_not_waited_for_forever(replicas, problem, wait):
+    world = surging(replicas)
     world.pods["new"] = Replica("new", "new", START, is_available=False)
     break_pod(world, "new", ReplacementProblem(FailureReason.UNSCHEDULABLE, problem))
     world.rollout = ROLLOUT
@@ -158,17 +186,17 @@ def test_pausing_the_deployment_ends_a_surge_only_during_a_rollout(rollout):
     assert bool(converge(world).given_up) == bool(rollout)
 
 
-@pytest.mark.parametrize("facts", [{"last_failure": UNREADY}, {"last_failure": REVERTED}])
-def test_surge_that_is_likely_to_fail_is_tried_if_the_pdb_keeps_refusing(facts):
-    world = World(1, facts=dict(facts))
+@pytest.mark.parametrize(("replicas", "last_failure"), [(2, UNREADY), (2, REVERTED), (1, REVERTED)])
+def test_surge_that_is_likely_to_fail_is_tried_if_the_pdb_keeps_refusing(replicas, last_failure):
+    world = World(replicas, facts={"last_failure": last_failure})
     world.ask("web-1")
     assert converge(world).given_up
     world.turn_facts["web-1"] = REFUSED | {"refused_since": world.now}
     assert not converge(world).given_up
-    assert world.made == 1
+    assert world.made == replicas
     world.now += MINUTE
     converge(world, ready=True)
-    assert set(world.pods) == {"web-2"}
+    assert ("web-1" in world.pods, world.available) == (False, replicas)
 
 
 def test_failure_under_a_refusing_pdb_is_retried_with_backoff():

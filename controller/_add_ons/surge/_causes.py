@@ -6,6 +6,9 @@ A *failure* ends a replacement that has started, and is stored with it.
 While a PDB would refuse the eviction, giving up gains nothing. Surge then tries even where success
 is unlikely, and lets a replacement wait without a timeout. But it never starts a second pod on a
 claim that is for one node, because two writers can destroy the data.
+
+Giving up on a Deployment's only pod is an outage, so it takes proof. Neither the scheduler's
+message nor an earlier timeout proves that no new node will take the replacement.
 """
 
 from collections import Counter
@@ -40,8 +43,9 @@ _CONFLICTS: Final = (
     "resourceclaim in use",
     "resourceclaim not available",
 )
-"""Words in kube-scheduler's message that suggest that running pods block the replacement. Other
-causes, such as a lack of capacity, are waited out because a node autoscaler may resolve them."""
+"""Words in kube-scheduler's message that suggest that running pods block the replacement. Only a
+Deployment with several replicas gives up on them. Other causes, such as a lack of capacity, are
+always waited out because a node autoscaler may resolve them."""
 _TERMINATION_TIME: Final = timedelta(minutes=1)
 """How long terminating pods may keep a new one from being created or scheduled. Any denial of a
 new pod is shown for this long, so that the user can stop the drain."""
@@ -63,7 +67,11 @@ class Failures(NamedTuple):
 
 
 def find_stuck_rollout(
-    deployment: Deployment, turns: Sequence[PodToReplace], now: datetime, timeout: timedelta
+    surge: Surge,
+    deployment: Deployment,
+    turns: Sequence[PodToReplace],
+    now: datetime,
+    timeout: timedelta,
 ) -> ReplacementProblem | None:
     """Return why the Deployment's rollout is not worth waiting for, if there is one."""
     if not deployment.is_rolling_out:
@@ -75,7 +83,7 @@ def find_stuck_rollout(
     waited = max((now - turn.since for turn in turns), default=timedelta())
     problems = [deployment.trouble.message] if deployment.trouble and waited >= timeout else []
     for pod in deployment.pods:
-        limit = _TERMINATION_TIME if _has_conflict(pod) else timeout
+        limit = _TERMINATION_TIME if _has_conflict(pod) and _wants_several(surge) else timeout
         if pod.trouble and min(waited, now - pod.created) >= limit:
             problems.append(f"{pod.name}: {pod.trouble.message}")
     if not problems:
@@ -97,7 +105,7 @@ def find_obstacles(
     claim = _claim_problem(deployment)
     full = _autoscaler_problem(surge, deployment)
     serves = any(pods[turn.pod].is_ready or surge.is_new_pod(pods[turn.pod]) for turn in turns)
-    doubt = _likely_failure(deployment) if serves else _UNREADY
+    doubt = _likely_failure(surge, deployment) if serves else _UNREADY
     new_pods = [pod for pod in surge.pods_to_keep(deployment) if surge.is_new_pod(pod)]
     new_pods_start = any(pod.is_ready for pod in new_pods)
     # At the autoscaler's maximum, a pod that is already starting still prevents an outage.
@@ -149,10 +157,17 @@ def _claim_problem(deployment: Deployment) -> ReplacementProblem | None:
     return None
 
 
-def _likely_failure(deployment: Deployment) -> ReplacementProblem | None:
+def _wants_several(surge: Surge) -> bool:
+    return surge.replicas.users > 1
+
+
+def _likely_failure(surge: Surge, deployment: Deployment) -> ReplacementProblem | None:
     """Predict a failure that would take long, or cost pods, to confirm."""
-    last = deployment.last_failure
-    if last and last.reason in (FailureReason.NOT_READY, FailureReason.AUTOSCALER):
+    if (last := deployment.last_failure) is None:
+        return None
+    # A replacement is also unready at the timeout if its node has come late.
+    would_take_long = last.reason is FailureReason.NOT_READY and _wants_several(surge)
+    if would_take_long or last.reason is FailureReason.AUTOSCALER:
         return replace(last, message=f"an earlier replacement failed: {last.message}")
     return None
 
@@ -197,7 +212,9 @@ def find_failures(
 
     # Each new pod that cannot be placed or created ends one replacement, the latest first.
     repeats = deployment.last_failure.reason if deployment.last_failure else None
-    failures = list(_unschedulable_pods(staying, is_repeat=repeats is FailureReason.UNSCHEDULABLE))
+    failures: list[ReplacementProblem] = []
+    if _wants_several(surge):
+        failures += _unschedulable_pods(staying, is_repeat=repeats is FailureReason.UNSCHEDULABLE)
     if limited and (trouble := deployment.trouble) and reports_denial(trouble.message):
         if deployment.is_trouble_final or repeats is FailureReason.NOT_CREATED:
             failures += [trouble] * missing
@@ -278,7 +295,10 @@ def _spread_violation(surge: Surge, deployment: Deployment) -> ReplacementProble
     """Return a problem if a new pod would violate ``maxSkew`` once the replaced pods are gone.
 
     The scheduler still counted the requested pods, so only their domains need another check.
+    An only pod's replacement stays where the scheduler has put it, as in a rollout.
     """
+    if not _wants_several(surge):
+        return None
     marked = surge.marked_pods
     staying = surge.pods_to_keep(deployment)
     for spread in deployment.spreads:

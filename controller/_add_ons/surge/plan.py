@@ -94,7 +94,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
         without_recount_pod(before), deployment, {*requested, *awaited}
     )
     after = _drop_failures_to_retry(after, active, now)
-    stuck_rollout = find_stuck_rollout(deployment, active, now, patience)
+    stuck_rollout = find_stuck_rollout(after, deployment, active, now, patience)
     obstacles = find_obstacles(after, deployment, active, stuck_rollout, now)
     after, obstacles = _start_replacements(after, deployment, requested, obstacles, now)
     after = _apply_holds(after, deployment, active, now)
