@@ -16,6 +16,8 @@ class KedaWorld(World):
     def __init__(self, replicas=1, annotations=None, **spec):
         self.is_keda_running = False
         self.is_active = True
+        self.has_metrics = True
+        """Without them, the HPA only enforces its minimum."""
         self.denials = {}
         """The error for each verb on ScaledObjects."""
         super().__init__(web=replicas)
@@ -47,7 +49,8 @@ class KedaWorld(World):
         if not self.is_active:
             self.scale("web", keda.replicas_while_inactive(self.scaled, self.replicas("web")))
         if self.hpa and self.replicas("web"):
-            self.scale("web", self.hpa["spec"]["minReplicas"])
+            minimum = self.hpa["spec"]["minReplicas"]
+            self.scale("web", minimum if self.has_metrics else max(minimum, self.replicas("web")))
         super().tick()
 
     async def get(self, resource, key):

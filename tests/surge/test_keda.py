@@ -185,19 +185,41 @@ async def test_minimum_stays_within_a_maximum_that_keda_has_not_copied_to_its_hp
     assert (world.scaled, pod_names(world)) == (before, ["web-rs-2"])
 
 
+async def test_surge_gives_up_if_it_cannot_read_the_scaled_object():
+    world = KedaWorld()
+    world.denials["get"] = Forbidden("no", "get scaledobjects")
+    assert "permission to get scaledobjects is missing" in await handover_message(world)
+    assert world.made == 1
+
+
+@pytest.mark.parametrize("error", [Forbidden("no", "patch them"), Rejected("denied")], ids=repr)
+@pytest.mark.parametrize("spec", [{}, {"minReplicaCount": 1}], ids=str)
+async def test_surge_goes_on_and_has_nothing_to_restore_if_the_minimum_is_rejected(spec, error):
+    world = KedaWorld(**spec)
+    world.has_metrics, world.denials["patch"] = False, error
+    before, leader, events = world.scaled, Leader(world), []
+    leader.reconciler._scaler._record = lambda event, _: events.append(event.reason)
+    await leader.lead([POD])
+    assert leader.turns[POD].result() is None
+    assert_no_trace(world)
+    assert (world.scaled, world.hpa["spec"]["minReplicas"]) == (before, 1)
+    assert pod_names(world) == ["web-rs-2"]
+    assert "MinimumNotRestored" not in events
+
+
 @pytest.mark.parametrize(
-    ("verb", "error", "words"),
+    ("error", "words"),
     [
-        ("get", Forbidden("no", "get scaledobjects"), "permission to get scaledobjects is missing"),
-        ("patch", Forbidden("no", "patch them"), "web: the permission to patch them is missing"),
-        ("patch", Rejected("denied"), "cannot set minReplicaCount of ScaledObject web: denied"),
+        (Forbidden("no", "patch them"), "the permission to patch them is missing"),
+        (Rejected("denied"), "denied"),
     ],
 )
-async def test_surge_gives_up_if_it_cannot_change_the_scaled_object(verb, error, words):
+async def test_surge_gives_up_if_the_minimum_is_rejected_and_the_hpa_scales_down(error, words):
     world = KedaWorld()
-    world.denials[verb] = error
-    assert words in await handover_message(world)
-    assert world.made == 1
+    world.denials["patch"] = error
+    cause = f"reverting spec.replicas; cannot set minReplicaCount of ScaledObject web: {words}"
+    assert cause in await handover_message(world)
+    assert (pod_names(world), world.replicas("web")) == ([POD], 1)
 
 
 @pytest.mark.parametrize(

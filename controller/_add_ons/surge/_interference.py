@@ -50,7 +50,7 @@ class Interference:
     problem: ReplacementProblem | None = None
     """Why the running replacements must end."""
     autoscaler_problem: str = ""
-    """Why ``minReplicas`` stays as it is. A replacement may still be ready before the HPA acts."""
+    """Why the minimum stays as it is. A replacement may still be ready before the HPA acts."""
     restore_rejected_since: datetime | None = None
     """When admission began to reject the restoring of a minimum."""
 
@@ -71,7 +71,7 @@ class Interference:
             self.autoscaler_problem = self.autoscaler_problem or f"cannot set minReplicas: {error}"
         elif isinstance(write, SetMinReplicaCount):
             message = f"cannot set minReplicaCount of ScaledObject {write.name}: {error}"
-            self.problem = self.problem or ReplacementProblem(FailureReason.AUTOSCALER, message)
+            self.autoscaler_problem = self.autoscaler_problem or message
         elif self.problem is None:
             message = f"cannot add a replica: {error}"
             self.problem = ReplacementProblem(FailureReason.NOT_CREATED, message)
