@@ -4,6 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
+from controller._add_ons.surge._managed_fields import entries_owning
 from tests.controller.program import Program, Users, reasons, running
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY, MERGE_PATCH
@@ -12,6 +13,7 @@ from tests.fakes.programs import keda
 from tests.fakes.programs.metrics_server import (
     QUICK_SCALE_DOWN,
     autoscale,
+    autoscaler_spec,
     report_memory,
     serve_metrics,
 )
@@ -137,6 +139,41 @@ def test_single_replica_stays_available_and_scaled_object_ends_unchanged(cluster
         )
         assert "ReplacingPod" not in owned.events("Deployment")
         drain.wait()
+
+
+def test_minimum_that_a_user_applies_during_the_surge_is_kept(cluster, tmp_path):
+    def apply_hpa(minimum):
+        document = {
+            "apiVersion": "autoscaling/v2",
+            "kind": "HorizontalPodAutoscaler",
+            "metadata": {"name": "web"},
+            "spec": autoscaler_spec("web", minimum, 5),
+        }
+        path = plain.path("horizontalpodautoscalers", "web") + "?fieldManager=gitops"
+        plain.call("PATCH", path, document, content_type=APPLY)
+
+    scaled = KedaScene(cluster, tmp_path, minReplicaCount=0)
+    plain = Scene(cluster, tmp_path)
+    plain.start()
+    apply_hpa(1)
+    with controlled(cluster, tmp_path, "--surge"), repeatedly(scaled.reconcile, pause=0.2):
+        evictions = {scene: scene.ask()[0] for scene in (scaled, plain)}
+        scaled.wait_until_surged(evictions[scaled])
+        plain.wait_for_message(evictions[plain], UNSCHEDULED)
+        assert plain.get("horizontalpodautoscalers", "web")["spec"]["minReplicas"] == 2
+        scaled.apply(minReplicaCount=2)
+        apply_hpa(2)
+        for scene in evictions:
+            scene.open()
+        for scene, eviction in evictions.items():
+            scene.expect_replacement(eviction, replicas=2)
+            assert scene.course(scene.before).least_ready == 1
+    for document, field in (
+        (scaled.scaled_object(), "minReplicaCount"),
+        (plain.get("horizontalpodautoscalers", "web"), "minReplicas"),
+    ):
+        owners = [each["manager"] for each in entries_owning(document["metadata"], field)]
+        assert (document["spec"][field], owners) == (2, ["gitops"])
 
 
 def test_next_controller_restores_scaled_objects_after_a_crash(cluster, tmp_path):

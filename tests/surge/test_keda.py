@@ -364,6 +364,22 @@ async def test_minimum_that_a_user_sets_during_the_surge_stays_with_that_user():
     assert world.scaled["metadata"]["managedFields"] == owners
 
 
+@pytest.mark.parametrize("is_withdrawn", [False, True], ids=["finished", "withdrawn"])
+@pytest.mark.parametrize("spec", [{}, {"minReplicaCount": 0}, {"minReplicaCount": 1}], ids=str)
+async def test_raised_minimum_that_a_user_applies_during_the_surge_is_kept(spec, is_withdrawn):
+    world = ManagedWorld(**spec)
+    world.set_owners(managed("helm", "triggers", *spec))
+    await crash_during_the_surge(world)
+    owner = managed("helm", "triggers", "minReplicaCount")
+    world.set_owners(owner, managed("usher-controller", "minReplicaCount", operation="Update"))
+    leader = Leader(world)
+    await leader.lead([] if is_withdrawn else [POD])
+    assert world.scaled["spec"] == world.original | {"minReplicaCount": 2}
+    assert world.scaled["metadata"]["managedFields"] == [owner]
+    assert (world.replicas("web"), world.least["web"], world.left()) == (2, 1, [])
+    assert (POD in pod_names(world)) == is_withdrawn
+
+
 async def test_surge_that_an_earlier_release_stored_is_finished():
     world = KedaWorld()
     raised = {"users": 1, "previous": 1, "wanted": 2}

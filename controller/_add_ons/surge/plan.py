@@ -23,6 +23,7 @@ from controller._add_ons.surge._causes import (
     find_stuck_rollout,
     find_unready_sibling,
 )
+from controller._add_ons.surge._field_owners import FieldOwner
 from controller._add_ons.surge._handover import (
     has_error,
     keep_starting_replacements,
@@ -73,19 +74,23 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     scaled_object: ScaledObject | None = None,
     evictable: Collection[str] = (),
     refusals: Mapping[str, ReplacementProblem] = MappingProxyType({}),
+    min_replicas_owners: Collection[FieldOwner] = (),
 ) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
     ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
     to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
     The eviction of an ``evictable`` pod is expected, so it keeps its replacement after its turn.
-    ``refusals`` say, by UID, why surge cannot remove a pod itself.
+    ``refusals`` say, by UID, why surge cannot remove a pod itself. ``min_replicas_owners`` are the
+    field managers of the autoscaler's ``minReplicas``, apart from Usher.
     """
     if surge is None and not turns:
         return SurgePlan(None)
-    before = _adopt_live_replica_counts(surge, deployment)
+    before = _adopt_live_replica_counts(surge, deployment, min_replicas_owners)
     if scaled_object:
         before = _adopt_live_min_replica_count(before, scaled_object)
+    if surge:
+        before = _keep_replicas_for_new_minimum(surge, before, deployment)
     awaited = before.pods_left_to_eviction & {*evictable, *(turn.pod for turn in turns)}
     removable = {pod.uid for pod in deployment.pods} - awaited
     active = _active_turns(before, deployment, [turn for turn in turns if turn.pod in removable])
@@ -132,13 +137,14 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     )
 
 
-def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> Surge:
+def _adopt_live_replica_counts(
+    surge: Surge | None, deployment: Deployment, min_replicas_owners: Collection[FieldOwner]
+) -> Surge:
     """Update the replica counts to restore and, between surges, the set of original pods."""
     surge = surge or Surge(ReplicaOverride.from_replicas(deployment.replicas))
     minimum = surge.minimum
     if autoscaler := deployment.autoscaler:
-        minimum = minimum or ReplicaOverride.from_replicas(autoscaler.minimum)
-        minimum = minimum.adopt_live_replicas(autoscaler.minimum)
+        minimum = _adopt_live_minimum(minimum, autoscaler.minimum, min_replicas_owners)
     replicas = surge.replicas.adopt_live_replicas(deployment.replicas)
     is_idle = not surge.marked_pods and replicas.users == deployment.replicas
     baseline = OriginalPods.from_pods(deployment.pods) if is_idle else surge.baseline
@@ -148,8 +154,7 @@ def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> S
 def _adopt_live_min_replica_count(surge: Surge, scaled_object: ScaledObject) -> Surge:
     """Update the ScaledObject's minimum to restore, and the one of its HPA that follows from it."""
     stored = surge.min_replica_count if surge.scaled_object == scaled_object.name else None
-    count = stored or ReplicaOverride.from_replicas(scaled_object.minimum)
-    count = count.adopt_live_replicas(scaled_object.minimum)
+    count = _adopt_live_minimum(stored, scaled_object.minimum, scaled_object.minimum_owners)
     minimum = surge.minimum
     if minimum and scaled_object.owns_autoscaler:
         # KEDA may copy a raised value to the HPA late, which would look like a user's change.
@@ -163,6 +168,29 @@ def _adopt_live_min_replica_count(surge: Surge, scaled_object: ScaledObject) -> 
         min_replica_count=count,
         min_replica_count_owners=owners,
     )
+
+
+def _adopt_live_minimum(
+    stored: ReplicaOverride | None, live: int, owners: Collection[FieldOwner]
+) -> ReplicaOverride:
+    """Make the ``live`` minimum the one to restore, if another client has set it.
+
+    A server-side apply of the value that surge has set changes only the field's ``owners``. Surge's
+    own write took the field from all of them, so one that owns a raised value has applied it since.
+    """
+    is_applied = any(owner.operation == "Apply" for owner in owners)
+    if stored is None or (is_applied and live != stored.users):
+        return ReplicaOverride.from_replicas(live)
+    return stored.adopt_live_replicas(live)
+
+
+def _keep_replicas_for_new_minimum(stored: Surge, adopted: Surge, deployment: Deployment) -> Surge:
+    """Keep the added replicas that a user's higher minimum needs. The HPA would add them again."""
+    old, new = stored.minimum, adopted.minimum
+    if not (old and new and new.users > old.users):
+        return adopted
+    users = max(adopted.replicas.users, min(new.users, deployment.replicas))
+    return replace(adopted, replicas=replace(adopted.replicas, users=users))
 
 
 def _active_turns(

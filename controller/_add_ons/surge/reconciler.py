@@ -34,7 +34,7 @@ from controller._add_ons.surge._causes import (
     time_to_limit,
     timeout_time,
 )
-from controller._add_ons.surge._field_owners import field_owners
+from controller._add_ons.surge._field_owners import FieldOwner, field_owners
 from controller._add_ons.surge._handover import STARTING
 from controller._add_ons.surge._karpenter.marker import KarpenterMarker
 from controller._add_ons.surge._observer import Basis, DeploymentObserver, Observation, has_pdb
@@ -481,6 +481,7 @@ class SurgeReconciler:
             scaled_object=owner.scaled_object,
             evictable=set(self._awaited.find(surge, observed, active, now) if surge else ()),
             refusals={each.pod: each.refusal for each in waiters if each.refusal},
+            min_replicas_owners=_min_replicas_owners(observed),
         )
 
     async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
@@ -601,7 +602,11 @@ def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> boo
     return len(observed.pods) > min(surge.replicas.users if surge else replicas, replicas)
 
 
+def _min_replicas_owners(observed: ObservedDeployment) -> tuple[FieldOwner, ...]:
+    return field_owners(observed.autoscaler, "minReplicas") if observed.autoscaler else ()
+
+
 def _with_hpa_owners(surge: Surge, observed: ObservedDeployment) -> Surge:
     """Store the field managers of ``minReplicas``, before surge's own write takes the field."""
-    owners = field_owners(observed.autoscaler, "minReplicas") if observed.autoscaler else ()
+    owners = _min_replicas_owners(observed)
     return replace(surge, min_replicas_owners=owners) if owners else surge
