@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.quotas import ResourceQuota, usage
@@ -11,6 +12,8 @@ from cli._forecast.state import ClusterState
 from cluster.key import Key
 from rules._drain.disruption.surge import Shortfall, SurgeObstacle, find_surge_obstacle
 from rules.policies import SURGE_RESPONDER
+
+_WAITS: Final = "Surge waits for a node until its time limit"
 
 
 def find_obstacles(
@@ -26,6 +29,7 @@ def find_obstacles(
         if facts := state.context.surge_facts.get(pod.workload_key):
             is_single = state.context.workload_sizes.get(pod.workload_key) == 1
             placement = _placement_shortfall(strandings.get(pod.key)) if is_single else None
+            placement = placement or _unscheduled_rollout(pod.workload_key, state.context)
             facts = facts._replace(quota=quotas.get(pod.workload_key), placement=placement)
             if obstacle := find_surge_obstacle(facts):
                 found[pod.workload_key] = obstacle
@@ -36,7 +40,15 @@ def _placement_shortfall(stranding: Stranding | None) -> Shortfall | None:
     if stranding is None or not (shortage := stranding.beside_old_pod).most:
         return None
     message = f"a second pod {'fits' if shortage.least else 'may fit'} no node{shortage.need.text}"
-    return Shortfall(message, is_certain=shortage.least > 0)
+    return Shortfall(f"{message}. {_WAITS}", is_certain=shortage.least > 0)
+
+
+def _unscheduled_rollout(workload: Key, context: PreflightContext) -> Shortfall | None:
+    """In a rollout, the new pod is an only pod's replacement. A new node may still take it."""
+    pod = context.unready_members.get(workload)
+    if context.desired_replicas.get(workload) != 1 or pod is None or not pod.scheduling_error:
+        return None
+    return Shortfall(f"its pod {pod.metadata.name} has no node yet. {_WAITS}", is_certain=False)
 
 
 def _quota_shortfalls(

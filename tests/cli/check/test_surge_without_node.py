@@ -1,0 +1,48 @@
+"""``usher check`` predicts that surge waits for an only pod's replacement to get a node."""
+
+import pytest
+
+from cli._forecast.prediction.outcome import Outcome
+from cli._forecast.report.building import build_report
+from rules.policies import SURGE_RESPONDER
+from tests.builders.forecast_objects import deployment, unschedulable
+from tests.cli.check.scenes.outages import KEEP, WEB
+from tools.generate.check_scene import ZONE, apart, before, cluster, node, pod, policy
+
+API = "shop/Deployment/api"
+NODES = node("node-1", {ZONE: "a"}), node("node-2", {ZONE: "a"})
+WAITS = "Surge waits for a node until its time limit"
+
+
+def report(*objects, **facts):
+    policies = (policy(each, wait=KEEP) for each in (WEB, API))
+    return build_report(cluster(*NODES, *objects, *policies, **facts), ["node-1"])
+
+
+def outcomes(found):
+    return {f"{each.namespace}/{each.name}": each.outcome for each in found.workloads}
+
+
+def test_note_names_the_wait_if_the_pods_own_constraint_rules_out_a_second_pod():
+    found = report(pod(WEB, spec=apart("web", ZONE)))
+    assert [each.workload for each in found.verdict.outages] == ["Deployment/web"]
+    (note,) = found.notes
+    assert note.message.endswith(f"due to required anti-affinity on {ZONE}. {WAITS}")
+
+
+def test_pod_whose_replacement_must_avoid_another_workload_is_held_and_goes_down():
+    found = report(pod(WEB, spec=apart("api")), pod(API, node="node-2"))
+    assert (outcomes(found), found.verdict.goes_down) == ({WEB: Outcome.HELD}, (WEB,))
+
+
+@pytest.mark.parametrize("minutes", [0, 2])
+def test_only_pod_may_go_down_while_the_pod_of_its_rollout_has_no_node(minutes):
+    new = pod(WEB, 1, creationTimestamp=before(minutes=minutes))
+    found = report(
+        pod(WEB, 0, SURGE_RESPONDER),
+        unschedulable(new, "2 node(s) didn't match pod anti-affinity rules"),
+        **deployment({"replicas": 2, "updatedReplicas": 1}),
+    )
+    assert (outcomes(found), found.verdict.may_go_down) == ({WEB: Outcome.HELD}, (WEB,))
+    (note,) = (each for each in found.notes if each.name == "surge-obstacle")
+    assert note.message.endswith(f"its pod web-1 has no node yet. {WAITS}")
