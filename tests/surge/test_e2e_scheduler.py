@@ -105,6 +105,20 @@ def test_surge_gives_up_under_required_anti_affinity_and_the_drain_finishes(
     assert (shop.placement(), shop.on(shop.far)) == (["a", "b"], bystanders)
 
 
+def test_only_pod_waits_for_a_node_that_its_anti_affinity_allows(shop):
+    shop.cordon(shop.far)
+    shop.deploy(replicas=1, template=shop.template(affinity=ANTI_AFFINITY))
+    version = shop.version()
+    shop.open()
+    (eviction,) = shop.ask()
+    message = shop.wait_for_message(eviction, "didn't match pod anti-affinity rules")
+    assert "to be scheduled" in message
+    shop.cordon(shop.far, is_on=False)
+    shop.wait_until_drained([eviction])
+    shop.wait_until_settled(1)
+    assert (shop.placement(), shop.course(version).least_ready) == (["b"], 1)
+
+
 @pytest.mark.parametrize("taints", ["Ignore", "Honor"])
 def test_hard_topology_spread_holds_after_the_drain(shop, taints):
     term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["b"]}]}
