@@ -46,7 +46,7 @@ def _delayed_pods(
         pod = each.pod
         protection = predict_protection(pod, context, each.result.budgets)
         is_surged = protection is Protection.SURGE
-        if has_no_leader or (is_surged and pod.workload_key not in context.surge_obstacles):
+        if has_no_leader or (is_surged and not context.surge_gives_up_early(pod.workload_key)):
             yield each
         elif protection is Protection.TURNS:
             in_line[pod.workload_key, "" if is_pool else pod.spec.node_name].append(each)

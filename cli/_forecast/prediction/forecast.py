@@ -16,7 +16,7 @@ from cli._forecast.prediction.pods import PodForecast, forecast_pod, has_finding
 from cli._forecast.prediction.replicas import node_bound_workloads, replicas_by_workload
 from cli._forecast.prediction.stops import Stop, find_stops
 from cli._forecast.prediction.strandings import RoomEstimate, Stranding, find_strandings
-from cli._forecast.prediction.surges import find_obstacles
+from cli._forecast.prediction.surges import find_obstacles, with_certain_obstacles
 from cli._forecast.prediction.switchovers import StuckSwitchover, find_stuck_switchovers
 from cli._forecast.prediction.unready import Recoveries
 from cli._forecast.prediction.volume_ties import with_volume_ties
@@ -113,9 +113,7 @@ def _predict_each_pod(
     recoveries = Recoveries(state, pods, is_pool=bool(selection))
     strandings, room = find_strandings(state, selection)
     obstacles = find_obstacles(state, pods, strandings, is_pool=bool(selection))
-    certain = {workload: each.message for workload, each in obstacles.items() if each.is_certain}
-    certain.update(state.context.surge_obstacles)
-    state = replace(state, context=replace(state.context, surge_obstacles=certain))
+    state = replace(state, context=with_certain_obstacles(state.context, obstacles))
     evictions = [
         forecast_pod(declared, context, state, recoveries)
         for pod, context in pods_with_context(state, pods, strandings)

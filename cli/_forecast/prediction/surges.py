@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from cli._forecast.objects.pods import DrainedPod
@@ -10,7 +11,12 @@ from cli._forecast.prediction.strandings import Stranding
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._drain.disruption.surge import Shortfall, SurgeObstacle, find_surge_obstacle
+from rules._drain.disruption.surge import (
+    ObstacleReason,
+    Shortfall,
+    SurgeObstacle,
+    find_surge_obstacle,
+)
 from rules.policies import SURGE_RESPONDER
 
 _WAITS: Final = "Surge waits for a node until its time limit"
@@ -34,6 +40,19 @@ def find_obstacles(
             if obstacle := find_surge_obstacle(facts):
                 found[pod.workload_key] = obstacle
     return found
+
+
+def with_certain_obstacles(
+    context: PreflightContext, obstacles: Mapping[Key, SurgeObstacle]
+) -> PreflightContext:
+    """Add the certain ``obstacles`` of the workloads for which the preflight has found none."""
+    known = context.surge_obstacles
+    added = {key: each for key, each in obstacles.items() if each.is_certain and key not in known}
+    awaiting = (key for key, each in added.items() if each.reason is ObstacleReason.PLACEMENT)
+    messages = {key: each.message for key, each in added.items()}
+    return replace(
+        context, surge_obstacles={**messages, **known}, awaiting_nodes=frozenset(awaiting)
+    )
 
 
 def _placement_shortfall(stranding: Stranding | None) -> Shortfall | None:

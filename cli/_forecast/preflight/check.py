@@ -116,6 +116,11 @@ class PreflightContext:
     """The PDBs that select the pods of several workloads."""
     may_be_single: frozenset[Key] = frozenset()
     """The workloads in a rollout that have one pod of each template."""
+    awaiting_nodes: frozenset[Key] = frozenset()
+    """The workloads of ``surge_obstacles`` for which surge waits for a node until its limit."""
+
+    def surge_gives_up_early(self, workload: Key) -> bool:
+        return workload in self.surge_obstacles and workload not in self.awaiting_nodes
 
     def labels_of(self, namespace: str) -> Mapping[str, str]:
         """Return a namespace's labels. If they are unknown, return the one that all have."""

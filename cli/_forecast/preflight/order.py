@@ -53,7 +53,7 @@ def is_held_for_itself(result: PreflightResult, context: PreflightContext) -> bo
     wait, workload = result.wait, result.pod.workload_key
     if not wait.limit or wait.after:
         return False
-    gives_up = workload in context.surge_obstacles and context.workload_sizes.get(workload) == 1
+    gives_up = context.surge_gives_up_early(workload) and context.workload_sizes.get(workload) == 1
     return wait.holds_now or not (gives_up and all(map(keeps_available, wait.policies)))
 
 

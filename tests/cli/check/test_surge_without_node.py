@@ -4,6 +4,7 @@ import pytest
 
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.report.building import build_report
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment, unschedulable
 from tests.cli.check.scenes.outages import KEEP, WEB
@@ -28,6 +29,18 @@ def test_note_names_the_wait_if_the_pods_own_constraint_rules_out_a_second_pod()
     assert [each.workload for each in found.verdict.outages] == ["Deployment/web"]
     (note,) = found.notes
     assert note.message.endswith(f"due to required anti-affinity on {ZONE}. {WAITS}")
+
+
+@pytest.mark.parametrize(
+    ("facts", "outcome"),
+    [({}, Outcome.HELD), (deployment(paused=True), Outcome.EVICTED)],
+    ids=["waits", "gives up at once"],
+)
+def test_pod_is_held_while_surge_waits_and_so_is_one_that_goes_last(facts, outcome):
+    opted_out = {"app": "api", "pod-template-hash": "5f7c", SURGE_LABEL: "false"}
+    found = report(pod(WEB, spec=apart("web", ZONE)), pod(API, labels=opted_out), **facts)
+    assert outcomes(found) == {WEB: outcome, API: outcome}
+    assert len(found.verdict.outages) == 2
 
 
 def test_pod_whose_replacement_must_avoid_another_workload_is_held_and_goes_down():
