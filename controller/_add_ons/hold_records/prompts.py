@@ -22,7 +22,7 @@ from rules._drain.disruption.workload_protection import is_deployment
 from rules._text.texts import printable
 from rules.api import OwnerReference, PodReference
 
-_INTERVAL_SECONDS: Final = 27.0
+_INTERVAL_SECONDS: Final = 29.0
 """The second prompt comes just before surge stops waiting for a denied pod, after a minute."""
 _MAX_PODS: Final = 3
 """Each costs two writes, and a tenant can give every pod another template."""
@@ -61,6 +61,10 @@ class Prompts:
                 if not await self._apply(workload.namespace, pod, {_ANNOTATION: "true"}):
                     schedule.has_failed = True
             await self._remove_annotations(workload, schedule)
+
+    def seconds_until_due(self, workload: Key) -> float | None:
+        schedule = self._schedules.get(workload)
+        return max(schedule.due - monotonic(), 0) if schedule else None
 
     async def stop(self, workload: Key) -> None:
         if schedule := self._schedules.pop(workload, None):

@@ -1,7 +1,7 @@
 """Tells surge what holds a pod and who evicts it, from the controller's shared state."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from datetime import datetime
 from time import monotonic
 from typing import Final
@@ -13,6 +13,7 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
 from controller._add_ons.hold_records.checker import only_keep_available
+from controller._add_ons.hold_records.prompts import Prompts
 from controller._add_ons.surge.deployments import ReplicaPod
 from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
@@ -26,7 +27,7 @@ from rules._lifecycle.request_metadata import (
     wants_eviction,
 )
 from rules._text.times import format_time
-from rules.api import EvictionRequest, OwnerReference
+from rules.api import EvictionRequest, OwnerReference, PodReference
 from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER
 
@@ -40,6 +41,7 @@ class PodStates:
         self._core = core
         self._held: LRUCache[str, bool] = LRUCache(_MAX_HELD_PODS)
         """The UIDs of the pods without a request that a policy held at the last check."""
+        self._prompts = Prompts(core.cluster, is_permitted=True)
 
     async def find_hold(
         self, pod: Key, uid: str, since: datetime | None = None, *, is_cache_enough: bool = False
@@ -81,6 +83,17 @@ class PodStates:
 
     def note_creation_error(self, deployment: Key, error: str) -> None:
         self._core.waits.causes.note_surge_error(_workload(deployment), error)
+
+    async def prompt_replica_sets(
+        self, deployment: Key, pods: Iterable[ReplicaPod]
+    ) -> float | None:
+        """Prompt those of these pods, or stop. Return the seconds until the next prompt, if any."""
+        by_template = {pod.metadata.labels.get("pod-template-hash"): pod.metadata for pod in pods}
+        if chosen := [PodReference(each.name, each.uid) for each in by_template.values()]:
+            await self._prompts.repeat(_workload(deployment), chosen)
+        else:
+            await self._prompts.stop(_workload(deployment))
+        return self._prompts.seconds_until_due(_workload(deployment))
 
     def note_size(self, deployment: Key, replicas: int) -> None:
         """Tell ``keepAvailable`` what the owner wants. The Deployment itself may say more."""

@@ -321,6 +321,8 @@ class SurgeReconciler:
         if self._store.get_in(item.namespace, item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
         self._forget(item)
+        if self._states:
+            await self._states.prompt_replica_sets(item.key, ())
         return None
 
     def _forget(self, item: WorkItem) -> None:
@@ -368,6 +370,13 @@ class SurgeReconciler:
             await self._save_surge(item, surge, after and _with_hpa_owners(after, seen.observed))
         return write is not None
 
+    async def _prompt_replica_sets(self, item: WorkItem, observed: ObservedDeployment) -> None:
+        """A ReplicaSet's backoff could outlast both a quota and the wait for the replacement."""
+        is_awaited = any(self._waiting_turns(item)) and _lacks_pod(observed)
+        pods = observed.pods.values() if is_awaited else ()
+        if self._states and (seconds := await self._states.prompt_replica_sets(item.key, pods)):
+            self._enqueue(item, seconds)
+
     async def _change_workload(
         self, item: WorkItem, surge: Surge | None, write: model.Write | None, seen: Observation
     ) -> None:
@@ -377,6 +386,8 @@ class SurgeReconciler:
             raise NotLeadingError
         if isinstance(write, WorkloadWrite):
             await self._scaler.apply(item, surge, write, seen)
+        elif write is None:
+            await self._prompt_replica_sets(item, seen.observed)
 
     async def _ask_admission(
         self, item: WorkItem, planned: Surge, observed: ObservedDeployment
@@ -595,6 +606,12 @@ def _needed_basis(planned: SurgePlan, seen: Observation) -> Basis:
         # The replica count is restored already. An autoscaler has yet to get its field back.
         return Basis.NEW_READ if has_autoscaler else Basis.WATCH
     return Basis.WATCH if planned.write is None and not planned.failure else Basis.LAST_READ
+
+
+def _lacks_pod(observed: ObservedDeployment) -> bool:
+    """In a rollout, only the Deployment's condition may show that a pod is denied."""
+    deployment = observed.deployment
+    return len(observed.pods) < deployment.replicas or deployment.trouble is not None
 
 
 def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> bool:
