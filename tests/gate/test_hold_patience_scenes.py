@@ -138,7 +138,7 @@ def test_annotation_is_removed_later_if_its_removal_fails(monkeypatch):
     annotate = ClusterApi.annotate_pod
 
     def fail_removal(api, metadata, manager):
-        if not metadata["annotations"] and api.seconds < BEGIN + QUOTA_END:
+        if "annotations" not in metadata and api.seconds < BEGIN + QUOTA_END:
             raise ServerFailure("etcd is unavailable")
         return annotate(api, metadata, manager)
 

@@ -90,7 +90,9 @@ class Prompts:
     async def _apply(self, namespace: str, pod: PodReference, annotations: dict[str, str]) -> bool:
         """Return whether the pod has these annotations of Usher's now, or is gone."""
         key = Key(namespace, pod.name)
-        metadata = {**key._asdict(), "uid": pod.uid, "annotations": annotations}
+        metadata: dict[str, object] = {**key._asdict(), "uid": pod.uid}
+        if annotations:  # an empty map would leave the field manager in the pod's managedFields
+            metadata["annotations"] = annotations
         document = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
         try:
             await self._cluster.apply(PODS, key, document, subresource="status", manager=_MANAGER)

@@ -200,7 +200,7 @@ class ClusterApi(HoldWorld):
         if any(metadata.get(key, stored[key]) != stored[key] for key in ("uid", "resourceVersion")):
             raise Conflict("the object has been modified")
         uid = stored["uid"]
-        self._annotations.setdefault(uid, {})[manager] = metadata["annotations"]
+        self._annotations.setdefault(uid, {})[manager] = metadata.get("annotations", {})
         pod, annotations = self._pods[uid], self._annotations_of(uid)
         pod.annotation_changes += annotations != pod.annotations
         pod.annotations = annotations
