@@ -40,10 +40,12 @@ _POLICY_WEBHOOK: Final = "policies.validate.usher.dev"
 
 _NO_ANSWER: Final = Fault(
     Cause.NO_ANSWER,
-    "does not reach Usher. Probably a firewall blocks the API server, or caBundle has the wrong CA",
+    "does not reach Usher. Probably a firewall blocks the API server, caBundle has the wrong CA, "
+    "or Usher's certificate lacks the Service's name",
     "allow TCP from the API server to Usher's pods, in firewalls and NetworkPolicies, on the port "
     "in the chart value webhook.port (by default 9443). Check that caBundle has the CA of Usher's "
-    "certificate. See docs/install.md#firewalls",
+    "certificate, and that the certificate has the DNS name SERVICE.NAMESPACE.svc, by default "
+    "usher.usher-system.svc. See docs/install.md#firewalls",
 )
 _OTHER_CA: Final = Fault(
     Cause.NO_CA_BUNDLE,

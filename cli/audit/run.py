@@ -3,8 +3,6 @@
 from collections.abc import Iterator
 from typing import Annotated
 
-import click
-
 from cli._cluster.clients import ClusterOptions, run
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.model import Option
@@ -20,7 +18,6 @@ from cli.validation.options import GuardOptions
 from cli.validation.run import validate_file
 from cluster import clock
 from cluster._connection.kubeconfig import Kubeconfig
-from rules._text.texts import printable
 
 
 class AuditOptions(ClusterOptions, GuardOptions, ReportOptions, CommonLabelsOptions):
@@ -47,6 +44,7 @@ def audit(options: AuditOptions) -> int:
         options.configure_logs(quiet=True)
         kubeconfig = options.load_kubeconfig()
         report = run(_audit_cluster(kubeconfig, options), page="docs/validate-and-audit.md")
+    report.namespace = options.namespace or ""
     write_report(report, options.output, quiet=options.quiet)
     code = report.exit_code
     if code == BAD_INPUT and not options.files:
@@ -70,7 +68,7 @@ def _audit_dump(options: AuditOptions) -> Report:
 
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
     # Importing the client takes longer than reading a small dump.
-    from cli.audit._namespace import is_namespace_missing  # noqa: PLC0415
+    from cli._cluster.namespaces import warn_if_namespace_is_missing  # noqa: PLC0415
     from cli.audit.publishing import publish  # noqa: PLC0415
     from cli.audit.reading import ClusterAudit  # noqa: PLC0415
     from cluster._own_objects import OwnObjectsClient  # noqa: PLC0415
@@ -87,12 +85,9 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
         settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
         with progress_counter("Auditing") as count:
             report.files += await ClusterAudit(cluster, namespace, settings, count).run()
-        may_be_mistyped = namespace and not report.files and not options.quiet
-        if may_be_mistyped and await is_namespace_missing(cluster, namespace):
+        if not (report.files or options.quiet):
             # Not a Notice, which would change the machine-readable reports.
-            click.echo(
-                printable(f"nothing was audited: there is no namespace '{namespace}'"), err=True
-            )
+            await warn_if_namespace_is_missing(cluster, namespace)
         if options.report:
             await publish(cluster, report, namespace)
         return report

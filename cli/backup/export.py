@@ -12,12 +12,13 @@ import click
 import msgspec
 
 from cli._cluster.clients import ClusterOptions, connect, run
+from cli._cluster.namespaces import warn_if_namespace_is_missing
 from cli._terminal.exits import InputError
 from cli._terminal.progress import Count, progress_counter
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster._installation.upstream import PROBE_REQUESTER
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
-from rules._text.texts import pluralize
+from rules._text.texts import pluralize, printable
 from rules.api import API_VERSION
 
 _KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
@@ -33,7 +34,8 @@ def export(file: str, namespace: str | None, options: ClusterOptions) -> None:
         kubeconfig = options.load_kubeconfig()
         counts = run(_export(kubeconfig, namespace or "", output, count), page=ROLE_PAGE)
     found = ", ".join(pluralize(number, kind) for kind, number in counts.items())
-    click.echo(f"{found} exported", err=True)
+    where = f" from namespace {printable(namespace)}" if namespace else ""
+    click.echo(f"{found} exported{where}", err=True)
 
 
 async def _export(
@@ -48,6 +50,8 @@ async def _export(
                     output.write(msgspec.json.encode(_prepare_for_export(kind, document)) + b"\n")
                 counts[kind] += len(documents)
                 count(advance=len(page.items))
+        if not any(counts.values()):
+            await warn_if_namespace_is_missing(cluster, namespace)
     return counts
 
 

@@ -17,7 +17,7 @@ from cli._forecast.reading.targets import find_nodes
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore, ignore_error
-from cli._forecast.report.model import Report
+from cli._forecast.report.model import Report, Scope
 from cli._forecast.report.text import render
 from cli._terminal.exits import CLEAN, VIOLATIONS
 
@@ -78,17 +78,18 @@ def command(options: _CheckOptions) -> int:
     Without arguments, it checks the whole cluster. It changes nothing, and works without Usher.
     """
     options.configure_logs(quiet=True)
-    report = run(_check_cluster(options), page="docs/check.md")
+    report, scope = run(_check_cluster(options), page="docs/check.md")
     if options.output == "json":
         click.echo(json.dumps(report_json(report), indent=2))
     else:
         console = Console(soft_wrap=True)
-        console.print(render(report, console.width, is_wide=options.output == "wide"))
+        console.print(render(report, console.width, is_wide=options.output == "wide", scope=scope))
     return VIOLATIONS if report.problems else CLEAN
 
 
-async def _check_cluster(options: _CheckOptions) -> Report:
+async def _check_cluster(options: _CheckOptions) -> tuple[Report, Scope]:
     async with CheckClient(options.load_kubeconfig(), "usher-check", retries=10) as cluster:
         targets = await find_nodes(cluster, options.nodes, options.selector or "")
         state = await cluster.read_state(options.namespace or "", options.leases())
-    return ignore(build_report(state, targets.nodes, options.limit), options.ignore)
+    report = ignore(build_report(state, targets.nodes, options.limit), options.ignore)
+    return report, Scope(state.namespace, targets.nodes, options.selector or "")

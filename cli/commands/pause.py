@@ -8,7 +8,12 @@ from cli._cluster.clients import ClusterOptions, connect, run
 from cli._cluster.leadership import Leadership
 from cli._cluster.leases import LeaseOptions
 from cli._cluster.running_controller.choice import FoundLeases, lease_name
-from cli._cluster.running_controller.pause import LeaseChange, pause_controllers, wait_for_renewals
+from cli._cluster.running_controller.pause import (
+    LeaseChange,
+    explain_slow_write,
+    pause_controllers,
+    wait_for_renewals,
+)
 from cli._cluster.running_controller.search import search_leases
 from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
 from cli._command_line.model import Option, typed_command
@@ -51,7 +56,8 @@ def command(options: PauseOptions) -> int:
 async def _pause(options: PauseOptions) -> int:
     async with connect(options.load_kubeconfig(), "usher-pause") as cluster:
         found = await search_leases(cluster, options.leases())
-        changes = await pause_controllers(cluster, found, options.reason)
+        with explain_slow_write():
+            changes = await pause_controllers(cluster, found, options.reason)
         renewed = await wait_for_renewals(cluster, [change.after for change in changes])
         for change in changes:
             click.echo(_describe(change, renewed.get(change.after.lease)))

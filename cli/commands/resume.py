@@ -7,7 +7,11 @@ import click
 from cli._cluster.clients import ClusterOptions, connect, run
 from cli._cluster.leases import LeaseOptions
 from cli._cluster.running_controller.choice import FoundLeases, lease_name
-from cli._cluster.running_controller.pause import LeaseChange, resume_controllers
+from cli._cluster.running_controller.pause import (
+    LeaseChange,
+    explain_slow_write,
+    resume_controllers,
+)
 from cli._cluster.running_controller.search import search_leases
 from cli._command_line.model import typed_command
 from cli._terminal.exits import CLEAN, VIOLATIONS
@@ -50,4 +54,5 @@ def command(options: ResumeOptions) -> int:
 async def _resume(options: ResumeOptions) -> tuple[FoundLeases, list[LeaseChange]]:
     async with connect(options.load_kubeconfig(), "usher-resume") as cluster:
         found = await search_leases(cluster, options.leases())
-        return found, await resume_controllers(cluster, found)
+        with explain_slow_write():
+            return found, await resume_controllers(cluster, found)

@@ -9,6 +9,11 @@ import click
 
 from cli._cluster.clients import AllNamespacesOptions, connect, run
 from cli._cluster.leases import LeaseOptions
+from cli._cluster.namespaces import (
+    describe_missing_namespace,
+    is_namespace_missing,
+    warn_if_namespace_is_missing,
+)
 from cli._command_line.model import Option, typed_command
 from cli._command_line.options import PATH
 from cli._command_line.values import Now
@@ -74,7 +79,8 @@ def command(options: StatusOptions) -> int:
     as_json = options.output == "json"
     if options.filename is not None:
         now = options.now or clock.now()  # offline, so no API server time
-        source, namespace = Source(options.filename), options.namespace or ""
+        source = Source(options.filename)
+        namespace = "" if options.all_namespaces else options.namespace or ""
         show_overview(overview_of_dump(source, options.names, namespace, now), as_json=as_json)
         return CLEAN
     kubeconfig = options.load_kubeconfig()
@@ -96,12 +102,16 @@ async def _show_cluster_status(
         for pod in pod_filter.pods:
             if not cache.pod_may_exist(pod):
                 raise InputError(await _describe_missing(cluster, pod))
+        if not cache.pods():
+            await warn_if_namespace_is_missing(cluster, pod_filter.namespace)
         await show(cache, pod_filter)
         return CLEAN if cache.has_listed_evictions else INTERNAL
 
 
 async def _describe_missing(cluster: Cluster, pod: Key) -> str:
     """Say that a name selects nothing, or that it may be a node that the user cannot get."""
+    if await is_namespace_missing(cluster, pod.namespace):
+        return describe_missing_namespace(pod.namespace)
     try:
         with suppress(NotFound):
             await cluster.get(NODES, Key("", pod.name))

@@ -9,6 +9,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
+from cli._forecast.prediction.interruptions import INTERRUPTED, Interruption, describe_interruptions
 from cli._forecast.preflight.check import DrainEffect
 from cli._forecast.preflight.results import PreflightResult
 from cluster.key import Key
@@ -26,8 +27,18 @@ _MAX_NAMES: Final = 5
 """The most pods named per finding. JSON output lists them all."""
 
 
-def render(outlooks: Sequence[PreflightResult], *, is_dry_run: bool = True) -> RenderableType:
-    """Render what keeps the drain from starting. A dry run adds the pods and other findings."""
+def render(
+    outlooks: Sequence[PreflightResult],
+    *,
+    is_dry_run: bool = True,
+    interruptions: Collection[Interruption] = (),
+    nodes: Sequence[str] = (),
+    scope: str = "",
+) -> RenderableType:
+    """Render what keeps the drain from starting. A dry run adds the pods and other findings.
+
+    The summary names ``nodes`` if they have no pod at all, and ends with ``scope``.
+    """
     evicted = [result for result in outlooks if not result.is_skipped]
     refusals = _render_section(evicted, DrainEffect.REFUSE)
     if not is_dry_run:
@@ -35,9 +46,9 @@ def render(outlooks: Sequence[PreflightResult], *, is_dry_run: bool = True) -> R
         return Group(*refusals, *(["", *hazards] if hazards else []), "", "Nothing was changed.")
     sections: list[list[RenderableType]] = [
         refusals,
-        [Text(_summary_line(outlooks, evicted))],
+        [Text(f"{_summary_line(outlooks, evicted, nodes)}{scope}.")],
         [_pod_table(evicted)] if evicted else [],
-        _render_section(evicted, DrainEffect.WARN),
+        _render_section(evicted, DrainEffect.WARN, interruptions),
         _render_section(evicted, DrainEffect.BLOCK),
         _render_hazards(evicted, _HEADINGS),
         [Text(_REFUSAL_REMINDER, "bold red")] if refusals else [],
@@ -46,10 +57,12 @@ def render(outlooks: Sequence[PreflightResult], *, is_dry_run: bool = True) -> R
     return Group(*parts[1:])
 
 
-def render_findings(outlooks: Sequence[PreflightResult]) -> Iterator[RenderableType]:
+def render_findings(
+    outlooks: Sequence[PreflightResult], *, interruptions: Collection[Interruption] = ()
+) -> Iterator[RenderableType]:
     """Render the preflight findings, grouped into warnings, blocked pods and fatal problems."""
     for effect in _HEADINGS:
-        if section := _render_section(outlooks, effect):
+        if section := _render_section(outlooks, effect, interruptions):
             yield ""
             yield from section
     if hazards := _render_hazards(outlooks, _HEADINGS):
@@ -61,20 +74,24 @@ def _render_hazards(
     results: Sequence[PreflightResult], effects: Collection[DrainEffect]
 ) -> list[RenderableType]:
     """Explain the short warnings in the remedies of the findings with one of ``effects``."""
-    remedies = {
-        finding.remedy
+    found = {
+        (finding.remedy, result.is_protected)
         for result in results
         for finding in result.remarks
-        if finding.effect in effects and result.is_protected
+        if finding.effect in effects
     }
+    remedies = [remedy for remedy, _ in found]
+    of_protected = [remedy for remedy, is_protected in found if is_protected]
     return [
         Text.assemble((hazard.label, "bold"), f" {hazard.explanation}")
-        for hazard in find_hazards(remedies)
+        for hazard in find_hazards(remedies, of_protected)
     ]
 
 
 def _render_section(
-    results: Sequence[PreflightResult], effect: DrainEffect
+    results: Sequence[PreflightResult],
+    effect: DrainEffect,
+    interruptions: Collection[Interruption] = (),
 ) -> list[RenderableType]:
     """Render the findings with ``effect`` under their heading, or nothing if there are none."""
     found = [
@@ -83,7 +100,11 @@ def _render_section(
         for finding in result.remarks
         if finding.effect is effect
     ]
-    return [Text(*_HEADINGS[effect]), *group_by_message(found)] if found else []
+    paragraphs = list(group_by_message(found))
+    if interruptions and effect is DrainEffect.WARN:
+        line = f"{INTERRUPTED} {describe_interruptions(interruptions, _list_names)}"
+        paragraphs.insert(0, _indented(line))
+    return [Text(*_HEADINGS[effect]), *paragraphs] if paragraphs else []
 
 
 def group_by_message(found: Iterable[tuple[Key, str]]) -> Iterator[RenderableType]:
@@ -92,24 +113,27 @@ def group_by_message(found: Iterable[tuple[Key, str]]) -> Iterator[RenderableTyp
     for pod, text in found:
         pods[text].append("/".join(pod))
     for text, names in pods.items():
-        yield Padding(
-            Text(f"{_format_pod_names(names)} {printable(text)}"), (0, 0, 0, 2), expand=False
-        )
+        each = ": each" if len(names) > 1 else ""
+        yield _indented(f"{_list_names(names)}{each} {text}")
 
 
-def _format_pod_names(names: Sequence[str]) -> str:
+def _indented(text: str) -> Padding:
+    return Padding(Text(printable(text)), (0, 0, 0, 2), expand=False)
+
+
+def _list_names(names: Sequence[str]) -> str:
     more = len(names) - _MAX_NAMES
     listed = ", ".join(names[:_MAX_NAMES])
-    if more > 0:
-        listed += f" and {more} more"
-    return f"{listed}: each" if len(names) > 1 else listed
+    return f"{listed} and {more} more" if more > 0 else listed
 
 
-def _summary_line(results: Sequence[PreflightResult], evicted: Sequence[PreflightResult]) -> str:
-    nodes = dict.fromkeys(result.pod.spec.node_name for result in results)
+def _summary_line(
+    results: Sequence[PreflightResult], evicted: Sequence[PreflightResult], drained: Sequence[str]
+) -> str:
+    nodes = dict.fromkeys(result.pod.spec.node_name for result in results) or drained
     where = f" on {', '.join(nodes)}" if nodes else ""
     skipped = f", {len(results) - len(evicted)} skipped" if len(evicted) < len(results) else ""
-    return f"{pluralize(len(evicted), 'pod')} to evict{where}{skipped}."
+    return f"{pluralize(len(evicted), 'pod')} to evict{where}{skipped}"
 
 
 def _pod_table(results: Sequence[PreflightResult]) -> Table:

@@ -1,7 +1,7 @@
 """Print a drain: a live table on a terminal, otherwise lines or JSON."""
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from typing import Final
@@ -11,6 +11,7 @@ from rich.console import Console, RenderableType
 from rich.live import Live
 from rich.text import Text
 
+from cli._forecast.prediction.interruptions import Interruption
 from cli._forecast.preflight.results import PreflightResult
 from cli.drain import preflight_text, progress_text
 from cli.drain._volumes import occupied_nodes
@@ -31,21 +32,36 @@ _PIPE_WIDTH: Final = 10_000
 
 
 class DrainPrinter:
-    def __init__(self, *, as_json: bool) -> None:
+    def __init__(self, *, as_json: bool, pod_selector: str = "") -> None:
         self._as_json = as_json
+        self._scope = printable(f" (only pods with {pod_selector})") if pod_selector else ""
         console = Console()
         self._console = console if console.is_terminal else Console(width=_PIPE_WIDTH)
         self._has_warned_of_deadline = False
         self._was_standing_down: bool | None = None
 
     def print_preflight(
-        self, outlooks: tuple[PreflightResult, ...], overview: Overview, *, is_dry_run: bool = True
+        self,
+        outlooks: tuple[PreflightResult, ...],
+        overview: Overview,
+        *,
+        is_dry_run: bool = True,
+        interruptions: Collection[Interruption] = (),
+        nodes: Sequence[str] = (),
     ) -> None:
         """Print a dry run or a refusal, and warn if no controller is active."""
         if self._as_json:
             click.echo(json.dumps(preflight_json(outlooks)))
         else:
-            self._print(preflight_text.render(outlooks, is_dry_run=is_dry_run))
+            self._print(
+                preflight_text.render(
+                    outlooks,
+                    is_dry_run=is_dry_run,
+                    interruptions=interruptions,
+                    nodes=nodes,
+                    scope=self._scope,
+                )
+            )
         _warn(progress_text.warnings(overview))
 
     def warn_of_suspended_deadline(self, deadline: datetime | None, overview: Overview) -> None:
@@ -82,8 +98,11 @@ class DrainPrinter:
         else:  # above the live table
             self._print(Text(line))
 
-    def print_findings(self, outlooks: tuple[PreflightResult, ...]) -> None:
-        if not self._as_json and (findings := list(preflight_text.render_findings(outlooks))):
+    def print_findings(
+        self, outlooks: tuple[PreflightResult, ...], *, interruptions: Collection[Interruption] = ()
+    ) -> None:
+        findings = list(preflight_text.render_findings(outlooks, interruptions=interruptions))
+        if findings and not self._as_json:
             self._print(*findings, "")
 
     @contextmanager
@@ -124,7 +143,7 @@ class DrainPrinter:
         if self._as_json:
             click.echo(json.dumps(remaining_pods_json(left)))
             return
-        click.echo(progress_text.summary_line(progress))
+        click.echo(progress_text.summary_line(progress) + self._scope)
         if left:
             self._print("\nRemaining pods:", *_render_remaining_pods(left))
 
@@ -137,7 +156,7 @@ class DrainPrinter:
         suffix = " (dry run)" if is_dry_run else ""
         for node in result.uncordoned:
             click.echo(f"node/{node} uncordoned{suffix}")
-        click.echo(f"{pluralize(result.count, 'request')} withdrawn{suffix}")
+        click.echo(f"{pluralize(result.count, 'request')} withdrawn{self._scope}{suffix}")
         self._print(*_render_remaining_pods(result.left))
         _warn(
             f"Stop the drain that {printable(caller)} runs: a retry requests the eviction again."

@@ -10,6 +10,7 @@ import click
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.upstream import find_ungated_namespaces
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.prediction.interruptions import find_interruptions
 from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.denials import with_denied_surges
 from cli._forecast.preflight.results import PreflightResult, responders_that_reported
@@ -59,7 +60,7 @@ class DrainRun:
         self._settings = wish
         self.namespace = namespace
         self.leases = wish.leases
-        self._printer = DrainPrinter(as_json=wish.as_json)
+        self._printer = DrainPrinter(as_json=wish.as_json, pod_selector=wish.pod_selector)
         self.has_written = False
         """Whether the run has changed the cluster."""
         self.is_finished = False
@@ -94,15 +95,22 @@ class DrainRun:
         if spec.is_node_drain and (dry_run is not DryRun.NONE or not is_refused):
             results = await self._with_hangs(cluster, observer, spec, context, results)
         is_blocked = is_refused or any(result.has_effect(DrainEffect.BLOCK) for result in results)
+        interruptions = find_interruptions(results, context)
         if is_refused or dry_run is not DryRun.NONE:
             overview = drain.progress().overview
-            self._printer.print_preflight(results, overview, is_dry_run=dry_run is not DryRun.NONE)
+            self._printer.print_preflight(
+                results,
+                overview,
+                is_dry_run=dry_run is not DryRun.NONE,
+                interruptions=interruptions,
+                nodes=spec.nodes,
+            )
             self._printer.warn_of_suspended_deadline(spec.deadline, overview)
         if not is_refused and dry_run is not DryRun.CLIENT:
             await self._server_dry_run(drain)
         if is_refused or dry_run is not DryRun.NONE:
             return VIOLATIONS if _report_unreadable_pods(observer, spec) or is_blocked else CLEAN
-        self._printer.print_findings(results)
+        self._printer.print_findings(results, interruptions=interruptions)
         async with observer.run_informers():
             await drain.wait_for_watches()
             code = await self._cordon_and_evict(drain, spec, volumes)

@@ -10,16 +10,13 @@ from typing import Final, NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli._forecast.preflight.results import PreflightResult, check_pod
-from cluster._own_objects import REMEDY
 from cluster.key import Key
 
 _ALL_RISKS: Final = AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 """The drain tool's flags are unknown, so no pod is blamed on a missing flag."""
-_NO_RECORD: Final = (
-    "Check that the drain is running. If it reports that another admission rule rejects Usher, "
-    f"{REMEDY}."
-)
-"""A call for a protected pod leaves a record, unless the gate cannot write one."""
+_NOT_CALLED: Final = "Check that the drain is running and selects this pod."
+_NO_RECORD: Final = "Check that the drain is running, selects this pod, and reports no error."
+"""A call for a protected pod leaves a record. If the gate cannot write one, its answer says why."""
 
 
 class PodOnCordonedNode(NamedTuple):
@@ -65,5 +62,5 @@ def _describe(result: PreflightResult, *, are_pdbs_known: bool) -> tuple[str, st
         return "remaining", f"A policy will hold it. {_NO_RECORD}"
     if any(each.reason == "spent-budget" for each in result.remarks):
         return "remaining", f"Its responders have not been asked. {_NO_RECORD}"
-    hint = _NO_RECORD if result.total_timeout else "Check that the drain is running."
+    hint = _NO_RECORD if result.total_timeout else _NOT_CALLED
     return "remaining", f"No PDB blocks its eviction. {hint}" if are_pdbs_known else ""

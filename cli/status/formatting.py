@@ -1,13 +1,13 @@
 """The phrases that the table and line outputs of ``status`` and ``drain`` share."""
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
 from cli._terminal.times import format_ago, format_due_time
+from cli.status._scope import count_evictions
 from cli.status._upstream_evictor import AWAITING_EVICTOR
-from cli.status.overview import Phase, PodEviction
+from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._responses.denials import is_from_gate
 from cluster.failures import ClusterFailure
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
@@ -133,16 +133,5 @@ def _describe_requester(request: EvictionRequest, now: datetime | None) -> str:
 
 
 def summary_line(evictions: Sequence[PodEviction], namespace: str = "", remaining: int = 0) -> str:
-    """Count the evictions by phase. If there are none, say which ``namespace`` was searched.
-
-    ``remaining`` counts the other pods on cordoned nodes.
-    """
-    if remaining and not evictions:
-        return f"{pluralize(remaining, 'pod')} left to drain"
-    if not evictions:
-        where = f" in namespace {printable(namespace)}; -A shows all" if namespace else ""
-        return f"No evictions in progress{where}"
-    count = Counter(eviction.phase for eviction in evictions)
-    phases = ", ".join(f"{count[phase]} {phase}" for phase in Phase if count[phase])
-    others = f"; {pluralize(remaining, 'other pod')} left to drain" if remaining else ""
-    return f"{pluralize(len(evictions), 'eviction')}: {phases}{others}"
+    """Count the evictions in ``namespace``, and the ``remaining`` pods on cordoned nodes."""
+    return count_evictions(evictions, remaining, PodFilter(namespace))

@@ -8,6 +8,8 @@ import click
 from rich.console import Console
 from rich.live import Live
 
+from cli.status._scope import describe_scope
+from cli.status._summary import scope_of
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
@@ -35,6 +37,8 @@ def show(overview: Overview, *, as_json: bool) -> None:
         _explain_hazards(overview)
     else:
         click.echo("\n".join(overview_lines(overview)))
+        if overview.evictions:  # otherwise the lines have a summary
+            _print_scope(scope_of(overview))
         _explain_hazards(overview)
         _print_read_errors(overview)
 
@@ -59,6 +63,8 @@ async def _watch_as_table(cache: StatusCache[Any], selection: PodFilter, console
 
 async def _watch_as_lines(cache: StatusCache[Any], selection: PodFilter, *, as_json: bool) -> None:
     before = None
+    if not as_json:
+        _print_scope(selection)
     while True:
         after = cache.overview(selection)
         for change in changes(before, after):
@@ -74,9 +80,16 @@ def _is_interactive(console: Console) -> bool:
     return console.is_terminal and not console.is_dumb_terminal
 
 
+def _print_scope(scope: PodFilter) -> None:
+    if where := describe_scope(scope):
+        click.echo(f"Showing only the evictions{where}.", err=True)
+
+
 def _explain_hazards(overview: Overview) -> None:
     """Explain the short warnings in the remedies. Standard output keeps one line for each pod."""
-    for hazard in find_hazards([each.message for each in overview.remaining if each.is_protected]):
+    messages = [each.message for each in overview.remaining]
+    of_protected = [each.message for each in overview.remaining if each.is_protected]
+    for hazard in find_hazards(messages, of_protected):
         click.echo(f"{hazard.label} {hazard.explanation}", err=True)
 
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli.manifests._object_name import ObjectName
-from rules._text.texts import pluralize
+from rules._text.texts import pluralize, printable
 
 
 class Severity(StrEnum):
@@ -106,6 +106,8 @@ class Report:
     left_out_by_reason: dict[str, list[str]] = field(default_factory=dict)
     """The files in ``left_out`` that were left out for their content."""
     fails_on_unchecked: bool = False
+    namespace: str = ""
+    """The only namespace that was audited, or "" for all."""
 
     @property
     def documents(self) -> Iterator[DocumentReport]:
@@ -178,7 +180,8 @@ class Report:
             counts.append(f"{len(self.left_out)} left out")
         files = pluralize(len(self.files), self.units[0])
         documents = pluralize(sum(1 for _ in self.documents), self.units[1])
-        return f"{files}, {documents}: {', '.join(counts)}"
+        where = f" in namespace {printable(self.namespace)}" if self.namespace else ""
+        return f"{files}, {documents}{where}: {', '.join(counts)}"
 
     @property
     def exit_code(self) -> int:

@@ -1,7 +1,7 @@
 """The short warnings in remedies, and the explanations that a report prints once below them.
 
 A restart follows its action. A step that releases pods or can lose data has its condition in front.
-A report explains only the warnings that concern a workload with a policy or a responder.
+A restart skips only policies and responders, so a report explains it only for pods that have one.
 """
 
 import re
@@ -9,6 +9,8 @@ from collections.abc import Collection
 from typing import Final, NamedTuple
 
 RESTARTS: Final = "(restarts the pods)"
+AT_A_SAFE_TIME: Final = "at a safe time"
+"""The warning of a restart, for an action that already says that it stops a pod."""
 IF_IT_CAN_RUN_TWICE: Final = "if it can run twice"
 IF_IT_MAY_LOSE_A_POD: Final = "if the workload may lose a pod"
 IF_IT_MAY_GO_DOWN: Final = "if the workload may go down"
@@ -27,7 +29,7 @@ class Hazard(NamedTuple):
 
 _RESTART: Final = Hazard(
     "Restarting pods:",
-    (RESTARTS,),
+    (RESTARTS, AT_A_SAFE_TIME),
     "a restart is not an eviction, so it waits for no policy and runs no responder. Choose a time "
     f"when the pods can stop. See {TEMPLATE_DOCS}.",
 )
@@ -45,12 +47,19 @@ _RELAXED_PDB: Final = Hazard(
 )
 
 
-def find_hazards(remedies: Collection[str]) -> list[Hazard]:
-    """Return each hazard that one of ``remedies`` warns of, once."""
+def find_hazards(
+    remedies: Collection[str], of_protected: Collection[str] | None = None
+) -> list[Hazard]:
+    """Return each hazard that one of ``remedies`` warns of, once.
+
+    ``of_protected`` are those of them that concern a pod with a policy or a responder, if known.
+    """
+    restarting = remedies if of_protected is None else of_protected
+    relevant = ((_RESTART, restarting), (_SURGE, remedies), (_RELAXED_PDB, remedies))
     return [
         hazard
-        for hazard in (_RESTART, _SURGE, _RELAXED_PDB)
-        if any(warning in remedy for warning in hazard.warnings for remedy in remedies)
+        for hazard, texts in relevant
+        if any(warning in text for warning in hazard.warnings for text in texts)
     ]
 
 

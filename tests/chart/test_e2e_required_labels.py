@@ -137,7 +137,7 @@ def test_hung_drain_ends_once_common_labels_has_the_label(cluster, shop):
     with ThreadPoolExecutor(1) as thread:
         shop.run("kubectl cordon shop")
         drain = thread.submit(shop.drain, f"--timeout={2 * PATIENCE}s")
-        assert shop.run("usher status node/shop").count(REMEDY) == 2
+        assert shop.run("usher status node/shop").count("and reports no error") == 2
         assert DENIAL in shop.run(RELEASE_ALL, 1)
         shop.run(LABEL_EXISTING)
         shop.run(RELEASE_ALL)

@@ -3,6 +3,8 @@
 import pytest
 
 from cli._cluster.clients import explain_failure
+from cli._cluster.running_controller.pause import explain_slow_write
+from cli._terminal.exits import ClusterError
 from cluster._responses.decoding import RequestAttributes, failure_from_status
 from cluster.failures import Unreachable
 from cluster.resources import EVICTIONS
@@ -36,3 +38,18 @@ def test_denial_is_not_reported_as_a_connection_problem(code, message, advice):
 @pytest.mark.parametrize("failure", [Unreachable("timed out"), response(502, "Bad Gateway")])
 def test_missing_answer_is_reported_as_a_connection_problem(failure):
     assert "Is the API server up" in explain_failure(failure, page="")
+
+
+@pytest.mark.parametrize(
+    "failure", [Unreachable("timed out", is_slow=True), response(504, "Timeout: no answer")]
+)
+def test_slow_write_of_the_pause_names_webhooks_and_their_remedy(failure):
+    with pytest.raises(ClusterError, match="exempt Leases from it") as raised, explain_slow_write():
+        raise failure
+    assert raised.value.exit_code == 3
+
+
+@pytest.mark.parametrize("failure", [Unreachable("refused"), response(502, "Bad Gateway")])
+def test_other_failure_of_the_pause_is_not_blamed_on_a_slow_webhook(failure):
+    with pytest.raises(type(failure)), explain_slow_write():
+        raise failure

@@ -57,6 +57,31 @@ def begin(users: Users, name: str = "db-0") -> None:
     users.wait_for("evictions", f"pod-1-{name}", lambda e: states(e).get(FIRST) == "Active")
 
 
+@pytest.mark.parametrize(
+    ("command", "code_if_missing"),
+    [(["status"], 0), (["audit"], 0), (["export", "-"], 0), (["check"], 2)],
+    ids=["status", "audit", "export", "check"],
+)
+def test_report_names_its_namespace_and_says_if_that_is_missing(
+    usher: Usher, users: Users, command: list[str], code_if_missing: int
+) -> None:
+    kubeconfig = ("--kubeconfig", users.cluster.plane.kubeconfig())
+    run = usher(*command, *kubeconfig, env={"USHER_NAMESPACE": users.namespace})
+    assert f"namespace {users.namespace}" in " ".join((run.stdout + run.stderr).split())
+    assert "there is no namespace" not in run.stderr
+    mistyped = usher(*command, *kubeconfig, "-n", "mistyped")
+    assert mistyped.exit_code == code_if_missing
+    assert ": there is no namespace 'mistyped'\n" in mistyped.stderr
+
+
+@pytest.mark.parametrize("command", ["status", "evict"])
+def test_pod_in_a_missing_namespace_is_a_usage_error(
+    usher: Usher, users: Users, command: str
+) -> None:
+    run = usher(command, "db-0", "-n", "mistyped", "--kubeconfig", users.cluster.plane.kubeconfig())
+    assert (run.exit_code, run.stderr) == (2, "Error: there is no namespace 'mistyped'\n")
+
+
 def test_status_shows_the_active_and_next_responder(usher: Usher, users: Users) -> None:
     begin(users)
     users.report("pod-1-db-0", FIRST, heartbeatTime=now_timestamp(), message="syncing")
@@ -182,7 +207,8 @@ def test_missing_permission_is_named_and_the_rest_is_shown(
         kept.append(rule)
         rbac.grant_everywhere(cluster, STRANGER, *kept)
     run = run_status(usher, users, identity=STRANGER)
-    assert (run.exit_code, run.stderr) == (0, "")
+    scope = f"Showing only the evictions in namespace {users.namespace}.\n"
+    assert (run.exit_code, run.stderr) == (0, scope)
     assert f"db-0 on {NODE}" in run.stdout
 
 

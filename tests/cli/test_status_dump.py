@@ -41,8 +41,19 @@ def _dump() -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("write", [json.dumps, yaml.safe_dump])
-@pytest.mark.parametrize("names", [(), ("db-0",), ("node-1",), ("pod/db-0", "-n", "db")])
-def test_dump_shows_the_active_responder(usher: Usher, write: Any, names: tuple[str, ...]) -> None:
+@pytest.mark.parametrize(
+    ("names", "scope"),
+    [
+        ((), ""),
+        (("-n", "other", "-A"), ""),
+        (("db-0",), "for db-0"),
+        (("node-1",), "on node-1"),
+        (("pod/db-0", "-n", "db"), "for db-0 in namespace db"),
+    ],
+)
+def test_dump_shows_the_active_responder(
+    usher: Usher, write: Any, names: tuple[str, ...], scope: str
+) -> None:
     run = usher("status", "-f", "-", "--now", NOW, *names, stdin=write(_dump()))
     assert run.exit_code == 0, run.stderr
     assert run.stdout == (
@@ -50,7 +61,8 @@ def test_dump_shows_the_active_responder(usher: Usher, write: Any, names: tuple[
         f"responder {RESPONDER} is not running, or cannot report: it sent no heartbeat in the "
         "first 1m30s of its turn; requested by ops.acme.io/drain; for 10m\n"
     )
-    lease, holds = run.stderr.splitlines()
+    *notes, lease, holds = run.stderr.splitlines()
+    assert notes == ([f"Showing only the evictions {scope}."] if scope else [])
     assert lease == "unknown: controller state: a dump does not include the Lease"
     assert holds.startswith("unknown: pods that a policy holds: the dump has no EvictionHolds")
 

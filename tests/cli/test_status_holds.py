@@ -177,16 +177,15 @@ def test_status_advises_always_allow_if_a_pdb_refuses_an_unready_pod():
 
 
 @pytest.mark.parametrize("is_protected", [False, True])
-def test_hazards_of_a_blocked_pods_remedies_are_explained_if_it_is_protected(capsys, is_protected):
+def test_hazards_of_a_blocked_pods_remedies_are_explained(capsys, is_protected):
     web = "shop/Deployment/web"
     policies = (check_scene.policy(web, wait={"atMost": "1h"}),) if is_protected else ()
     context = PreflightContext(NOW, budgets=(check_scene.pdb(web, 1, 1),), policies=policies)
     remaining = list(remaining_pods([check_scene.pod(web)], context))
     show(overview(leadership=None, evictions=[], remaining=remaining), as_json=False)
     labels = [line.partition(":")[0] for line in capsys.readouterr().err.splitlines()]
-    assert labels == (
-        ["Restarting pods", "Running twice", "Relaxing a PDB"] if is_protected else []
-    )
+    restart = ["Restarting pods"] if is_protected else []
+    assert labels == [*restart, "Running twice", "Relaxing a PDB"]
 
 
 def test_pods_left_on_a_cordoned_node_are_listed_until_they_are_gone():
@@ -208,11 +207,14 @@ def test_pods_left_on_a_cordoned_node_are_listed_until_they_are_gone():
             "(minAvailable: 1): it needs 1 healthy pod and has none to spare; if the workload may "
             "go down, lower minAvailable to 0. Or, if it can run twice, run 2 replicas "
             "(with an HPA, raise its minimum). "
-            "Or, if it can run twice, use Usher's surge (pod label usher.dev/surge=true).\""
+            "Or, if it can run twice, use Usher's surge: first opt out the workloads that must "
+            "never run twice (docs/surge.md#opt-out), then set the chart values surge.enabled=true "
+            "and registration.pods.policies=true, and then add the label usher.dev/surge=true to "
+            'the pod template (restarts the pods)."'
         ),
         (
             'shop/cart-0 on node-1: remaining: "No PDB blocks its eviction. Check that the drain '
-            'is running."'
+            'is running and selects this pod."'
         ),
         'shop/old-0 on node-1: terminating: "The pod has the finalizers a.io/b."',
     ]

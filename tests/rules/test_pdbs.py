@@ -60,6 +60,18 @@ def test_pdbs_do_not_apply_to_pending_finished_or_unselected_pods(pod: PodForPdb
     assert pdbs_for_pod(pod, [budget()]) == ()
 
 
+@pytest.mark.parametrize("limit", [{"minAvailable": "50%"}, {"maxUnavailable": 1}])
+def test_pdb_with_a_limit_expects_no_pods_if_they_have_no_controller(limit: dict[str, Any]) -> None:
+    value = {
+        "metadata": {"name": "db", "namespace": "db"},
+        "spec": {"selector": {}, **limit},
+        "status": {"currentHealthy": 2},
+    }
+    assert reason(POD, decode_model(DisruptionBudget, value)) == (
+        "it expects no pods, because its pods have no controller with a replica count"
+    )
+
+
 def test_pdb_without_a_selector_matches_no_pod_and_an_empty_selector_all() -> None:
     metadata = {"name": "all", "namespace": "db"}
     nobody = decode_model(DisruptionBudget, {"metadata": metadata})
@@ -81,7 +93,7 @@ def test_pdb_without_a_selector_matches_no_pod_and_an_empty_selector_all() -> No
         ),
         (
             {"desiredHealthy": 0, "expectedPods": 0},
-            "it expects no pods, because its pods have no controller with a replica count",
+            "it sets neither minAvailable nor maxUnavailable, and so allows no disruption",
         ),
         ({"disruptionsAllowed": -1}, WANTS_TWO),
         ({"disruptionsAllowed": 1}, None),

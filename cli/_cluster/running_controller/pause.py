@@ -1,22 +1,32 @@
 """Store and remove the pause, which is an annotation of the controller's Lease."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
+from http import HTTPStatus
 from typing import Final, NamedTuple
 
 from cli._cluster.leadership import Leadership, read_leader_status
 from cli._cluster.running_controller.choice import FoundLeases, lease_name
-from cli._terminal.exits import InputError
+from cli._terminal.exits import ClusterError, InputError
 from cluster._leases.controller_lease import PAUSED, PAUSED_TIME, Pause
 from cluster._own_objects import RUNBOOK
 from cluster._responses.denials import is_from_other_rule
 from cluster._responses.missing_permissions import retry_until_decided
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
+from cluster.failures import (
+    ClusterFailure,
+    Conflict,
+    Forbidden,
+    NotFound,
+    Rejected,
+    ServerFailure,
+    Unreachable,
+)
 from cluster.key import Key
 from cluster.resources import LEASES
+from rules._text.texts import printable
 from rules._text.times import format_time
 
 _CONFIRMATION_SECONDS: Final = 20.0
@@ -71,6 +81,32 @@ async def resume_controllers(cluster: Cluster, found: FoundLeases) -> list[Lease
     """Remove the pause. Raises ClusterFailure or InputError."""
     annotations = {PAUSED: None, PAUSED_TIME: None}
     return await _annotate(cluster, [(before, annotations) for before in leases_to_change(found)])
+
+
+@contextmanager
+def explain_slow_write() -> Iterator[None]:
+    """Turn a timeout into a ClusterError. The command has just read the Lease, so the server is up.
+
+    The API server restarts a patch whenever the leader renews its Lease, so a slow one never ends.
+    """
+    try:
+        yield
+    except (ServerFailure, Unreachable) as failure:
+        if not _is_timeout(failure):
+            raise
+        message = (
+            f"{str(failure).rstrip('.')}. The API server answers reads, but did not confirm the "
+            "change of the controller's Lease in time. Probably an admission webhook or etcd is "
+            "slow. If it is a webhook, exempt Leases from it. Then try again; see "
+            "docs/incidents.md#an-api-server-is-slow"
+        )
+        raise ClusterError(printable(message)) from None
+
+
+def _is_timeout(failure: ServerFailure | Unreachable) -> bool:
+    if isinstance(failure, Unreachable):
+        return failure.is_slow
+    return failure.code == HTTPStatus.GATEWAY_TIMEOUT
 
 
 async def wait_for_renewals(

@@ -116,9 +116,9 @@ def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
 
     Another webhook or an admission policy may also have rejected the dry run.
 
-    Remedy: Check that Usher's pods are ready, that `caBundle` has Usher's CA, and that no firewall
-    or NetworkPolicy blocks the API server. After a rejection, `kubectl drain --dry-run=server`
-    shows the cause.
+    Remedy: Check that Usher's pods are ready, that `caBundle` has Usher's CA, that Usher's
+    certificate names its Service, and that no firewall or NetworkPolicy blocks the API server.
+    After a rejection, `kubectl drain --dry-run=server` shows the cause.
     See docs/troubleshooting.md#the-api-server-cannot-call-the-webhook.
     """
     if failure := _PROBE_FAILURES.get(forecast.state.gate.probe):

@@ -198,7 +198,7 @@ def _safe_wait_limit(queues: Sequence[_HeldQueue]) -> timedelta:
 
 def _shorter_hold(queue: _HeldQueue, wait_limit: timedelta) -> str:
     if queue.room < _MINUTE:
-        return f"lower its {_GRACE_PERIOD}, which now leaves no time for a hold"
+        return f"lower its {_GRACE_PERIOD}, because the current value leaves no time for a hold"
     value = format_duration(wait_limit)
     remedy = (
         f"lower wait.atMost to {value} and set controller.waitLimit={value}, which shortens the "

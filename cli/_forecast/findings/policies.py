@@ -9,7 +9,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.warnings import policy_name
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.warnings.policy_status import validation_errors
-from rules._text.hazards import RESTARTS
+from rules._text.hazards import AT_A_SAFE_TIME, RESTARTS
 
 _WARNINGS: Final = {
     "empty-field": (
@@ -26,7 +26,7 @@ _WARNINGS: Final = {
     ),
     "pod-webhook-off": (
         "The webhook that adds a policy's responders to pods is off.",
-        "Set the chart value `registration.pods.policies=true`.",
+        f"Set the chart value `registration.pods.policies=true`, and recreate the pods {RESTARTS}.",
     ),
     "probes-off": (
         "A policy waits for an HTTP probe, but probes are off, so its pods stay until `atMost`.",
@@ -62,7 +62,10 @@ def _warnings(name: str, forecast: Forecast) -> Iterator[Occurrence]:
         if own_name == name:
             is_sentence = warning.consequence.startswith("Usher ")
             field = f"has a mistake in {warning.field}:" if is_sentence else f"({warning.field})"
-            yield Occurrence(subject, f"{field} {warning.consequence}", warning.remedy)
+            remedy = warning.remedy
+            if name == "pod-webhook-off":  # the webhook changes only new pods
+                remedy += f", and then restart the policy's pods {AT_A_SAFE_TIME}"
+            yield Occurrence(subject, f"{field} {warning.consequence}", remedy)
 
 
 @FINDINGS.problem("invalid-policy")

@@ -11,7 +11,7 @@ from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, sel
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
-from rules._text.hazards import BEFORE_SURGE, RESTARTS
+from rules._text.hazards import AT_A_SAFE_TIME, BEFORE_SURGE, RESTARTS
 from rules.api import MAX_POD_RESPONDERS
 from rules.policies import SURGE_RESPONDER, AnyPolicy
 
@@ -20,6 +20,8 @@ _VALUES: Final = {
     SAFE_TO_EVICT: ("true", "'false' or 'on-completion'"),
 }
 """For each annotation, the value that asks for no protection, and those that ask for it."""
+_THEN_RESTART: Final = f", and then restart the pods {AT_A_SAFE_TIME}"
+"""Usher adds a policy's responders only to new pods."""
 FINDINGS: Final = Findings()
 
 
@@ -30,8 +32,9 @@ def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
     Drain tools then do not wait for the pod, or it does not get its policy's responders.
 
     Remedy: Change the `namespaceSelector` under the chart value `registration.gate` or
-    `registration.pods`, or move the workload to another namespace (restarts the pods). Usher always
-    skips `kube-system`, `kube-node-lease` and its own namespace.
+    `registration.pods`, or move the workload to another namespace (restarts the pods). Only new
+    pods get a policy's responders. Usher always skips `kube-system`, `kube-node-lease` and its own
+    namespace.
     """
     state = forecast.state
     for each in forecast.evictions:
@@ -39,16 +42,16 @@ def _in_excluded_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
         has_own_policy = any(policy.metadata.namespace for policy in each.policies)
         is_protected = each.pod.responders or each.declared.wait.holds_now or has_own_policy
         if each.is_excluded and is_protected:
-            webhook, values = "the gate", "registration.gate"
+            webhook, values, restart = "the gate", "registration.gate", ""
         elif any(_unapplied_policies(each, state)) and not _gets_responders(each, state):
-            webhook, values = "the pod webhook", "registration.pods"
+            webhook, values, restart = "the pod webhook", "registration.pods", _THEN_RESTART
         else:
             continue
         yield Occurrence(
             each.subject,
             f"is not protected as declared, because {webhook} excludes its namespace",
             f"change the chart value {values}.namespaceSelector (kube-system and Usher's namespace "
-            f"are always excluded). Or move the workload to another namespace {RESTARTS}",
+            f"are always excluded){restart}. Or move the workload to another namespace {RESTARTS}",
         )
 
 
@@ -87,7 +90,9 @@ def _missing_responders(forecast: Forecast) -> Iterator[Occurrence]:
                 remedy = "leave these pods out of the policy's podSelector"
             else:
                 message += ", because Usher adds responders only to new pods"
-                remedy = f"recreate the pods, for example with 'kubectl rollout restart' {RESTARTS}"
+                remedy = (
+                    f"recreate the pods {AT_A_SAFE_TIME}, such as with 'kubectl rollout restart'"
+                )
             if pod.key in forecast.state.context.denied_replacements:
                 remedy = f"fix replacement-denied first, and only then {remedy}"
             yield Occurrence(each.subject, message, remedy)
@@ -147,7 +152,8 @@ def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
     """A pod has surge's label or responder, but surge is off, so it gets no replacement.
 
     Remedy: First opt out the workloads that must never run twice, then set the chart values
-    `surge.enabled=true` and `registration.pods.policies=true`.
+    `surge.enabled=true` and `registration.pods.policies=true`. A pod with the label gets the
+    responder only when it is recreated (restarts the pods).
     See docs/surge.md#enable-surge.
     """
     remedy = (
@@ -156,7 +162,8 @@ def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
     )
     for each in forecast.gated:
         if _lacks_surge(each, forecast.state):
-            yield Occurrence(each.subject, "asks for surge, which is off", remedy)
+            restart = "" if SURGE_RESPONDER in each.pod.responders else _THEN_RESTART
+            yield Occurrence(each.subject, "asks for surge, which is off", remedy + restart)
 
 
 def _lacks_surge(each: PodForecast, state: ClusterState) -> bool:

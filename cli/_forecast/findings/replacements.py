@@ -16,10 +16,10 @@ from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 from cli._forecast.scheduling.needs import NodeNeed
 from cli._forecast.scheduling.replacements import Shortage
-from rules._text.hazards import RESTARTS
+from rules._text.hazards import AT_A_SAFE_TIME, RESTARTS
 from rules._text.times import format_duration
 
-_MOVE_BARE_POD: Final = f"recreate it on another node {RESTARTS}"
+_MOVE_BARE_POD: Final = f"delete it {AT_A_SAFE_TIME}, and create it again on another node"
 FINDINGS: Final = Findings()
 _ADD_ROOM: Final = "add a node with that much room before you drain"
 

@@ -18,8 +18,8 @@ _REMEDIES: Final = {
         "if the storage supports it, add ReadWriteMany to the claim's PersistentVolume, and do not "
         "recreate the claim. Otherwise, let its pods go down together"
     ),
-    ObstacleReason.QUOTA: "raise the quota before the drain",
-    ObstacleReason.PLACEMENT: "add a node that fits a second pod",
+    ObstacleReason.QUOTA: f"{IF_IT_CAN_RUN_TWICE}, raise the quota before the drain",
+    ObstacleReason.PLACEMENT: f"{IF_IT_CAN_RUN_TWICE}, add a node that fits a second pod",
     ObstacleReason.OWNER: f"{IF_IT_CAN_RUN_TWICE}, ask for a second replica in its owner's spec",
 }
 """None edits the Deployment, which an owner would revert. The verdict covers the other reasons."""
@@ -31,8 +31,8 @@ FINDINGS: Final = Findings()
 def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
     """Surge starts no replacement, because a controller other than KEDA owns the HPA.
 
-    Remedy: Use a HorizontalPodAutoscaler that KEDA or no controller owns. If the Deployment can
-    run twice, you can instead run at least two replicas without surge.
+    Remedy: If the Deployment can run twice, use a HorizontalPodAutoscaler that KEDA or no
+    controller owns, or run at least two replicas without surge.
     """
     autoscalers = forecast.state.workload_objects.autoscalers_by_workload()
     for each in forecast.gated:
@@ -41,7 +41,7 @@ def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
             continue
         obstacle = find_surge_obstacle(SurgeFacts(autoscaler=autoscaler.metadata))
         if obstacle and (each.has_surge or SURGE_RESPONDER in pod.responders):
-            remedy = "use an HPA that KEDA or no controller owns"
+            remedy = f"{IF_IT_CAN_RUN_TWICE}, use an HPA that KEDA or no controller owns"
             if can_add_replica(pod, forecast.state.context):
                 remedy += ", or run 2 or more replicas without surge"
             message = f"gets no replacement from surge, because {obstacle.message}"
@@ -52,10 +52,10 @@ def _owned_autoscalers(forecast: Forecast) -> Iterator[Occurrence]:
 def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
     """A quota, a scheduling constraint, a volume or an owner can keep a second pod from starting.
 
-    Remedy: Raise the quota, or add a node that fits a second pod. If the Deployment has an owner
-    and can run twice, ask for a second replica in the owner's spec. Replicas that share a volume
-    need one that two nodes can mount: if the storage supports that, add `ReadWriteMany` to the
-    PersistentVolume. Do not recreate the claim, which can delete its data.
+    Remedy: If the Deployment can run twice, raise the quota, add a node that fits a second pod, or
+    ask for a second replica in its owner's spec. Replicas that share a volume need one that two
+    nodes can mount: if the storage supports that, add `ReadWriteMany` to the PersistentVolume. Do
+    not recreate the claim, which can delete its data.
     See docs/surge.md#when-surge-hands-over.
     """
     obstacles = forecast.surge_obstacles

@@ -36,6 +36,7 @@ from cli._forecast.state import ClusterState
 from cluster.key import Key
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,7 +155,9 @@ def pods_with_context(
     )
     for pod in (each for each in pods if each.is_active and each.has_started):
         namespace, labels = pod.metadata.namespace, pod.metadata.labels
-        own_policies = context.policies and policies.candidates(namespace, labels)
+        # A remedy needs to know what the label for surge would change.
+        with_surge = {SURGE_LABEL: "true", **labels}
+        own_policies = context.policies and policies.candidates(namespace, with_surge)
         own = replace(context, budgets=budgets.candidates(namespace, labels), policies=own_policies)
         if obstacle := _surge_obstacle(state, pod, strandings.get(pod.key)):
             own = replace(own, surge_obstacles={pod.workload_key: obstacle})

@@ -58,8 +58,8 @@ _KNOWN_OPERATORS: Final = (
         _selects_cnpg_primary,
         "waits until CloudNativePG promotes a standby",
         "keep all instances ready, and let one standby move to a schedulable node",
-        without_standby="set spec.instances: 2 or more on the Cluster, or spec.enablePDB: false "
-        "to accept downtime",
+        without_standby="set spec.instances: 2 or more on the Cluster. Or, "
+        f"{IF_IT_MAY_GO_DOWN}, set spec.enablePDB: false",
         needs_all_ready=True,
         leaves_standbys=True,
     ),
@@ -138,10 +138,11 @@ def find_operator(
     return operator if is_needed and is_able and pod.pdb_check_input.is_ready else None
 
 
-def remedy_for_pdb(budget: DisruptionBudget, edit: str) -> str:
-    """Return ``edit``, unless the PDB has an owner that would revert it."""
+def remedy_for_pdb(budget: DisruptionBudget, edit: str, condition: str = "") -> str:
+    """Return ``edit`` under its ``condition``, unless the PDB has an owner that would revert it."""
+    prefix = f"{condition}, " if condition else ""
     if (owner := pdb_owner(budget)) is None:
-        return edit
+        return prefix + edit
     if owner.kind in ("Pod", "Job") and not is_custom_resource(owner):
         return f"wait until {owner.kind}/{owner.name} ends. Or, {IF_IT_MAY_GO_DOWN}, delete the PDB"
-    return f"look for a setting in {owner.kind}/{owner.name}, which owns the PDB"
+    return f"{prefix}look for a setting in {owner.kind}/{owner.name}, which owns the PDB"

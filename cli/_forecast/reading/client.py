@@ -9,6 +9,7 @@ import click
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.leadership import Leadership
+from cli._cluster.namespaces import describe_missing_namespace, warn_if_namespace_is_missing
 from cli._cluster.running_controller.choice import FoundLeases
 from cli._cluster.running_controller.search import search_leases
 from cli._cluster.unreadable import collect_unreadable, list_readable
@@ -54,7 +55,6 @@ from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, 
 from controller.eviction.planning._deadline_failures import deadline_failure_time
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._rule_parts.mutation import ApiMode
-from rules._text.texts import printable
 from rules.api import ApiType, Eviction, EvictionRequest
 from rules.decode import decode
 
@@ -80,8 +80,10 @@ class CheckClient(RegistrationClient):
             return await if_permitted(read, denials)
 
         labels = await attempt(list_namespace_labels(self))
-        if namespace and labels is not None and namespace not in labels:
-            raise InputError(printable(f"there is no namespace '{namespace}'"))
+        if labels is None:
+            await warn_if_namespace_is_missing(self, namespace)
+        elif namespace and namespace not in labels:
+            raise InputError(describe_missing_namespace(namespace))
         is_served = await self.serves(EVICTIONS)
         evictions = is_native = None
         if is_served:

@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import NamedTuple
 
+from cli._forecast.prediction.interruptions import Interruption
 from cli._forecast.prediction.outcome import Outcome, Protection
 
 
@@ -91,6 +92,19 @@ class Verdict(NamedTuple):
     """The part of ``goes_down`` that no uncordon brings back, because Usher denies the new pods."""
     not_checked: tuple[str, ...] = ()
     """The workloads whose replacements may not start for a reason that was not evaluated."""
+    interruptions: tuple[Interruption, ...] = ()
+    """The running Jobs, and other pods that run to completion, that the drain does not wait for."""
+    capped: tuple[str, ...] = ()
+    """The workloads that surge could replace, if their autoscaler allowed one more pod."""
+
+
+class Scope(NamedTuple):
+    """The part of the cluster that was checked. An empty field does not narrow it."""
+
+    namespace: str = ""
+    nodes: tuple[str, ...] = ()
+    selector: str = ""
+    """The label selector that found ``nodes``."""
 
 
 class Report(NamedTuple):

@@ -10,16 +10,18 @@ from typing import Final, NamedTuple
 from rich.text import Text
 
 from cli._forecast.catalog import FINDINGS
+from cli._forecast.prediction.interruptions import INTERRUPTED, describe_interruptions
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.report.model import (
     NodeReport,
     OutageRemedy,
     Problem,
     Report,
+    Scope,
     Verdict,
     WorkloadReport,
 )
-from rules._text.hazards import SURGE_DOCS, find_hazards
+from rules._text.hazards import IF_IT_CAN_RUN_TWICE, SURGE_DOCS, Hazard, find_hazards
 from rules._text.texts import pluralize, printable
 from rules._text.times import format_duration
 
@@ -35,14 +37,17 @@ _UNAPPLIED_PROTECTION: Final = (
 )
 """The workloads of these findings have a policy or a responder that the table may not show."""
 _OUTAGE_REMEDIES: Final = {
-    OutageRemedy.POLICY: "remedy: keepAvailable with surge",
-    OutageRemedy.REPLICA: "remedy: a second ready replica",
+    OutageRemedy.POLICY: f"remedy: keepAvailable with surge, {IF_IT_CAN_RUN_TWICE}",
+    OutageRemedy.REPLICA: f"remedy: a second ready replica, {IF_IT_CAN_RUN_TWICE}",
     OutageRemedy.PDB: "remedy: a PDB that keeps one pod",
     OutageRemedy.EVICTION: "remedy: see never-evicted",
     OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod",
     OutageRemedy.NONE: "a second pod cannot run beside the first",
 }
 """The verdict has separate lines for the pods that fit no node, and for denied replacements."""
+_HIGHER_MAXIMUM: Final = (
+    f"remedy: keepAvailable with surge and an autoscaler maximum of 2, {IF_IT_CAN_RUN_TWICE}"
+)
 _MAX_OUTAGE_NAMES: Final = 2
 _MAX_NAMES: Final = 5
 """The most names in one finding. Wide output has none of these limits."""
@@ -50,6 +55,7 @@ _MAX_VERDICT_NAMES: Final = 10
 _MAX_ROWS: Final = 10
 _HASH_SUFFIX: Final = re.compile(r"(?<=-)[0-9a-f]{16,}$")
 """Ends the names of what an operator creates for each node."""
+_WHOLE_CLUSTER: Final = Scope()
 _split: Final = partial(textwrap.wrap, break_long_words=False, break_on_hyphens=False)
 
 
@@ -63,10 +69,10 @@ class _Layout(NamedTuple):
     width: int
     is_wide: bool
 
-    def wrap(self, text: str, first: str = "", rest: str = "  ") -> list[Text]:
+    def wrap(self, text: str, first: str = "", rest: str = "  ", style: str = "") -> list[Text]:
         """Also escape text from the cluster, so that it is no markup or control sequence."""
         lines = _split(printable(text), self.width, initial_indent=first, subsequent_indent=rest)
-        return [Text(line) for line in lines]
+        return [Text(line, style) for line in lines]
 
     def labeled(self, label: str, style: str, text: str) -> list[Text]:
         lines = self.wrap(f"{label} {text}")
@@ -85,19 +91,23 @@ class _Layout(NamedTuple):
         return f"{names} and {more} more" if more else names
 
 
-def render(report: Report, width: int = 80, *, is_wide: bool = False) -> Text:
+def render(
+    report: Report, width: int = 80, *, is_wide: bool = False, scope: Scope = _WHOLE_CLUSTER
+) -> Text:
     layout, problems = _Layout(width, is_wide), report.problems
     status = ". ".join(f"{_COMPONENTS[name]}: {text}" for name, text in report.installation.items())
     if not report.is_installed:
         problems = tuple(each for each in problems if each.name not in _NOT_INSTALLED)
         status = "Usher is not installed, so no policy or responder protects a pod"
+    summary, style = _summary(report, problems, _describe_scope(scope, layout))
+    hazards = _hazards(report, [*problems, *_shown_notes(report, layout)])
     sections = [
         list(_findings("Problem", "bold red", problems, layout)),
         list(_notes(report, layout)),
-        list(_hazards(report, [*problems, *_shown_notes(report, layout)], layout)),
+        list(_explain(hazards, layout)),
         layout.wrap(f"{status}.") + list(_workloads(report, layout)),
         list(_nodes(report, layout)),
-        [*_verdict(report.verdict, layout), _summary(report, problems)],
+        [*_verdict(report.verdict, hazards, layout), *layout.wrap(summary, style=style)],
     ]
     return Text("\n\n").join(Text("\n").join(lines) for lines in sections if lines)
 
@@ -140,19 +150,23 @@ def _notes(report: Report, layout: _Layout) -> Iterator[Text]:
         yield from layout.wrap(f"Ignored: {counts}.")
 
 
-def _hazards(report: Report, found: Iterable[Problem], layout: _Layout) -> Iterator[Text]:
-    """Explain the short warnings in the remedies. A node or a policy stands for any workload."""
+def _hazards(report: Report, found: Sequence[Problem]) -> list[Hazard]:
+    """Find the hazards that the remedies warn of. A node or a policy stands for any workload."""
     is_unknown = any(each.outcome is Outcome.UNKNOWN for each in report.workloads)
     protected = {f"{w.namespace}/{w.name}": _is_protected(w) for w in report.workloads}
     has_any = any(protected.values())
-    remedies = {
+    of_protected = {
         each.remedy
         for each in found
         if is_unknown
         or each.name in _UNAPPLIED_PROTECTION
         or any(protected.get(subject, has_any) for subject in each.subjects)
     }
-    for hazard in find_hazards(remedies):
+    return find_hazards({each.remedy for each in found}, of_protected)
+
+
+def _explain(hazards: Iterable[Hazard], layout: _Layout) -> Iterator[Text]:
+    for hazard in hazards:
         yield from layout.labeled(hazard.label, "bold", hazard.explanation)
 
 
@@ -170,6 +184,7 @@ def _workloads(report: Report, layout: _Layout) -> Iterator[Text]:
     going_down = {*report.verdict.goes_down, *report.verdict.may_go_down}
     going_down.update(report.verdict.not_checked)
     going_down.update(each.subject for each in report.verdict.outages)
+    going_down.update(each.subject for each in report.verdict.interruptions)
     for row, workload in zip(rows, report.workloads, strict=True):
         if _is_protected(workload):
             protected.append(row)
@@ -191,7 +206,7 @@ def _nodes(report: Report, layout: _Layout) -> Iterator[Text]:
         yield from _table("NODE", "HELD BY", rows, layout)
 
 
-def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
+def _verdict(verdict: Verdict, explained: Sequence[Hazard], layout: _Layout) -> Iterator[Text]:
     is_pool = verdict.together is not None
     until = "" if is_pool else " during their node's drain"
     goes_down = tuple(sorted(set(verdict.goes_down) - set(verdict.stays_down)))
@@ -205,7 +220,10 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     ):
         if subjects:
             yield from layout.labeled(label, style, layout.names(subjects, _MAX_VERDICT_NAMES))
-    yield from _outages(verdict, layout)
+    yield from _outages(verdict, explained, layout)
+    if verdict.interruptions:
+        text = describe_interruptions(verdict.interruptions, layout.names)
+        yield from layout.labeled(INTERRUPTED, "bold yellow", text)
     if names := layout.names(verdict.runs_twice, _MAX_OUTAGE_NAMES):
         text = (
             f"{names}. Surge starts the new pod before the old one stops. If a workload must "
@@ -215,13 +233,25 @@ def _verdict(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
     yield from layout.wrap(_duration(verdict))
 
 
-def _outages(verdict: Verdict, layout: _Layout) -> Iterator[Text]:
-    parts = []
+def _outages_by_remedy(verdict: Verdict) -> dict[str, list[str]]:
+    groups = defaultdict[str, list[str]](list)
+    capped = set(verdict.capped)
     for remedy, text in _OUTAGE_REMEDIES.items():
-        if subjects := [each.subject for each in verdict.outages if each.remedy is remedy]:
-            parts.append(f"{layout.names(subjects, _MAX_OUTAGE_NAMES)} ({text})")
+        for subject in (each.subject for each in verdict.outages if each.remedy is remedy):
+            needs_maximum = remedy is OutageRemedy.REPLICA and subject in capped
+            groups[_HIGHER_MAXIMUM if needs_maximum else text].append(subject)
+    return groups
+
+
+def _outages(verdict: Verdict, explained: Sequence[Hazard], layout: _Layout) -> Iterator[Text]:
+    groups = _outages_by_remedy(verdict)
+    parts = [
+        f"{layout.names(subjects, _MAX_OUTAGE_NAMES)} ({remedy})"
+        for remedy, subjects in groups.items()
+    ]
     if parts:
         yield from layout.labeled("No ready pod for a time:", "bold yellow", f"{'; '.join(parts)}.")
+    yield from _explain((each for each in find_hazards(groups) if each not in explained), layout)
 
 
 def _duration(verdict: Verdict) -> str:
@@ -235,22 +265,33 @@ def _duration(verdict: Verdict) -> str:
     return f"The hang has no time limit.{others}"
 
 
-def _summary(report: Report, problems: Iterable[Problem]) -> Text:
+def _describe_scope(scope: Scope, layout: _Layout) -> str:
+    where = f" in namespace {scope.namespace}" if scope.namespace else ""
+    if scope.selector:
+        return f"{where} on {pluralize(len(scope.nodes), 'node')} with {scope.selector}"
+    return f"{where} on {layout.names(scope.nodes)}" if scope.nodes else where
+
+
+def _summary(report: Report, problems: Iterable[Problem], where: str) -> tuple[str, str]:
+    """Return the last sentence and its style."""
     if count := len({(each.name, subject) for each in problems for subject in each.subjects}):
-        return Text(f"{pluralize(count, 'problem')} to fix.", "bold red")
+        return f"{pluralize(count, 'problem')} to fix{where}.", "bold red"
     is_all_clear = report.is_installed and not report.ignored
     summary = "Nothing to fix" if is_all_clear else "Nothing else to fix"
     verdict, caveats = report.verdict, []
     goes_down = verdict.goes_down or verdict.outages
     if goes_down or verdict.may_go_down:
-        summary = "No problem found" if is_all_clear else "No other problem found"
         caveats.append("pods go down" if goes_down else "pods may go down")
+    if verdict.interruptions:
+        caveats.append("Jobs are interrupted")
+    if caveats:
+        summary = "No problem found" if is_all_clear else "No other problem found"
     has_skipped_checks = any(each.name in _SKIPPED_CHECKS for each in report.notes + report.ignored)
     if has_skipped_checks or verdict.may_hang or verdict.has_unknown_operator:
         caveats.append("the check cannot rule out a hang")
     if caveats:
-        return Text(f"{summary}, but {', and '.join(caveats)}.", "bold yellow")
-    return Text(f"{summary}.", "bold green")
+        return f"{summary}{where}, but {', and '.join(caveats)}.", "bold yellow"
+    return f"{summary}{where}.", "bold green"
 
 
 def _protections(workload: WorkloadReport) -> list[str]:

@@ -1,16 +1,24 @@
 """Sum up what the drain will do. No I/O."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import timedelta
 
 from cli._forecast.prediction.denials import denied_workloads
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.hangs import find_hangs, is_moved_by_operator
+from cli._forecast.prediction.interruptions import (
+    Interruption,
+    JobRemedy,
+    awaits_work,
+    is_running_job,
+    job_remedy,
+)
 from cli._forecast.prediction.nodes import longest_drain, pods_by_node
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.platform_drains import doubtful_holds
 from cli._forecast.prediction.pods import PodForecast, subject_of
 from cli._forecast.preflight.operators import known_operator
+from cli._forecast.preflight.surge_remedies import is_capped_by_autoscaler
 from cli._forecast.report.model import Verdict
 from cli._forecast.report.outages import find_outages, find_possible_outages
 from rules.policies import SURGE_RESPONDER
@@ -32,6 +40,9 @@ def build_verdict(forecast: Forecast) -> Verdict:
     down |= stays_down
     may_go_down |= may_stay_down
     nodes = [longest_drain(pods) for _, pods in pods_by_node(evictions, ())]
+    state = forecast.state
+    gated = (each for each in evictions if not state.is_excluded(each.pod.metadata.namespace))
+    capped = (each for each in gated if is_capped_by_autoscaler(each.pod, state.context))
     return Verdict(
         hangs=tuple(blocked),
         may_hang=tuple(doubtful),
@@ -47,7 +58,26 @@ def build_verdict(forecast: Forecast) -> Verdict:
         ),
         stays_down=tuple(sorted(stays_down)),
         not_checked=tuple(sorted({subject_of(pod) for pod, _ in forecast.room.doubts})),
+        interruptions=tuple(dict.fromkeys(_interruptions(forecast))),
+        capped=tuple(sorted(_subjects(capped))),
     )
+
+
+def _interruptions(forecast: Forecast) -> Iterator[Interruption]:
+    state = forecast.state
+    for each in forecast.evictions:
+        if not is_running_job(each.result):
+            continue
+        if each.is_bypassed:
+            yield Interruption(each.subject, JobRemedy.NONE)
+        elif awaits_work(each.result):
+            continue
+        elif state.is_excluded(each.pod.metadata.namespace):
+            yield Interruption(each.subject, JobRemedy.NONE)
+        elif not state.does_gate_hold:
+            yield Interruption(each.subject, JobRemedy.GATE)
+        else:
+            yield Interruption(each.subject, job_remedy(each.pod, state.context))
 
 
 def _runs_twice(each: PodForecast, forecast: Forecast) -> bool:

@@ -49,8 +49,8 @@ _MISSING: Final = Fault(
 NO_ANSWER: Final = Fault(
     Cause.NO_ANSWER,
     "does not reach Usher, which did not answer a dry-run eviction",
-    "check that Usher's pods are ready and up to date, that caBundle has Usher's CA, and that no "
-    "firewall or NetworkPolicy blocks the API server",
+    "check that Usher's pods are ready and up to date, that caBundle has Usher's CA, that Usher's "
+    "certificate names its Service, and that no firewall or NetworkPolicy blocks the API server",
 )
 WRONG_SECRET: Final = Fault(
     Cause.WRONG_SECRET,
@@ -117,7 +117,8 @@ def _service_fault(key: Key, port: int, registration: Registration) -> Fault | N
     host = f"{key.name}.{key.namespace}.svc"
     if registration.names and not any(fnmatchcase(host, each) for each in registration.names):
         message = f"{calls} is not named in Usher's certificate"
-        return Fault(Cause.WRONG_SERVICE, message, _APPLY_UNRENAMED)
+        remedy = f"{_APPLY_UNRENAMED}. If you supply the certificate, add the DNS name {host}"
+        return Fault(Cause.WRONG_SERVICE, message, remedy)
     service = registration.services.get(key)
     if service is None:
         return None

@@ -149,5 +149,11 @@ def _pdb_denial_reason(budget: DisruptionBudget) -> str | None:
     if status.disruptions_allowed > 0:
         return None
     if status.expected_pods == status.desired_healthy == 0 < status.current_healthy:
-        return "it expects no pods, because its pods have no controller with a replica count"
+        return _why_no_pods_are_expected(budget.spec)
     return describe_counts(status.desired_healthy, status.current_healthy)
+
+
+def _why_no_pods_are_expected(spec: BudgetSpec) -> str:
+    if spec.min_available is None and spec.max_unavailable is None:
+        return "it sets neither minAvailable nor maxUnavailable, and so allows no disruption"
+    return "it expects no pods, because its pods have no controller with a replica count"

@@ -66,7 +66,10 @@ def test_audit_reports_invalid_stored_objects(
 ) -> None:
     clean = run_audit(usher, cluster, "-n", namespace)
     assert (clean.exit_code, clean.stderr) == (0, "")
-    assert clean.stdout == "1 kind, 1 object: 0 errors, 0 warnings, 0 skipped\n"
+    assert (
+        clean.stdout
+        == f"1 kind, 1 object in namespace {namespace}: 0 errors, 0 warnings, 0 skipped\n"
+    )
 
     set_status(cluster, namespace, eviction(), unstarted())
     assert cluster.create(namespace, pod(annotation="[")).ok
@@ -78,7 +81,9 @@ def test_audit_reports_invalid_stored_objects(
     )
     assert first.endswith(f"[start-times] (Eviction {namespace}/pod-1-web-0)")
     assert second.startswith(f"pods: error: metadata.annotations[{RESPONDERS_ANNOTATION}]: ")
-    assert summary == "2 kinds, 2 objects: 2 errors, 0 warnings, 0 skipped"
+    assert (
+        summary == f"2 kinds, 2 objects in namespace {namespace}: 2 errors, 0 warnings, 0 skipped"
+    )
 
 
 @pytest.mark.parametrize(
@@ -91,7 +96,7 @@ def test_missing_namespace_is_named_if_the_user_may_read_namespaces(
     if verb:
         rules.append({"apiGroups": [""], "resources": ["namespaces"], "verbs": [verb]})
     rbac.grant_everywhere(cluster, identity, *rules)
-    message = "nothing was audited: there is no namespace 'mistyped'\n" if verb else ""
+    message = "Warning: there is no namespace 'mistyped'\n" if verb else ""
     names = (cluster.new_namespace(), "mistyped")
     for output in ("text", "json"):
         flags = ("--fail-on-warnings", "--now", "2026-07-01T12:00:00Z", "-o", output)
@@ -99,7 +104,8 @@ def test_missing_namespace_is_named_if_the_user_may_read_namespaces(
             run_audit(usher, cluster, "-n", name, *flags, identity=identity) for name in names
         )
         assert (empty.exit_code, missing.exit_code) == (0, 0)
-        assert (missing.stdout, missing.stderr) == (empty.stdout, message + empty.stderr)
+        assert missing.stdout == empty.stdout.replace(*names)
+        assert missing.stderr == message + empty.stderr.replace(*names)
         assert "no namespace" not in empty.stderr
     assert run_audit(usher, cluster, "-n", "mistyped", "-q", identity=identity).stderr == ""
 
@@ -108,7 +114,7 @@ def test_progress_is_shown_on_a_terminal(cluster: Cluster, namespace: str) -> No
     kubeconfig = str(cluster.plane.kubeconfig())
     command = [*usher_command(), "audit", "--kubeconfig", kubeconfig]
     with Terminal([*command, "-n", namespace]) as terminal:
-        terminal.wait_for("1 kind, 1 object: 0 errors")
+        terminal.wait_for(f"1 kind, 1 object in namespace {namespace}: 0 errors")
         assert "Auditing 1" in terminal.text
 
 

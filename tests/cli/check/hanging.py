@@ -237,7 +237,7 @@ def bare_pods_are_recreated(pool):
     create_pods(pool.nodes[0])
     other = pool.add_node()
     pool.budget("web", minAvailable=1)
-    remedy = "recreate it on another node"
+    remedy = "create it again on another node"
     return Scenario("unschedulable-replacement", remedy, lambda: create_pods(other))
 
 

@@ -19,7 +19,7 @@ from tools.generate.rendering import NAMESPACE
 pytestmark = pytest.mark.e2e
 
 WAIT = {"atMost": "30m"}
-UNLISTED = "No evictions found, but a policy may hold pods that cannot be listed"
+UNLISTED = ", but a policy may hold pods that cannot be listed"
 HOLD_COUNT = "count/evictionholds.usher.dev"
 WRITE_FAILURES = "usher_webhook_gate_hold_write_failures_total"
 

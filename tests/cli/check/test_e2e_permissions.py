@@ -224,4 +224,4 @@ def test_status_does_not_rule_out_evictions_that_it_may_not_list(usher, cluster)
     rules = [r for r in example_role("status.yaml") if "evictionrequests" not in r["resources"]]
     rbac.grant_everywhere(cluster, account("observer"), *rules)
     run = usher("status", "--kubeconfig", kubeconfig_of(cluster, "observer"))
-    assert "No evictions found, but some may be in progress" in run.stdout
+    assert "No evictions found in namespace default, but some may be in progress" in run.stdout

@@ -262,7 +262,7 @@ CASES = [
     Case("spent-budget", web(2, pdb={"maxUnavailable": 0}), ": 0.*maxUnavailable: 1. Or, if", ONE),
     Case("spent-budget", web(2, pdb={"minAvailable": "100%"}), "%.*Unavailable: 1. Or, if", ONE),
     Case(
-        *("spent-budget", web(pdb={"minAvailable": 1}), "pod label usher.dev/surge=true"),
+        *("spent-budget", web(pdb={"minAvailable": 1}), "add the label usher.dev/surge=true"),
         set_template(metadata=SURGE),
     ),
     Case(
@@ -287,6 +287,10 @@ CASES = [
     Case(
         *("spent-budget", with_full_autoscaler),
         *(r"no more than 1 .*minimum and maximum of \S+ to (\d+)", raise_autoscaler),
+    ),
+    Case(
+        *("spent-budget", with_full_autoscaler, r"only the maximum of \S+ to (\d+)"),
+        lambda pool, number: patch("horizontalpodautoscalers", maxReplicas=int(number))(pool),
     ),
     Case(
         *("unschedulable-replacement", with_gpus, "example.com/gpu.*add a node that fits$"),

@@ -98,10 +98,10 @@ def test_outages_share_one_paragraph_of_the_verdict_and_do_not_fail_the_check():
     report = build_report(cluster(*NODES, pod(WEB), pod(DB), pod("shop/Job/export")))
     text = " ".join(printed(report).split())
     assert (
-        f"No ready pod for a time: {WEB} (remedy: keepAvailable with surge); "
-        f"{DB} (remedy: a second ready replica)."
+        f"No ready pod for a time: {WEB} (remedy: keepAvailable with surge, if it can run twice); "
+        f"{DB} (remedy: a second ready replica, if it can run twice). Running twice: "
     ) in text
-    assert "1 other workload with no expected outage" in text
+    assert "0 other workloads with no expected outage" in text
     assert report.problems == ()
     assert report_json(report)["outages"][0] == {
         "namespace": "shop",

@@ -8,8 +8,10 @@ from rich.console import Console
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from cli.drain import preflight_text
+from controller._add_ons.surge.deployments import AutoscalerObject
+from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
-from tests.builders.forecast_objects import disk, with_counts
+from tests.builders.forecast_objects import deployment, disk, with_counts
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.printing import printed
 from tests.cli.check.scenes.outages import with_settings
@@ -26,6 +28,7 @@ EXPLANATIONS = {
     "Running twice:": "docs/surge.md#opt-out",
     "Relaxing a PDB:": "docs/concepts.md#relaxing-a-pdb",
 }
+FOR_ANY_WORKLOAD = {"Running twice:", "Relaxing a PDB:"}
 WAIT = {"atMost": "1h"}
 
 
@@ -82,10 +85,10 @@ def test_policy_is_applied_before_the_pdb_that_it_replaces_is_deleted():
 
 
 @pytest.mark.parametrize("policies", [[], [policy(WEB, wait={"atMost": "1h"})]])
-def test_surge_label_warns_of_its_rollout_if_the_pod_is_protected(policies):
+def test_surge_label_warns_of_its_rollout(policies):
     text = remedy("spent-budget", pod(WEB), pdb(WEB, 1, 1), *policies)
     assert "if it can run twice, use Usher's surge" in text
-    assert text.endswith(f"Add the label to the pod template {RESTARTS}") == bool(policies)
+    assert text.endswith(f"usher.dev/surge=true to the pod template {RESTARTS}")
 
 
 @pytest.mark.parametrize("name", ["no-readiness-probe", "no-prestop-hook"])
@@ -129,6 +132,83 @@ def test_remedy_that_enables_surge_names_the_opt_out_first(name, objects):
     assert text.index("docs/surge.md#opt-out") < text.index("surge.enabled=true")
 
 
+LABEL_POLICY = policy(
+    WEB,
+    podSelector={"matchLabels": {"usher.dev/surge": "true"}},
+    responders=[{"name": SURGE_RESPONDER, "priority": 1000}],
+)
+ADD_LABEL = f"add the label usher.dev/surge=true to the pod template {RESTARTS}"
+POD_WEBHOOK = "set the chart value registration.pods.policies=true, and then"
+
+
+@pytest.mark.parametrize(
+    ("has_surge", "policies", "labels", "steps"),
+    [
+        (True, [LABEL_POLICY], {}, ADD_LABEL),
+        (True, [], {}, f"{POD_WEBHOOK} {ADD_LABEL}"),
+        (True, [], {"usher.dev/surge": "true"}, f"{POD_WEBHOOK} restart the pods at a safe time"),
+        (
+            *(False, [], {}),
+            (
+                "first opt out the workloads that must never run twice (docs/surge.md#opt-out), "
+                "then set the chart values surge.enabled=true and registration.pods.policies=true, "
+                f"and then {ADD_LABEL}"
+            ),
+        ),
+    ],
+)
+def test_surge_remedy_names_the_steps_that_are_left(has_surge, policies, labels, steps):
+    only = pod(WEB, labels={"app": "web", "pod-template-hash": "5f7c", **labels})
+    state = cluster(*NODES, only, pdb(WEB, 1, 1), *policies)
+    report = build_report(with_settings(state, has_surge=has_surge, is_recorded=True))
+    (text,) = (each.remedy for each in report.problems if each.name == "spent-budget")
+    assert text.endswith(f"if it can run twice, use Usher's surge: {steps}")
+
+
+@pytest.mark.parametrize("responders", [[], [SURGE_RESPONDER]])
+def test_pod_that_has_only_the_surge_label_must_restart_once_surge_is_on(responders):
+    labeled = pod(WEB, 0, *responders, labels={"usher.dev/surge": "true"})
+    report = build_report(with_settings(cluster(*NODES, labeled), has_surge=False))
+    (text,) = (each.remedy for each in report.problems if each.name == "surge-off")
+    assert text.endswith("and then restart the pods at a safe time") == (not responders)
+
+
+def scaled_object(maximum):
+    owner = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web"}
+    metadata = {
+        "name": "web",
+        "namespace": "shop",
+        "ownerReferences": [owner | {"controller": True}],
+    }
+    spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": maximum}
+    return {"autoscalers": [decode_model(AutoscalerObject, {"metadata": metadata, "spec": spec})]}
+
+
+def test_autoscaler_with_one_replica_needs_only_a_higher_maximum_for_surge():
+    text = remedy("spent-budget", pod(WEB), pdb(WEB, 1, 1), KEEP, **scaled_object(1))
+    assert "if it can run twice, raise only the maximum of ScaledObject/web to 2" in text
+    assert text.endswith("to 2 replicas, which ends any scaling to zero")
+    assert not build_report(
+        cluster(*NODES, pod(WEB), pdb(WEB, 1, 1), KEEP, **scaled_object(2))
+    ).problems
+
+
+def test_verdict_advises_a_higher_maximum_only_if_surge_then_works():
+    def text(**facts):
+        return " ".join(printed(build_report(cluster(*NODES, pod(WEB), KEEP, **facts))).split())
+
+    assert "an autoscaler maximum of 2, if it can run twice" in text(**scaled_object(1))
+    assert "No ready pod" not in text(**scaled_object(2))
+    assert "maximum" not in text(**scaled_object(1), **deployment(strategy={"type": "Recreate"}))
+
+
+def test_single_replica_under_a_shared_pdb_gets_a_second_pod_only_if_it_can_run_twice():
+    other = pod("shop/StatefulSet/db", labels={"app": "web"})
+    report = build_report(cluster(*NODES, pod(WEB), other, pdb(WEB, 2, 2)))
+    assert len(report.problems) >= 1
+    assert all("if it can run twice, run 3 replicas" in each.remedy for each in report.problems)
+
+
 def explained(text):
     """Return the hazards that an output explains. Each must stand once, with its link."""
     words = " ".join(text.split())
@@ -147,21 +227,21 @@ def blocked_workloads(*, is_protected):
 
 
 @pytest.mark.parametrize("is_protected", [False, True])
-def test_check_explains_each_hazard_once_below_the_findings_of_protected_workloads(is_protected):
+def test_check_explains_each_hazard_once_below_the_findings(is_protected):
     text = printed(build_report(cluster(*NODES, *blocked_workloads(is_protected=is_protected))))
-    assert explained(text) == (set(EXPLANATIONS) if is_protected else set())
+    assert explained(text) == (set(EXPLANATIONS) if is_protected else FOR_ANY_WORKLOAD)
     assert not explained(text[: text.rindex("Remedy:")])
 
 
-def test_check_explains_nothing_for_a_protected_workload_that_no_finding_lists():
+def test_check_explains_no_restart_for_a_protected_workload_that_no_finding_lists():
     protected = pod(JOB), policy(JOB, wait=WAIT)
     state = cluster(*NODES, *protected, *blocked_workloads(is_protected=False))
-    assert not explained(printed(build_report(state)))
+    assert explained(printed(build_report(state))) == FOR_ANY_WORKLOAD
 
 
 def test_check_explains_the_restart_of_pods_that_lack_their_policys_responders():
     adding = policy(WEB, responders=[{"name": FAILOVER, "priority": 1000}])
-    text = printed(build_report(cluster(*NODES, pod(WEB), adding)))
+    text = printed(build_report(cluster(*NODES, pod(WEB), pod(WEB, 1, node="node-2"), adding)))
     assert explained(text) == {"Restarting pods:"}
 
 
@@ -176,7 +256,7 @@ def test_check_explains_only_the_remedies_that_it_prints(is_wide):
 
 @pytest.mark.parametrize("is_dry_run", [False, True])
 @pytest.mark.parametrize("is_protected", [False, True])
-def test_drain_explains_each_hazard_once_for_protected_pods(is_protected, is_dry_run):
+def test_drain_explains_each_hazard_once(is_protected, is_dry_run):
     state = cluster(*NODES, *blocked_workloads(is_protected=is_protected))
     results = [check_pod(each, state.context) for each in state.pods]
     file = StringIO()
@@ -184,4 +264,4 @@ def test_drain_explains_each_hazard_once_for_protected_pods(is_protected, is_dry
         [preflight_text.render(results)] if is_dry_run else preflight_text.render_findings(results)
     )
     Console(file=file, width=80).print(*parts)
-    assert explained(file.getvalue()) == (set(EXPLANATIONS) if is_protected else set())
+    assert explained(file.getvalue()) == (set(EXPLANATIONS) if is_protected else FOR_ANY_WORKLOAD)

@@ -7,6 +7,7 @@ import pytest
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore
+from cli._forecast.report.model import Scope
 from tests.builders.forecast_objects import unschedulable, with_unready_pod
 from tests.builders.realistic_cluster import NEW, OLD, ZONES, claim, realistic_cluster
 from tests.cli.check.printing import printed
@@ -30,10 +31,10 @@ def report():
     return build_report(realistic_cluster(), OLD)
 
 
-def test_70_workloads_with_12_findings_fit_60_lines_of_80_columns(report):
+def test_70_workloads_with_12_findings_fit_72_lines_of_80_columns(report):
     assert (len(report.workloads), len(report.problems + report.notes)) == (70, 12)
     lines = printed(report).splitlines()
-    assert len(lines) <= 60
+    assert len(lines) <= 72
     assert max(map(len, lines)) <= 80
     assert "0 other workloads with no expected outage; -o wide lists all." in lines
     assert "Note: the drain needs --delete-emptydir-data --force --ignore-daemonsets." in lines
@@ -66,7 +67,8 @@ def test_report_ends_with_the_verdict(report):
         "longhorn-system/InstanceManager/instance-manager-* (6), orders/Cluster/orders-db "
         "No ready pod for a time: "
         "argocd-dev/Deployment/argocd-applicationset-controller, "
-        "argocd-dev/Deployment/argocd-dex-server and 51 more (remedy: keepAvailable with surge). "
+        "argocd-dev/Deployment/argocd-dex-server and 51 more (remedy: keepAvailable with surge, "
+        "if it can run twice). "
         "The hang has no time limit. "
         "Other holds and grace periods take up to 5h in total, one node at a time, "
         "or 4h for all nodes at once. "
@@ -115,6 +117,23 @@ def test_last_line_gives_no_all_clear_below_pods_that_go_down(verdict, summary):
     report = build_report(cluster())
     report = report._replace(verdict=report.verdict._replace(**verdict))
     assert printed(report).splitlines()[-1] == summary
+
+
+@pytest.mark.parametrize(
+    ("scope", "summary"),
+    [
+        (Scope("shop"), "Nothing to fix in namespace shop."),
+        (Scope(nodes=("a", "b")), "Nothing to fix on a, b."),
+        (Scope(nodes=tuple("abcdefg")), "Nothing to fix on a, b, c, d, e and 2 more."),
+        (
+            Scope("shop", ("a", "b"), "pool=old"),
+            "Nothing to fix in namespace shop on 2 nodes with pool=old.",
+        ),
+    ],
+)
+def test_last_line_names_the_scope(scope, summary):
+    report = build_report(cluster())
+    assert printed(report, scope=scope) == printed(report).replace("Nothing to fix.", summary)
 
 
 def test_ignore_accepts_a_problem_for_one_subject_or_for_all(report):

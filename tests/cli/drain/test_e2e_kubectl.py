@@ -321,7 +321,7 @@ def test_withdraw_also_withdraws_the_gates_requests_and_names_other_requesters(c
     run = scene.run("evict", "--withdraw", "db-1", "-n", scene.users.namespace)
     assert (run.returncode, run.stdout) == (0, "1 request withdrawn\n")
     run = scene.run("drain", "--withdraw", scene.node, "--pod-selector=app=none")
-    assert (run.returncode, run.stdout) == (0, "0 requests withdrawn\n")
+    assert (run.returncode, run.stdout) == (0, "0 requests withdrawn (only pods with app=none)\n")
     assert scene.is_cordoned
 
     run = scene.run("drain", "--withdraw", scene.node)

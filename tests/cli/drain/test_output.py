@@ -12,6 +12,7 @@ from cli._forecast.preflight.results import check_pod
 from cli.drain import preflight_text, progress_text
 from cli.drain.planning import DrainProgress, DrainState, RemainingPod, drain_progress
 from cli.drain.printer import DrainPrinter
+from cli.status.overview import Overview
 from cluster.key import Key
 from tests.builders.drained_pods import FAILOVER, NOW, PROXY, annotated, budget, owner, pod
 from tests.cli.conftest import Usher
@@ -181,3 +182,9 @@ def test_bad_arguments_exit_2_with_a_message(
     run = usher(*arguments, "--kubeconfig", "none")
     assert run.exit_code == 2
     assert message in run.stderr
+
+
+def test_dry_run_without_pods_names_its_nodes_and_its_pod_selector(capsys):
+    printer = DrainPrinter(as_json=False, pod_selector="app=web")
+    printer.print_preflight((), Overview(NOW, None, []), nodes=["node-1"])
+    assert capsys.readouterr().out == "0 pods to evict on node-1 (only pods with app=web).\n"

@@ -39,7 +39,7 @@ from cli._forecast.preflight.spent_pdb import (
     find_spent_pdb,
     is_always_closed,
 )
-from cli._forecast.preflight.waits import selecting_policies
+from cli._forecast.preflight.surge_remedies import is_capped_by_autoscaler, steps_to_surge
 from cli._forecast.preflight.workloads import can_add_replica
 from rules._drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
@@ -49,7 +49,6 @@ from rules._text.hazards import (
     IF_IT_CAN_RUN_TWICE,
     IF_IT_MAY_GO_DOWN,
     IF_IT_MAY_LOSE_A_POD,
-    RESTARTS,
 )
 
 
@@ -103,17 +102,17 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     is_editable = pdb_owner(budget) is None
     if budget.sync_error or status.expected_pods == 0 < status.current_healthy:
         edit = "change the PDB to an integer minAvailable below the number of its pods"
-        edit = _with_warning(edit, spent, is_only_pod=pod.key in context.lone_pods)
-        yield remedy_for_pdb(budget, edit)
+        yield _relax(edit, spent, is_only_pod=pod.key in context.lone_pods)
     elif needs_always_allow(budget, spent.candidate.pod):
         yield remedy_for_pdb(budget, ALWAYS_ALLOW_REMEDY)
     elif not is_always_closed(pod, budget):
         yield UNREADY_REMEDY
     else:
         edit = _edit_for_one_disruption(budget)
-        edit = _with_warning(edit, spent, is_only_pod=status.expected_pods == 1)
-        yield remedy_for_pdb(budget, edit)
-        condition = f"{IF_IT_CAN_RUN_TWICE}, " if status.expected_pods == 1 else ""
+        yield _relax(edit, spent, is_only_pod=status.expected_pods == 1)
+        is_single = 1 in (status.expected_pods, context.workload_sizes.get(pod.workload_key))
+        condition = f"{IF_IT_CAN_RUN_TWICE}, " if is_single else ""
+        yield from (condition + each for each in _higher_maximum(pod, spent, context))
         yield from (condition + each for each in _more_replicas(pod, budget, context))
         if spent.candidate.needs_slot and is_editable:
             yield (
@@ -124,9 +123,7 @@ def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> It
     is_owned = pod.workload_key in context.owners
     is_unsuited = pod.claims or is_owned or opts_out_of_surge(pod.metadata.labels)
     if spent.would_surge and not is_unsuited:
-        remedy = f"{IF_IT_CAN_RUN_TWICE}, use Usher's surge (pod label usher.dev/surge=true)"
-        is_protected = pod.responders or selecting_policies(pod, context)
-        yield f"{remedy}. Add the label to the pod template {RESTARTS}" if is_protected else remedy
+        yield f"{IF_IT_CAN_RUN_TWICE}, use Usher's surge: {steps_to_surge(pod, context)}"
     if pod.workload and not is_service(pod.workload, pod.spec.restart_policy) and is_editable:
         yield (
             f"{IF_IT_MAY_LOSE_A_POD} after a time limit, apply a policy that sets wait.atMost and "
@@ -142,16 +139,25 @@ def _edit_for_one_disruption(budget: DisruptionBudget) -> str:
     return "change the PDB to maxUnavailable: 1"
 
 
-def _with_warning(edit: str, spent: SpentPdb, *, is_only_pod: bool) -> str:
+def _relax(edit: str, spent: SpentPdb, *, is_only_pod: bool) -> str:
     """Complete an edit that relaxes the PDB.
 
     Without ``AlwaysAllow``, the PDB still refuses an only pod that a responder has made unready.
     """
     if not is_only_pod:
-        return f"{IF_IT_MAY_LOSE_A_POD}, {edit}"
+        return remedy_for_pdb(spent.budget, edit, IF_IT_MAY_LOSE_A_POD)
     if spent.candidate.needs_slot and not spent.budget.always_evicts_unready_pods:
         edit = f"{edit} and {ALWAYS_ALLOW_REMEDY}"
-    return f"{IF_IT_MAY_GO_DOWN}, {edit}"
+    return remedy_for_pdb(spent.budget, edit, IF_IT_MAY_GO_DOWN)
+
+
+def _higher_maximum(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
+    """Yield the remedy that lets surge open the PDB, and leaves the autoscaler's minimum alone."""
+    key, status = pod.workload_key, spent.budget.status
+    needs_one_pod = status.current_healthy == status.desired_healthy
+    if spent.has_surge and needs_one_pod and is_capped_by_autoscaler(pod, context):
+        autoscaler, maximum = (context.autoscalers or {})[key], context.max_replicas[key]
+        yield f"raise only the maximum of {autoscaler} to {maximum + 1}, so that surge adds a pod"
 
 
 def _more_replicas(
@@ -178,7 +184,8 @@ def _more_replicas(
     elif autoscaler := context.autoscalers.get(pod.workload_key):
         is_capped = context.max_replicas.get(pod.workload_key, replicas) < replicas
         bounds = "minimum and maximum" if is_capped else "minimum"
-        yield f"raise the {bounds} of {autoscaler} to {replicas} replicas"
+        cost = ", which ends any scaling to zero" if autoscaler.startswith("ScaledObject/") else ""
+        yield f"raise the {bounds} of {autoscaler} to {replicas} replicas{cost}"
     else:
         yield f"run {replicas} replicas"
 
