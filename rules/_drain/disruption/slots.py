@@ -43,6 +43,7 @@ from rules._drain.disruption.virtual_clusters import (
     virtual_labels,
 )
 from rules._drain.disruption.workload_protection import WORKERS_KIND
+from rules._text.hazards import IF_IT_MAY_LOSE_A_POD
 from rules.api import OwnerReference
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
@@ -229,6 +230,7 @@ def _closed_pdb_objection(
     if relies_on_surge and status.current_healthy >= status.desired_healthy:
         return ""
     return (
-        "allows no disruption; change it, add a replica if the pod can run twice, or annotate the "
-        f"PDB with {UNBLOCK_ANNOTATION}=true if the pod's responders can unblock it"
+        f"allows no disruption; change it {IF_IT_MAY_LOSE_A_POD}, add a replica if the pod can run "
+        f"twice, or annotate the PDB with {UNBLOCK_ANNOTATION}=true if the pod's responders can "
+        "unblock it"
     )
