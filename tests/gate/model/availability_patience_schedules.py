@@ -59,8 +59,8 @@ def _under_lenient_pdb(chance, name, most):
     size = min(most, chance.choice((1, 1, 2)))
     change = Change(Moment.GRACE, chance.uniform(1, 3), Action.SCALE, 1)
     if size == 1:
-        start, broken = chance.uniform(-3, -0.5), chance.choice((0, 0, 40))
-        change = Change(Moment.ANY_TIME, start, Action.RESTART, seconds=broken)
+        start, unready = chance.uniform(-3, -0.5), chance.choice((10, 25, 55))
+        change = Change(Moment.ANY_TIME, start, Action.RESTART, seconds=unready)
     return _workload(chance, name, "Deployment", size, budget=1, changes=(change,))
 
 
