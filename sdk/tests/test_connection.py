@@ -70,6 +70,10 @@ class ApiServer:
         (self.folder / "config").write_text(json.dumps(document))
         return self.folder / "config"
 
+    def store_lease(self, spec):
+        version = int(self.lease["metadata"]["resourceVersion"]) + 1
+        self.lease = {"metadata": {"resourceVersion": str(version)}, "spec": spec}
+
     async def handle(self, request):
         self.headers += request.headers.items()
         self.peers.append(request.transport.get_extra_info("peername"))
@@ -81,7 +85,10 @@ class ApiServer:
         if "watch" in request.query:
             return web.Response(text='{"type": "ADDED", "obj')
         if request.method == "PUT":
-            self.lease = await request.json()
+            lease = await request.json()
+            if lease["metadata"] != self.lease["metadata"]:
+                return web.json_response({"message": "the object has been modified"}, status=409)
+            self.store_lease(lease["spec"])
         seen = request.headers["Authorization"].removeprefix("Bearer ")
         return web.json_response(self.lease | {"items": [], "token": seen})
 
@@ -253,7 +260,7 @@ async def test_takes_an_expired_lease_and_stops_when_it_is_lost(server, monkeypa
     stopped = asyncio.Event()
 
     async def lead():
-        server.lease["spec"]["holderIdentity"] = "another replica"
+        server.store_lease({"holderIdentity": "another replica"})
         server.is_hanging = cause != "taken over"
         try:
             await asyncio.Event().wait()

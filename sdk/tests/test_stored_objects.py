@@ -71,10 +71,17 @@ class ApiServer:
         self.evictions.append(document)
         return document
 
+    def store_lease(self, spec):
+        version = int(self.lease["metadata"]["resourceVersion"]) + 1
+        self.lease = {"metadata": {"resourceVersion": str(version)}, "spec": spec}
+
     async def handle(self, request):
         if "/leases/" in request.path:
             if request.method == "PUT":
-                self.lease = await request.json()
+                lease = await request.json()
+                if lease["metadata"] != self.lease["metadata"]:
+                    return web.json_response({"message": "it has been modified"}, status=409)
+                self.store_lease(lease["spec"])
                 self.renewals.release()
             return web.json_response(self.lease)
         if "watch" in request.query:
@@ -363,7 +370,7 @@ async def test_leader_stops_its_work_when_the_lease_thread_gives_up(server, monk
     async def lead():
         try:
             while cause == "taken over":
-                server.lease = server.lease | {"spec": {"holderIdentity": "another replica"}}
+                server.store_lease({"holderIdentity": "another replica"})
                 await asyncio.sleep(0.001)
             assert resigned.wait(PATIENCE)
             await asyncio.Event().wait()

@@ -16,6 +16,7 @@ from kubernetes_asyncio import client, config, watch
 from usher_responder._interface import (
     REQUEST_SECONDS,
     ClusterError,
+    ConflictError,
     Event,
     ForbiddenError,
     Listing,
@@ -201,6 +202,8 @@ def raise_as_cluster_error() -> Iterator[None]:
             raise MissingError(message) from None
         if error.status == HTTPStatus.FORBIDDEN:
             raise ForbiddenError(message) from None
+        if error.status == HTTPStatus.CONFLICT:
+            raise ConflictError(message) from None
         raise ClusterError(message) from None
     # Timeouts are OSErrors, oversized lines ValueErrors, and empty token files ConfigExceptions.
     except (aiohttp.ClientError, OSError, ValueError, config.ConfigException) as error:

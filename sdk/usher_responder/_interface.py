@@ -19,6 +19,10 @@ class MissingError(ClusterError):
     """The object does not exist."""
 
 
+class ConflictError(ClusterError):
+    """Another write has changed or created the object since it was read."""
+
+
 class ForbiddenError(ClusterError):
     """The API server denied the request with 403 Forbidden."""
 

@@ -18,6 +18,7 @@ from uuid import uuid4
 from kubernetes_asyncio import client
 
 from usher_responder._client import raise_as_cluster_error
+from usher_responder._interface import ConflictError
 from usher_responder.evictions import ClusterError, MissingError
 from usher_responder.permissions import RequiredPermission
 from usher_responder.protocol import Document
@@ -54,7 +55,7 @@ class LeaseElection:
         self._observed: Document | None = None
         self._observed_at = self._attempted_at = self._renewed_at = 0.0
         self._written: Document | None = None
-        """The Lease as the last attempt has stored it, or None if that attempt has failed."""
+        """The Lease as this replica last stored it, or None if it has changed since then."""
         self.is_leader = False
         self.permissions = [
             RequiredPermission(verb, _GROUP, "leases", namespace, name)
@@ -90,15 +91,15 @@ class LeaseElection:
                 remaining = self._renewed_at + _RENEW_DEADLINE_SECONDS - monotonic()
                 async with asyncio.timeout(remaining):
                     interval = _RETRY_SECONDS if is_renewed else _FAILED_RENEWAL_SECONDS
-                    pause = self._attempted_at + interval - monotonic()
-                    await asyncio.sleep(pause)
-                    # A slow attempt is followed at once, so its response is as good as a read.
-                    is_renewed = await self._acquire_or_renew(None if pause > 0 else self._written)
+                    await asyncio.sleep(self._attempted_at + interval - monotonic())
+                    # A read and a write may not both fit before the deadline. The write has the
+                    # resourceVersion, so it conflicts if another replica has taken the Lease.
+                    is_renewed = await self._acquire_or_renew(self._written)
         except TimeoutError:
             _log.warning("cannot renew Lease %s within %g s", self._key, _RENEW_DEADLINE_SECONDS)
 
     async def _acquire_or_renew(self, current: Document | None = None) -> bool:
-        self._attempted_at, self._written = monotonic(), None
+        self._attempted_at = monotonic()
         try:
             lease = current or await self._read()
             if self._is_held_by_other(lease["spec"]):
@@ -108,6 +109,8 @@ class LeaseElection:
             self._written = await self._write(lease, self._identity)
         except ClusterError as error:
             _log.warning("cannot update Lease %s: %s", self._key, error)
+            if isinstance(error, ConflictError | MissingError):
+                self._written = None
             return False
         self._renewed_at = sent_at
         return True
