@@ -3,13 +3,13 @@
 import asyncio
 import logging
 import threading
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial, wraps
 from itertools import repeat
 
 import pytest
-from usher_responder import PodDetails, Responder, follower, respond
+from usher_responder import GiveUp, PodDetails, Responder, follower, respond
 from usher_responder import turn as turn_module
 from usher_responder.evictions import ForbiddenError
 from usher_responder.metrics import REGISTRY
@@ -425,7 +425,9 @@ async def test_cancelled_error_of_the_handler_is_reported_and_retried(work):
     assert any(each.startswith("Failed: CancelledError") for each in eviction.messages)
 
 
-@pytest.mark.parametrize("hook", [*LEAKS, generator, async_generator])
+@pytest.mark.parametrize(
+    "hook", [*LEAKS, contextmanager(generator), asynccontextmanager(async_generator)]
+)
 async def test_undo_hook_that_did_not_run_to_its_end_is_retried(hook, caplog):
     responder, evictions = Responder(NAME, returns), FakeEvictions()
     responder.on_pod_stays(fails_once(hook, calls := []))
@@ -492,3 +494,54 @@ async def test_log_has_the_cause_of_an_end_that_the_watch_has_missed(caplog):
     async with running(responder, evictions):
         await until(lambda: "ended early" in caplog.text)
     assert "the turn is over: the eviction was withdrawn" in caplog.text
+
+
+async def raises(error):
+    raise error
+
+
+async def in_task_group(*work):
+    async with asyncio.TaskGroup() as group:
+        for each in work:
+            group.create_task(each)
+
+
+@pytest.mark.parametrize(
+    ("errors", "outcome", "message"),
+    [
+        ([GiveUp("no standby")], "given up", "Gave up: no standby"),
+        ([GiveUp("a"), GiveUp("b"), GiveUp("a")], "given up", "Gave up: a; b"),
+        ([OSError("no route"), GiveUp("no standby")], "given up", "Gave up: no standby"),
+        (
+            [OSError("no route"), TimeoutError()],
+            "failed",
+            "Failed: OSError: no route; TimeoutError",
+        ),
+    ],
+)
+@pytest.mark.parametrize("is_nested", [False, True])
+async def test_errors_in_a_task_group_decide_the_outcome(
+    errors, outcome, message, is_nested, caplog
+):
+    async def work(turn):
+        tasks = in_task_group(*map(raises, errors))
+        await (in_task_group(tasks, waits(turn)) if is_nested else tasks)
+
+    eviction = await take_turn(work)
+    assert (eviction.outcome, eviction.messages[-1]) == (outcome, message)
+    assert ("no route" in caplog.text) == isinstance(errors[0], OSError)
+
+
+async def test_undo_hook_that_gives_up_in_a_task_group_is_not_retried(caplog):
+    responder, evictions, calls = Responder(NAME, returns), FakeEvictions(), []
+
+    @responder.on_pod_stays
+    async def undo(turn):
+        calls.append("call")
+        await in_task_group(raises(GiveUp("no standby")))
+
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        evictions.withdraw(eviction)
+        await until(lambda: "giving up on the undo hook" in caplog.text)
+    assert calls == ["call"]

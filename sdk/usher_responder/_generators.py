@@ -1,27 +1,34 @@
-"""Refuses handlers and hooks that contain ``yield``: a call runs none of their code."""
+"""Refuses handlers and hooks that contain ``yield``, which has no meaning in a turn."""
 
 import inspect
-from collections.abc import AsyncGenerator, Callable, Generator
+from collections.abc import Callable
+from functools import partial
+from types import CodeType
 from typing import Final
 
-_REMEDY: Final = (
-    "which the SDK does not run. Replace yield with await turn.report(...), "
-    "or in a plain def with turn.report_sync(...)"
+_REFUSAL: Final = (
+    "{} is a generator function, which the SDK does not run. Replace yield with "
+    "await turn.report(...), or in a plain def with turn.report_sync(...)"
 )
 
 
 def refuse_generator_function(work: Callable[..., object]) -> None:
-    """Raise TypeError if ``work`` is a generator function.
+    """Raise TypeError if ``work`` is a generator function, unless ``@types.coroutine`` marks it.
 
     A decorator may run the generator that it wraps, so only its result can tell.
     """
+    while isinstance(work, partial):
+        work = work.func
     for function in (work, type(work).__call__):
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            name = getattr(function, "__qualname__", repr(function))
-            raise TypeError(f"{name} is a generator function, {_REMEDY}")
+        code = getattr(function, "__code__", None)
+        if not isinstance(code, CodeType) or code.co_flags & inspect.CO_ITERABLE_COROUTINE:
+            continue
+        if code.co_flags & (inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR):
+            raise TypeError(_REFUSAL.format(code.co_qualname))
 
 
-def refuse_generator(result: object) -> None:
-    """Raise TypeError if a handler or hook has returned a generator."""
-    if isinstance(result, Generator | AsyncGenerator):
-        raise TypeError(f"the function returned a generator, {_REMEDY}")
+def refuse_own_generator(work: Callable[..., object], result: object) -> None:
+    """Raise TypeError if ``result`` is the unfinished generator of the function ``work`` wraps."""
+    frame = getattr(result, "gi_frame", None) or getattr(result, "ag_frame", None)
+    if frame and frame.f_code == getattr(inspect.unwrap(work), "__code__", ""):
+        raise TypeError(_REFUSAL.format(frame.f_code.co_qualname))

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
 from itertools import islice
@@ -46,7 +46,8 @@ _log = logging.getLogger("usher_responder")
 class GiveUp(Exception):  # noqa: N818 - control flow, not an error
     """Raise this to complete the turn without success. The next responder starts at once.
 
-    The exception's text becomes the final status message.
+    The exception's text becomes the final status message. It also counts inside an exception
+    group, such as that of an ``asyncio.TaskGroup``, whatever else the group has.
     """
 
 
@@ -147,6 +148,13 @@ class Turn:
         except asyncio.CancelledError as error:
             if not is_over():
                 raise RuntimeError("CancelledError, although the turn was not cancelled") from error
+        except BaseExceptionGroup as group:
+            reasons, others = group.split(GiveUp)
+            if reasons is None:
+                raise
+            if others is not None:
+                _log.error("%s: other tasks failed beside GiveUp", self, exc_info=others)
+            raise GiveUp(_join(map(str, _errors_in(reasons)))) from group
         if is_over():  # also if the handler has swallowed the cancellation
             raise asyncio.CancelledError
 
@@ -170,8 +178,7 @@ class Turn:
             self.outcome, self._progress = "given up", Progress(f"Gave up: {reason}")
         except Exception as error:  # noqa: BLE001 - user code can raise anything
             _log.exception("%s: handler failed", self)
-            cause = str(error) or type(error).__name__
-            self.outcome, self._progress = "failed", Progress(f"Failed: {cause}")
+            self.outcome, self._progress = "failed", Progress(f"Failed: {_describe(error)}")
         finally:
             reporter.cancel()
         await asyncio.wait([reporter])
@@ -222,6 +229,27 @@ class Turn:
                 await asyncio.sleep(next(delays))
             else:
                 return True
+
+
+def _describe(error: Exception) -> str:
+    """Return the error's text. For a group, name the errors inside it."""
+    if not isinstance(error, ExceptionGroup):
+        return str(error) or type(error).__name__
+    return _join(f"{type(each).__name__}: {each}".removesuffix(": ") for each in _errors_in(error))
+
+
+def _errors_in(error: BaseException) -> Iterator[BaseException]:
+    """Yield the errors of a group and of its nested groups."""
+    if isinstance(error, BaseExceptionGroup):
+        for each in error.exceptions:
+            yield from _errors_in(each)
+    else:
+        yield error
+
+
+def _join(texts: Iterable[str]) -> str:
+    """Name each text once, because many tasks often fail alike."""
+    return "; ".join(dict.fromkeys(texts))
 
 
 def backoff_delays() -> Iterator[float]:
