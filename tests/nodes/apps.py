@@ -78,12 +78,14 @@ class Traffic(Server):
     def _call(self, service):
         result = self._results[service]
         while True:
+            began = time.time()
             try:
                 get(service, timeout=self.timeout)
                 result["served"] += 1
             except (OSError, HTTPException, ValueError) as error:  # the last two: a cut-off answer
                 if result["served"]:  # before that, the Service is still being set up
-                    result["errors"].append(f"{time.strftime('%X')} {error}")
+                    call = {"began": began, "ended": time.time(), "error": str(error)}
+                    result["errors"].append(call)
             time.sleep(0.1)
 
     def results(self):

@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
+from urllib.parse import urlencode
 
 from tests.e2e.waiting import eventually
 from tools import ROOT
@@ -56,6 +57,11 @@ class Cluster:
 
     def pods(self, namespace, selector=""):
         return self.get("pods", "-n", namespace, f"--selector={selector}")["items"]
+
+    def watch_command(self, path, selector):
+        """Return a command that prints the watch events of a collection, one per line."""
+        query = urlencode({"watch": "true", "labelSelector": selector})
+        return [self._kubectl, "get", "--raw", f"{path}?{query}"]
 
     def install(self, values):
         """Install or upgrade the chart, and wait until only its new pods are left."""

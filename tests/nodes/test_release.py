@@ -14,6 +14,7 @@ from tests.builders import app_manifests
 from tests.e2e.waiting import eventually, repeatedly
 from tests.examples.responding import documents
 from tests.nodes.cluster import SYSTEM, failed_calls, is_ready, restarts
+from tests.nodes.lost_calls import explaining_lost_calls
 from tests.nodes.release import release
 from tests.nodes.release import validated_write as _validated_write
 from tools.nodes.layout import STATE
@@ -150,20 +151,21 @@ def test_node_with_both_leaders_and_every_kind_of_workload_is_drained(cluster, r
             "both Services answer",
         )
 
-        with (
-            repeatedly(lambda: sum(map(is_ready, db.pods("app=responder"))), 1) as responders,
-            cluster.draining(node, "--delete-emptydir-data") as drain,
-        ):
-            eventually(
-                lambda: {p["metadata"]["labels"]["app"] for p in _on(node, db)} == {"backup"},
-                "only the Job is left on the node",
-            )
-            drain.wait_for_refusals("db", "backup")
-            _finish_job(db, "backup")
-            drain.finish()
+        with explaining_lost_calls(cluster, db, "traffic", "web", node=others[0]):
+            with (
+                repeatedly(lambda: sum(map(is_ready, db.pods("app=responder"))), 1) as responders,
+                cluster.draining(node, "--delete-emptydir-data") as drain,
+            ):
+                eventually(
+                    lambda: {p["metadata"]["labels"]["app"] for p in _on(node, db)} == {"backup"},
+                    "only the Job is left on the node",
+                )
+                drain.wait_for_refusals("db", "backup")
+                _finish_job(db, "backup")
+                drain.finish()
 
-        eventually(lambda: _succeeded(db, "backup"), "the Job is complete")
-        assert failed_calls(db, "traffic", "web") == []
+            eventually(lambda: _succeeded(db, "backup"), "the Job is complete")
+            assert failed_calls(db, "traffic", "web") == []
         # A call to a pod that has just exited may fail only at its timeout.
         eventually(
             lambda: db.call("traffic", "results")["control"]["errors"],
