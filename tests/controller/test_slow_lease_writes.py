@@ -260,3 +260,63 @@ def test_release_that_times_out_is_logged():
     with capture_logs() as logs:
         virtual_time.run(scene(), "cluster")
     assert "timed out" in logs[-1]["error"]
+
+
+@pytest.mark.parametrize("seconds", [4, 4.3, 4.9])
+@pytest.mark.parametrize("onset", [20, 20.5, 21, 21.9])
+def test_sdk_keeps_its_lease_when_all_requests_suddenly_become_slow(seconds, onset):
+    async def scene(_, start):
+        leader = start(sdk)
+        await asyncio.sleep(1)
+        standby = start(sdk)
+        for _ in range(3):
+            await asyncio.sleep(onset)
+            leader.read = leader.write = seconds
+            await asyncio.sleep(60)
+            leader.read = leader.write = 0
+        assert (leader.acts, leader.terms, standby.terms) == (True, 1, 0)
+
+    run(scene)
+
+
+def test_sdk_repeats_a_write_that_times_out_without_a_read():
+    async def scene(_, start):
+        leader = start(sdk)
+        await asyncio.sleep(1)
+        leader.read = inf
+        leader.next_writes.append(inf)
+        await asyncio.sleep(60)
+        assert (leader.acts, len(leader.next_writes)) == (True, 0)
+
+    run(scene)
+
+
+def test_sdk_keeps_its_lease_when_the_response_to_a_write_is_lost():
+    async def scene(_, start):
+        leader = start(sdk)
+        await asyncio.sleep(1)
+        leader.response = inf
+        await asyncio.sleep(2)
+        leader.response = 0
+        await asyncio.sleep(60)
+        assert leader.acts
+
+    run(scene)
+
+
+@pytest.mark.parametrize("is_taken", [False, True])
+def test_sdk_reads_after_a_conflict_and_stops_only_for_another_holder(is_taken):
+    async def scene(server, start):
+        leader = start(sdk)
+        await asyncio.sleep(1)
+        lease = deepcopy(server.lease)
+        lease["metadata"]["labels"] = {"team": "db"}
+        if is_taken:
+            lease["spec"]["holderIdentity"] = "another replica"
+        server.store(lease)
+        await asyncio.sleep(2 if is_taken else 60)
+        assert leader.acts != is_taken
+        assert server.lease["metadata"]["labels"] == {"team": "db"}
+        assert server.lease["spec"]["holderIdentity"] == lease["spec"]["holderIdentity"]
+
+    run(scene)

@@ -4,6 +4,7 @@ import asyncio
 from copy import deepcopy
 
 import pytest
+from kubernetes_asyncio.client import ApiException
 from usher_responder import respond, responder
 from usher_responder._client import _WATCH_SECONDS
 from usher_responder._interface import UndecidedForbiddenError
@@ -128,17 +129,24 @@ class SlowLeases:
         self.lease = {"metadata": {"resourceVersion": "1"}, "spec": {}}
         self.timeouts = 0
 
-    async def get_namespaced_custom_object(self, *_, _request_timeout):
+    async def _request(self, timeout_seconds):
         if self.timeouts:
             self.timeouts -= 1
-            await asyncio.sleep(_request_timeout)
+            await asyncio.sleep(timeout_seconds)
             raise TimeoutError
         await asyncio.sleep(1)
+
+    async def get_namespaced_custom_object(self, *_, _request_timeout):
+        await self._request(_request_timeout)
         return self.lease
 
-    async def replace_namespaced_custom_object(self, *arguments, **_):
-        await asyncio.sleep(1)
-        self.lease = arguments[-1]
+    async def replace_namespaced_custom_object(self, *arguments, _request_timeout):
+        await self._request(_request_timeout)
+        if arguments[-1]["metadata"] != self.lease["metadata"]:
+            raise ApiException(409, "Conflict")
+        version = int(self.lease["metadata"]["resourceVersion"]) + 1
+        self.lease = arguments[-1] | {"metadata": {"resourceVersion": str(version)}}
+        return self.lease
 
 
 def test_leader_survives_a_request_that_times_out():
