@@ -71,6 +71,7 @@ nav:
       - Upgrade from older releases: older-releases.md
   - Development:
       - Architecture: architecture.md
+      - Promises: promises.md
       - Testing: testing.md
       - Design decisions: decisions.md
 not_in_nav: |

@@ -20,7 +20,7 @@ def is_defined(path, name):
 
 
 def test_every_promise_names_a_test():
-    text = section("architecture.md", "What Usher promises")
+    text = page("promises.md").partition("\n#")[0]
     promises = re.split(r"^\*\*\d+\. ", text, flags=re.MULTILINE)[1:]
     assert promises
     assert [each for each in promises if not _NAMED_TEST.search(each)] == []
@@ -28,7 +28,7 @@ def test_every_promise_names_a_test():
 
 def test_named_tests_exist():
     """test_pages.py checks the files and folders that are named without a test."""
-    named = _NAMED_TEST.findall(page("architecture.md") + page("testing.md"))
+    named = _NAMED_TEST.findall(page("promises.md") + page("testing.md"))
     assert named
     assert [each for each in named if not is_defined(*each)] == []
 
