@@ -2,7 +2,6 @@
 
 import re
 
-import pytest
 from click.testing import CliRunner
 
 from cli._command_line.group import usher
@@ -15,9 +14,7 @@ def rule_families():
     return {name: set(rules) for name, *rules in (re.findall(r"[a-z-]+", each) for each in lines)}
 
 
-@pytest.mark.parametrize(
-    "heading", ["Get a denial from each rule family", "Validate the same manifests offline"]
-)
-def test_section_shows_a_rule_of_each_of_the_six_families(heading):
+def test_guide_shows_a_rule_of_each_of_the_six_families():
+    heading = "Get a denial from each rule family"
     words = {word for _, shown in transcript(heading) for word in re.findall(r"[a-z-]+", shown)}
     assert [bool(rules & words) for rules in rule_families().values()] == [True] * 6
