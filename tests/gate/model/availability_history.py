@@ -190,7 +190,9 @@ class Workload:
     is_denied: bool = False
     """Whether a quota has denied its controller's last attempt to create a pod."""
     backoffs: Spans = field(default_factory=Spans)
-    """When only the backoff of a controller that has a pod kept it from creating another."""
+    """When only a controller's backoff kept it from creating a pod."""
+    promptable: Spans = field(default_factory=Spans)
+    """When such a controller had a pod, whose change would have made it retry."""
     counted_replicas: int = 0
     """The replicas that the disruption controller found when it last counted."""
     miscounts: Spans = field(default_factory=Spans)

@@ -124,7 +124,8 @@ class Owner:
             for each in self._backoffs
             for pod in workload.active_pods
         )
-        workload.backoffs.record(now, is_true=has_pod and self._has_quota())
+        workload.backoffs.record(now, is_true=bool(self._backoffs) and self._has_quota())
+        workload.promptable.record(now, is_true=has_pod and workload.backoffs.is_open)
         if any(map(self._is_attempt_due, lacking)) and not self._is_creation_due:
             self._is_creation_due = True
             allowed = max(now, BEGIN + self._spec.quota_seconds) if now >= BEGIN else now

@@ -36,5 +36,5 @@ class PatienceJudge(Judge):
                 is_held = call.denial not in ("", UNANSWERED) and pod.calls_in_attempt(start)
                 is_stalled = not any(start <= each <= end for each in changes)
                 has_leader = not any(each.end > start for each in self._cluster.leaderless)
-                if is_held and is_stalled and has_leader and workload.backoffs.covers(start, end):
+                if is_held and is_stalled and has_leader and workload.promptable.covers(start, end):
                     yield end

@@ -98,6 +98,9 @@ def _may_be_unseen(pod, since, time):
     candidates = pod.workload.pods
     if pod.spec.kind == "StatefulSet":
         candidates = [each for each in candidates if each.name == pod.name]
+    elif pod.revision < pod.workload.revision and pod.workload.backoffs.at(time):
+        # While the new ReplicaSet backs off, the old one can still replace its own evicted pods.
+        candidates = [each for each in candidates if each.revision > pod.revision]
     is_replaced = any(pod.deleted < each.created <= time for each in candidates)
     needs_replacement = pod.revision < pod.workload.revision or pod.is_deleted_by_user
     return pod.deleted >= since or (needs_replacement and not is_replaced)
