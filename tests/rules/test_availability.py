@@ -89,6 +89,11 @@ def test_pod_is_left_only_to_a_pdb_whose_workload_wants_several(
     assert is_pdb_for_several(pdb, may_be_single=may_be_single) is is_for_several
 
 
+def test_pod_is_left_to_a_pdb_that_selects_and_keeps_only_that_pod():
+    status = BudgetStatus(expected_pods=1, desired_healthy=1)
+    assert is_pdb_for_several(DisruptionBudget(spec=BudgetSpec(min_available=1), status=status))
+
+
 @pytest.mark.parametrize(
     ("size", "ready", "places"), [(6, 6, 2), (6, 5, 1), (6, 4, 0), (6, 8, 2), (2, 2, 1), (1, 1, 0)]
 )

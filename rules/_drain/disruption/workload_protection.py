@@ -95,9 +95,11 @@ def is_pdb_for_several(pdb: DisruptionBudget, *, may_be_single: bool = False) ->
 
     The PDB's ``expectedPods`` is what the owner wanted when Kubernetes computed the allowed
     disruptions. Only with a number as ``minAvailable`` does it count pods, which may be extra.
+    A PDB that keeps its only pod, as for a database's primary, decides: a turn would go unused.
     """
     counts_pods = isinstance(pdb.spec.min_available, int)
-    return pdb.status.expected_pods != 1 and not (counts_pods and may_be_single)
+    may_lose_only_pod = pdb.status.expected_pods == 1 and pdb.status.desired_healthy == 0
+    return not may_lose_only_pod and not (counts_pods and may_be_single)
 
 
 def choose_protection(workload: str, size: int, *, has_pdb: bool, has_surge: bool) -> Protection:
