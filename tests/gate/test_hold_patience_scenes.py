@@ -108,6 +108,11 @@ def test_slow_replacements_cause_no_prompt(kind):
     assert prompts(drain(web(kind, 8, unchanged, startup=45, grace=30))["web"]) == 0
 
 
+def test_single_replica_in_a_stuck_rollout_causes_no_prompt():
+    rollout = Change(Moment.ANY_TIME, -5, Action.RESTART, seconds=200)
+    assert prompts(drain(web("Deployment", 1, rollout))["web"]) == 0
+
+
 @pytest.mark.usefixtures("denial_events")
 @pytest.mark.parametrize(
     ("kind", "owner"), [("Deployment", "ReplicaSet/web-old"), ("StatefulSet", "StatefulSet/web")]

@@ -6,7 +6,7 @@ They retry at once when one of their pods changes. So a prompt annotates a pod, 
 """
 
 import shlex
-from collections.abc import Iterable
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from itertools import islice
 from time import monotonic
@@ -48,9 +48,13 @@ class Prompts:
         self._is_permitted = is_permitted
         self._schedules: dict[Key, _Schedule] = {}
 
-    async def repeat(self, workload: Key, pods: Iterable[PodReference]) -> None:
-        """Prompt the controllers of these pods if that is due. The first call starts the timer."""
-        if not (self._is_permitted and workload.name.partition("/")[0] in _PROMPTED_KINDS):
+    async def repeat(self, workload: Key, pods: Collection[PodReference]) -> None:
+        """Prompt the controllers of these pods if that is due. Without pods, stop.
+
+        The first call only starts the timer.
+        """
+        if not (pods and self._is_permitted and workload.name.partition("/")[0] in _PROMPTED_KINDS):
+            await self.stop(workload)
             return
         next_time = monotonic() + _INTERVAL_SECONDS
         schedule = self._schedules.setdefault(workload, _Schedule(next_time))

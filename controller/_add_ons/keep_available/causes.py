@@ -41,7 +41,7 @@ class Causes:
         causes, held = [], waiting[0].spec.pod
         if error := known.of_surge(workload):
             causes.append(error)
-        elif not self._may_lack_pod(workload):
+        elif not self._may_lack_pod(workload, holds):
             known.note_no_missing_pod(workload)
         elif owner := self.waits.pods.owner(Key(workload.namespace, held.name), held.uid):
             if denial := await known.of_missing_pod(workload, owner, limit):
@@ -60,15 +60,16 @@ class Causes:
         # A StatefulSet may create its next pod only once an earlier one is ready.
         is_starting = not replaces_early(workload.name) and any(map(is_unready, pods))
         is_due = not is_starting or self.waits.causes.is_overdue(workload)
-        if is_due and any(map(_waits_for_replacement, holds)) and self._may_lack_pod(workload):
-            by_template = {template_of(pod): PodReference(pod.key.name, pod.uid) for pod in pods}
-            await self.prompts.repeat(workload, by_template.values())
-        else:
-            await self.prompts.stop(workload)
+        is_awaited = any(map(_waits_for_replacement, holds))
+        chosen = pods if is_due and is_awaited and self._may_lack_pod(workload, holds) else []
+        by_template = {template_of(pod): PodReference(pod.key.name, pod.uid) for pod in chosen}
+        await self.prompts.repeat(workload, by_template.values())
 
-    def _may_lack_pod(self, workload: Key) -> bool:
-        """The extra pods of a stalled rollout can hide a missing one."""
-        return self.owners.is_pod_missing(workload) or self.index.has_stalled_rollout(workload)
+    def _may_lack_pod(self, workload: Key, holds: Sequence[EvictionHold]) -> bool:
+        """The extra pods of a stalled rollout can hide that an evicted pod has no replacement."""
+        has_evicted = any(hold.status.workload.awaits_replacement for hold in holds)
+        is_hidden = has_evicted and self.index.has_stalled_rollout(workload)
+        return is_hidden or self.owners.is_pod_missing(workload)
 
 
 def _scale_down_advice(workload: Key, holds: Sequence[EvictionHold], replicas: set[str]) -> str:

@@ -89,10 +89,8 @@ class PodStates:
     ) -> float | None:
         """Prompt those of these pods, or stop. Return the seconds until the next prompt, if any."""
         by_template = {pod.metadata.labels.get("pod-template-hash"): pod.metadata for pod in pods}
-        if chosen := [PodReference(each.name, each.uid) for each in by_template.values()]:
-            await self._prompts.repeat(_workload(deployment), chosen)
-        else:
-            await self._prompts.stop(_workload(deployment))
+        chosen = [PodReference(each.name, each.uid) for each in by_template.values()]
+        await self._prompts.repeat(_workload(deployment), chosen)
         return self._prompts.seconds_until_due(_workload(deployment))
 
     def note_size(self, deployment: Key, replicas: int) -> None:
