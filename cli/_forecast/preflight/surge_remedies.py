@@ -4,6 +4,7 @@ from msgspec import structs
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
+from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from rules._drain.disruption.surge import find_surge_obstacle
 from rules._drain.disruption.workload_protection import SURGE_LABEL, opts_out_of_surge
@@ -13,6 +14,10 @@ from rules.policies import SURGE_RESPONDER
 
 def steps_to_surge(pod: DrainedPod, context: PreflightContext) -> str:
     """The chart values come first, because Usher adds the responder only to new pods."""
+    is_kept = any(map(keeps_available, selecting_policies(pod, context)))
+    is_single = context.workload_sizes.get(pod.workload_key) == 1
+    if is_kept and is_single and not context.settings.has_surge:  # the policy needs no label
+        return f"{BEFORE_SURGE} set the chart value surge.enabled=true"
     step = f"add the label {SURGE_LABEL}=true to the pod template {RESTARTS}"
     if pod.metadata.labels.get(SURGE_LABEL) == "true":
         step = f"restart the pods {AT_A_SAFE_TIME}"

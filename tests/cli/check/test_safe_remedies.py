@@ -155,6 +155,13 @@ POD_WEBHOOK = "set the chart value registration.pods.policies=true, and then"
                 f"and then {ADD_LABEL}"
             ),
         ),
+        (
+            *(False, [KEEP], {}),
+            (
+                "first opt out the workloads that must never run twice (docs/surge.md#opt-out), "
+                "then set the chart value surge.enabled=true"
+            ),
+        ),
     ],
 )
 def test_surge_remedy_names_the_steps_that_are_left(has_surge, policies, labels, steps):
