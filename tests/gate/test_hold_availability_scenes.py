@@ -17,8 +17,6 @@ from tests.gate.model.availability_schedules import (
 )
 from tests.gate.model.pod_judge import limit_in
 
-pytestmark = pytest.mark.slow
-
 
 def test_last_ready_of_two_replicas_is_evicted_after_a_held_job_despite_its_own_time_limit():
     after = drain(WorkloadSpec("db", "StatefulSet", (NODE,) * 2, at_most=40, is_tied=True), JOB)
@@ -39,6 +37,7 @@ def test_recovery_of_a_broken_pod_does_not_allow_an_extra_eviction():
     assert second - first > 35
 
 
+@pytest.mark.slow
 def test_single_replica_in_a_stuck_rollout_is_held_until_its_time_limit():
     spec = WorkloadSpec("web", "Deployment", (NODE,), at_most=60, stuck_nodes=(NODE,))
     pod = drain(spec, has_surge=False)["web"].pods[0]
@@ -60,6 +59,7 @@ def test_standby_on_a_local_volume_stays_until_its_neighbor_has_been_replaced(bu
     assert "because it can return only to this node" in standby.calls[-2].denial
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("budget", [0, 1], ids=["no PDB", "PDB"])
 @pytest.mark.parametrize("busy_seconds", [0, 20], ids=["alone", "after another policy"])
 def test_tied_pod_that_becomes_unready_during_its_wait_still_goes_last(budget, busy_seconds):
@@ -98,9 +98,8 @@ def test_replicas_that_are_tied_to_one_node_go_together():
     assert first.deleted == pytest.approx(second.deleted, abs=6)
 
 
-@pytest.mark.parametrize(
-    ("on_other_node", "period"), [(1, 5), (2, 5), pytest.param(1, 600, marks=pytest.mark.slow)]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize(("on_other_node", "period"), [(1, 5), (2, 5), (1, 600)])
 def test_tied_replicas_of_one_node_do_not_share_the_places_with_another_node(on_other_node, period):
     nodes = (NODE, *("node-1",) * on_other_node, NODE)
     spec = database(*nodes, *(SPARE,) * (8 - len(nodes)), startup=40, at_most=48 * period)
@@ -133,6 +132,7 @@ def test_pod_that_surge_leaves_to_its_eviction_does_not_go_last():
     assert after["web"].pods[0].deleted < after["job"].pods[0].deleted - 100
 
 
+@pytest.mark.slow
 def test_replacement_is_removed_at_the_timeout_if_the_eviction_never_comes():
     after = drain(single("web", ban=Ban.EVICTION), replace(JOB, busy_seconds=700), period=20)
     old, replacement = after["web"].pods
@@ -140,6 +140,7 @@ def test_replacement_is_removed_at_the_timeout_if_the_eviction_never_comes():
     assert replacement.deleted - replacement.ready[0].start == pytest.approx(600, abs=20)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("period", [5, 300])
 def test_every_pod_of_an_uncordoned_node_gets_its_replacement_one_at_a_time(period):
     singles = [single(f"web{number}", startup=40) for number in range(3)]
@@ -148,11 +149,13 @@ def test_every_pod_of_an_uncordoned_node_gets_its_replacement_one_at_a_time(peri
     assert all(end < start for (_, end), (start, _) in pairwise(surges))
 
 
+@pytest.mark.slow
 def test_pods_of_a_tainted_node_are_replaced_together():
     after = drain(single("web", startup=40), single("api", startup=40), taints=True)
     assert after["web"].pods[0].deleted == pytest.approx(after["api"].pods[0].deleted, abs=10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("at_most", [240, 3600])
 def test_surge_shows_the_earlier_of_its_timeout_and_the_policys_limit(at_most):
     pod = drain(replace(SLOW, at_most=at_most, startup=7200))["web"].pods[0]

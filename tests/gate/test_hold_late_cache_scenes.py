@@ -19,8 +19,6 @@ from tests.gate.model.availability_schedules import (
     WorkloadSpec,
 )
 
-pytestmark = pytest.mark.slow
-
 
 def stall(resource, process=CONTROLLER, start=-5):
     return Lag(process, resource, BEGIN + start, BEGIN + 140)
@@ -82,6 +80,7 @@ def test_no_pod_gets_a_turn_while_its_workload_cannot_be_read_and_the_limit_ends
     assert any("cannot read its state: etcd is slow" in call.denial for call in web.pods[0].calls)
 
 
+@pytest.mark.slow
 def test_limit_ends_the_wait_of_a_pod_whose_pdb_the_gate_cannot_read(monkeypatch):
     list_all = GateLink.encoded_pages
 

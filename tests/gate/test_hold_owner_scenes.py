@@ -30,8 +30,6 @@ from tests.gate.model.availability_schedules import (
     WorkloadSpec,
 )
 
-pytestmark = pytest.mark.slow
-
 ADVICE = "a scale-down may be the cause"
 LAST_POD_FIRST = {"drains": (DrainSpec(NODE, "one pod at a time"),), "order": 0}
 """The first pod to go is the one that a StatefulSet's scale-down removes."""
@@ -72,6 +70,7 @@ def fail_reads_of_the_size(monkeypatch, failure, until=float("inf")):
     monkeypatch.setattr(ClusterApi, "read_scale", read_or_fail)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_surge", [False, True])
 @pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet"])
 def test_scale_down_that_deletes_the_pod_with_a_turn_frees_its_place(kind, has_surge):
@@ -89,6 +88,7 @@ def test_deployment_that_is_scaled_to_one_replica_gets_a_surge():
     assert not after.outages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("grace", "longest_wait"), [(15, 30), (600, 60)])
 def test_stateful_set_that_is_scaled_down_in_a_grace_period_spares_the_next_pod(
     grace, longest_wait
@@ -112,12 +112,14 @@ def test_new_leader_learns_of_a_scale_down_that_no_leader_saw():
     assert evictions(after)[1] < 40
 
 
+@pytest.mark.slow
 def test_stateful_set_that_is_scaled_to_zero_and_back_loses_no_further_pod_meanwhile():
     changes = scale(Moment.GRACE, 0), scale(Moment.GRACE, 4, after=52)
     after = drain(web("StatefulSet", *changes, grace=55), **LAST_POD_FIRST)["web"]
     assert evictions(after)[1] > 55
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet", "StatefulSet"])
 def test_replacement_that_a_quota_denies_keeps_its_place_after_a_scale_down(kind):
     """Both pods that have had a turn are missing, and the owner still wants one of them."""
@@ -129,6 +131,7 @@ def test_replacement_that_a_quota_denies_keeps_its_place_after_a_scale_down(kind
     assert not any(ADVICE in each for each in denials(after))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("leaderless_seconds", [0, 1])
 @pytest.mark.parametrize(
     ("change", "options"),
@@ -177,6 +180,7 @@ def test_pod_that_a_rollout_deletes_does_not_stall_the_drain_while_a_quota_denie
     assert evictions(after)[0] < 30
 
 
+@pytest.mark.slow
 def test_scale_up_that_a_quota_denies_does_not_stall_the_drain(monkeypatch):
     answer = {"spec": {"replicas": 20}, "status": {"replicas": 3}}
     monkeypatch.setattr(ClusterApi, "read_scale", lambda *_: answer)
@@ -184,6 +188,7 @@ def test_scale_up_that_a_quota_denies_does_not_stall_the_drain(monkeypatch):
     assert max(later - earlier for earlier, later in pairwise(evictions(after))) < 30
 
 
+@pytest.mark.slow
 def test_owner_of_the_same_name_that_has_no_pods_frees_no_place(monkeypatch):
     """An operator's own kind of StatefulSet has taken over, and the old one stays at zero."""
     monkeypatch.setattr(ClusterApi, "read_scale", lambda *_: {"spec": {}, "status": {}})
@@ -191,6 +196,7 @@ def test_owner_of_the_same_name_that_has_no_pods_frees_no_place(monkeypatch):
     assert min(later - earlier for earlier, later in pairwise(evictions(after))) > 66
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failure", FAILURES, ids=lambda each: type(each).__name__)
 def test_failed_read_frees_no_place(monkeypatch, failure):
     fail_reads_of_the_size(monkeypatch, failure, until=55)
@@ -201,12 +207,14 @@ def test_failed_read_frees_no_place(monkeypatch, failure):
     assert any(ADVICE in each for each in denials(after))
 
 
+@pytest.mark.slow
 def test_scale_down_that_needs_no_answer_is_no_slower_without_the_permission():
     spec = web("Deployment", scale(Moment.GRACE, 7, after=4), nodes=(NODE,) * 8)
     ends = [evictions(drain(spec, may_read_scale=each)["web"])[-1] for each in (True, False)]
     assert ends[1] <= ends[0] + 5
 
 
+@pytest.mark.slow
 def test_advice_does_not_displace_the_cause_of_an_unready_pod(monkeypatch):
     monkeypatch.setattr(ReplacementCauses, "of_unready_pod", AsyncMock(return_value="no node"))
     nodes, faults = (NODE,) * 7 + (SPARE,), (Fault(7, 12, is_lasting=True),)

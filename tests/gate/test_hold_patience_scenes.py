@@ -25,8 +25,6 @@ from tests.gate.model.availability_schedules import (
     WorkloadSpec,
 )
 
-pytestmark = pytest.mark.slow
-
 QUOTA_END = 170
 """By then, the controller's next retry is more than two minutes away."""
 QUOTA = Change(Moment.ANY_TIME, -3, Action.QUOTA, 0, QUOTA_END + 3)
@@ -63,6 +61,7 @@ def denial_events(monkeypatch):
     monkeypatch.setattr(GateLink, "encoded_pages", with_event)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("conflict", CONFLICTS)
 def test_only_pod_stays_until_a_new_node_takes_its_replacement(conflict):
     assert not drain(web("Deployment", 1, conflict=conflict), new_node_after=30)["web"].outages
@@ -83,6 +82,7 @@ def test_pod_that_was_left_to_its_pdb_stays_after_a_scale_down_to_one(is_control
     assert not drain(spec, lag=lag if is_controller_late else None)["web"].outages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "ReplicaSet", "Rollout"])
 def test_replacement_is_created_about_half_a_minute_after_a_quotas_end(kind):
     after = drain(web(kind, 4, QUOTA))["web"]
@@ -96,12 +96,14 @@ def test_pod_that_a_broken_rollouts_extra_pod_hides_is_created_after_a_quotas_en
     assert first_replacement(after) < QUOTA_END + 35
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lists_surge", [False, True])
 def test_surge_gets_its_replacement_if_the_quota_ends_within_its_minute(lists_surge):
     quota = Change(Moment.ANY_TIME, -3, Action.QUOTA, 0, 59)
     assert not drain(web("Deployment", 1, quota, lists_surge=lists_surge))["web"].outages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
 def test_slow_replacements_cause_no_prompt(kind):
     unchanged = Change(Moment.BETWEEN_DRAINS, 1, Action.SCALE, 8)
@@ -113,6 +115,7 @@ def test_single_replica_in_a_stuck_rollout_causes_no_prompt():
     assert prompts(drain(web("Deployment", 1, rollout))["web"]) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("denial_events")
 @pytest.mark.parametrize(
     ("kind", "owner"), [("Deployment", "ReplicaSet/web-old"), ("StatefulSet", "StatefulSet/web")]
@@ -125,6 +128,7 @@ def test_message_gives_the_command_only_if_usher_may_not_prompt(kind, owner, has
     assert bool(prompts(after)) is has_surge
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("denial_events")
 def test_message_gives_the_command_if_the_prompt_is_forbidden(monkeypatch):
     def forbid(*_):
@@ -139,6 +143,7 @@ def test_message_names_the_deployment_if_no_replica_set_with_pods_reports_a_deni
     assert COMMAND.format("Deployment/web") in messages(drain(web("Deployment", 4, QUOTA))["web"])
 
 
+@pytest.mark.slow
 def test_annotation_is_removed_later_if_its_removal_fails(monkeypatch):
     annotate = ClusterApi.annotate_pod
 

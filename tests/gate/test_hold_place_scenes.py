@@ -25,8 +25,6 @@ from tests.gate.model.availability_schedules import (
     WorkloadSpec,
 )
 
-pytestmark = pytest.mark.slow
-
 DENIED_SECONDS = 200
 CANARY = (
     Change(Moment.ANY_TIME, -40, Action.RESTART),
@@ -57,6 +55,7 @@ def evictions(workload):
     return sorted(pod.deleted - BEGIN for pod in workload.pods if pod.is_evicted)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("may_read_scale", [True, False])
 @pytest.mark.parametrize(("kind", "fewest"), [("Deployment", 6), ("Rollout", 7)])
 def test_denied_replacement_keeps_its_place_in_a_paused_rollout(kind, fewest, may_read_scale):
@@ -64,6 +63,7 @@ def test_denied_replacement_keeps_its_place_in_a_paused_rollout(kind, fewest, ma
     assert fewest_ready_pods(after) >= fewest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("may_read_scale", [True, False])
 def test_pod_that_lists_surge_keeps_its_place_after_a_handover(may_read_scale):
     spec = web("Deployment", 2, quota(2), grace=25, lists_surge=True)
@@ -78,6 +78,7 @@ def test_pod_that_surge_has_replaced_keeps_no_place(may_read_scale):
     assert max(pod.deleted for pod in after.pods[:3]) - BEGIN < 90
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, 3, 5])
 @pytest.mark.parametrize("kind", ["Deployment", "Rollout"])
 def test_end_of_a_rollout_frees_its_places_if_the_owner_cannot_be_asked(kind, replicas):
@@ -89,12 +90,14 @@ def test_end_of_a_rollout_frees_its_places_if_the_owner_cannot_be_asked(kind, re
     assert len(evictions(after)) >= replicas
 
 
+@pytest.mark.slow
 def test_extra_pods_of_a_rollout_take_no_place_while_surge_keeps_a_replica():
     restart = Change(Moment.SURGE, 10, Action.RESTART, seconds=DENIED_SECONDS)
     spec = web("Deployment", 3, restart, startup=40, lists_surge=True)
     assert drain(spec)["web"].turns[-1] > BEGIN + 30
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Deployment", "Rollout", "StatefulSet"])
 def test_place_stays_taken_if_the_replacement_is_deleted_and_the_next_is_denied(kind):
     changes = quota(0, Moment.GRACE, after=2), Change(Moment.GRACE, 3, Action.DELETE_POD)
@@ -121,6 +124,7 @@ def test_argo_rollout_still_wants_the_pod_of_a_replica_set_that_has_none_left(le
     assert len(evictions(after)) > 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lists_surge", [False, True])
 @pytest.mark.parametrize("limit", [0, 1], ids=["no pod", "full quota"])
 def test_last_ready_pod_stays_if_its_deployment_is_scaled_up_during_its_surge(limit, lists_surge):
@@ -133,6 +137,7 @@ def test_pod_still_gets_its_surge_if_the_scale_up_is_taken_back():
     assert not drain(web("Deployment", 1, *changes, startup=40))["web"].outages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_surge", [False, True])
 @pytest.mark.parametrize("kind", ["Deployment", "Rollout", "StatefulSet"])
 def test_only_pod_stays_while_the_pods_of_a_scale_up_are_denied(kind, has_surge):
@@ -168,6 +173,7 @@ def test_place_stays_taken_while_an_admitted_eviction_is_slow(monkeypatch):
     assert (len(evictions(after)), fewest_ready_pods(after)) == (2, 1)
 
 
+@pytest.mark.slow
 def test_missing_permission_is_named_in_one_warning():
     scene = Scene((web("Deployment", 4, recreation=8),), (DrainSpec(NODE),), may_read_scale=False)
     with capture_logs() as logs:
