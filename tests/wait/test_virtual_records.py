@@ -6,7 +6,11 @@ import pytest
 
 from cluster._caches.store import build_cache_entry
 from cluster.key import Key
-from controller._add_ons.keep_available.virtual_records import LostPods, count_lost_pods
+from controller._add_ons.keep_available.virtual_records import (
+    LostPods,
+    count_lost_pods,
+    virtual_cluster_pods,
+)
 from controller.eviction.caches import read_pod
 from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules._drain.hold.record import EvictionHold
@@ -15,7 +19,9 @@ from rules.decode import decode_model
 SHOP = Key("host", "VirtualDeployment/tenant/default/shop")
 
 
-def cached(app, number, kind="ReplicaSet", ready="True", cluster="tenant"):
+def cached(
+    app, number, kind="ReplicaSet", ready="True", cluster="tenant", phase="Running", **changes
+):
     owners = [{"kind": kind, "name": f"{app}-5d4", "controller": True}]
     metadata = {
         "namespace": "host",
@@ -26,8 +32,8 @@ def cached(app, number, kind="ReplicaSet", ready="True", cluster="tenant"):
         "annotations": {OWNERS_ANNOTATION: json.dumps(owners)},
         "ownerReferences": [{"kind": "Service", "name": cluster, "controller": True}],
     }
-    status = {"phase": "Running", "conditions": [{"type": "Ready", "status": ready}]}
-    document = {"metadata": metadata, "status": status}
+    status = {"phase": phase, "conditions": [{"type": "Ready", "status": ready}]}
+    document = {"metadata": metadata | changes, "status": status}
     return build_cache_entry(document, read_pod(document))
 
 
@@ -66,3 +72,19 @@ def test_evicted_pod_is_lost_until_its_virtual_cluster_has_recovered(size, added
 def test_evicted_pod_delays_no_workload_with_another_name():
     mail = Key("host", "VirtualDeployment/tenant/default/mail")
     assert count_lost_pods(mail, [evicted(4)], remaining()) == LostPods(0, 0)
+
+
+def test_record_of_another_virtual_cluster_delays_no_workload():
+    other = Key("host", "VirtualDeployment/other/default/shop")
+    assert count_lost_pods(other, [evicted(4)], remaining()) == LostPods(0, 0)
+
+
+def test_record_counts_the_running_services_and_daemons_of_its_virtual_cluster():
+    uncounted = [
+        cached("shop", 3, namespace="elsewhere"),
+        cached("shop", 4, deletionTimestamp="2026-07-01T12:00:00Z"),
+        cached("shop", 5, phase="Failed"),
+        cached("shop", 6, ownerReferences=[]),
+    ]
+    counted = virtual_cluster_pods(Key("host", "Service/tenant"), remaining() + uncounted)
+    assert [each.uid for each in counted] == ["uid-0", "uid-1", "uid-2"]

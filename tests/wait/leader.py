@@ -1,0 +1,177 @@
+"""The ``keepAvailable`` add-on on caches that a test fills, one pass at a time."""
+
+import json
+from datetime import timedelta
+from unittest.mock import AsyncMock, Mock
+
+from msgspec.structs import replace
+
+from cluster._caches.store import Change, build_cache_entry
+from cluster.client import Page
+from cluster.key import Key
+from cluster.resources import PODS
+from controller._add_ons.hold_records import prompts
+from controller._add_ons.hold_records.causes import ReplacementCauses
+from controller._add_ons.keep_available import add_on, neighbors, owner_sizes
+from controller._add_ons.wait_responder import _workloads
+from controller.eviction.caches import read_pod
+from controller.eviction.routing import WorkItem
+from rules._drain.disruption.pdbs import DisruptionBudget
+from rules._drain.hold.record import Phase, WorkloadStatus
+from rules._rule_parts.mutation import ApiMode
+from rules.decode import decode_model
+from tests.builders.availability_holds import called, serving
+from tests.builders.holds import at
+from tests.wait.parts import WEB, Clock, Objects, pod_document, record
+
+
+def entry(document):
+    return build_cache_entry(document, read_pod(document))
+
+
+class PodCache(dict):
+    def __iter__(self):
+        return iter(list(self.values()))
+
+    def find(self, _index, identity):
+        return [pod for pod in self if (pod.key.namespace, pod.uid) == tuple(identity)]
+
+
+class Records:
+    """The cache of EvictionHolds. Each write takes ``write_seconds``."""
+
+    def __init__(self, clock):
+        self.stored, self.listeners, self.written = {}, [], []
+        self.informer, self.refresh_all = AsyncMock(), AsyncMock()
+        self.write_seconds, self.has_conflicts, self._clock = 0, False, clock
+
+    def __iter__(self):
+        return iter(list(self.stored.values()))
+
+    def get(self, _namespace, uid):
+        return self.stored.get(uid)
+
+    def keys_on_node(self, node):
+        return [Key("shop", uid) for uid, hold in self.stored.items() if hold.spec.node == node]
+
+    def put(self, hold):
+        self.stored[hold.metadata.name] = hold
+        for listener in self.listeners:
+            listener(Key("shop", hold.metadata.name))
+
+    async def update(self, hold, change):
+        self._clock.seconds += self.write_seconds
+        if self.has_conflicts:
+            hold = replace(hold)
+        if (new := change(hold)) is not hold:
+            self.written.append(hold.metadata.name)
+            self.put(new)
+        return hold, new
+
+
+class Leader(Objects):
+    """Each letter is a ready pod. ``pods`` and ``pdbs`` are what the API server has."""
+
+    def __init__(self, monkeypatch, uids, workload=WEB, *, has_surge=True):
+        super().__init__(pods={})
+        self.clock = Clock(monkeypatch, add_on, neighbors, owner_sizes, prompts, _workloads)
+        self.time = Mock(now=lambda: at(0) + timedelta(seconds=self.clock.seconds))
+        self.workload, self.pods, self.inputs = workload, self.objects["pods"], {}
+        self.pdbs, self.cached_pdbs, self.list_failure = [], [], None
+        self.holds = Records(self.clock)
+        self.core = self._create_core()
+        monkeypatch.setattr(add_on, "pdbs_in_namespace", lambda *_: self.cached_pdbs)
+        monkeypatch.setattr(add_on, "read_pdbs", AsyncMock(side_effect=lambda *_: self.pdbs))
+        self.add_on = add_on.AvailabilityAddOn(self.core, has_surge=has_surge)
+        for uid in uids:
+            self.put_pod(uid)
+        self.owner_wants(len(uids))
+
+    def _create_core(self):
+        core = Mock(cluster=self, mode=ApiMode.AUTO)
+        core.is_standing_down.return_value = False
+        core.view.pods = PodCache()
+        waits = core.waits
+        waits.holds, waits.sizes_without_surge = self.holds, {}
+        waits.causes = Mock(ReplacementCauses)
+        waits.causes.of_surge.return_value = waits.causes.of_missing_pod.return_value = ""
+        waits.causes.of_unready_pod.return_value = ""
+        waits.causes.is_overdue.return_value = waits.has_disruption_started.return_value = False
+        waits.unfinished_eviction.return_value = None
+        waits.pods.get = AsyncMock(side_effect=lambda _, uid: uid)
+        waits.inputs = AsyncMock(side_effect=lambda _, uid: self.inputs.get(uid, serving()))
+        waits.newly_ready.find_doubtful = AsyncMock(return_value=frozenset())
+        return core
+
+    async def encoded_pages(self, resource, *_):
+        self.reads.append(resource.name)
+        if self.list_failure:
+            raise self.list_failure
+        assert resource is PODS
+        yield Page([json.dumps(pod).encode() for pod in self.pods.values()], "1")
+
+    def owner_wants(self, replicas, existing=None):
+        scale = {"spec": {"replicas": replicas}, "status": {"replicas": existing or replicas}}
+        owners = {self.workload.name.partition("/")[2]: scale}
+        self.objects |= {"deployments": owners, "statefulsets": owners}
+
+    def put_pod(self, uid, workload=None, *, is_seen=True, is_tied=False, labels=(), **options):
+        document = self.pods[f"pod-{uid}"] = pod_document(uid, workload or self.workload, **options)
+        document["metadata"]["labels"] |= dict(labels)
+        if is_tied:
+            document["spec"]["nodeSelector"] = {"kubernetes.io/hostname": "node-1"}
+        if is_seen:
+            self._show(uid)
+
+    def remove_pod(self, uid):
+        del self.pods[f"pod-{uid}"]
+        self._show(uid)
+        if hold := self.holds.stored.get(uid):
+            self.holds.put(hold.with_status(phase=Phase.GONE))
+
+    def _show(self, uid):
+        """Bring one pod's change to the cache."""
+        cache, key = self.core.view.pods, Key("shop", f"pod-{uid}")
+        old, document = cache.get(key), self.pods.get(key.name)
+        new = entry(document) if document else None
+        cache.pop(key, None)
+        if new:
+            cache[key] = new
+        self.add_on.pod_changed(Change(old, new))
+
+    def add_pdb(self, expected_pods, **spec):
+        document = {
+            "metadata": {"name": "pdb", "namespace": "shop"},
+            "spec": {"selector": {}} | spec,
+            "status": {"expectedPods": expected_pods},
+        }
+        self.pdbs = self.cached_pdbs = [decode_model(DisruptionBudget, document)]
+
+    def call(self, uids):
+        """Store the records of first eviction calls, as the gate does."""
+        for uid in uids:
+            hold = record(uid, Phase.NONE).with_status(workload=WorkloadStatus())
+            self.holds.put(called(self.inputs.get(uid, serving()), hold, self.clock.seconds / 60))
+
+    async def plan(self, seconds=None):
+        """Run one pass, and return in how many seconds it asks for the next."""
+        if seconds is not None:
+            self.clock.seconds = seconds
+        (handler,) = self.add_on.handlers.values()
+        delay = await handler(WorkItem("availability", self.workload, ""))
+        return None if delay is None else delay.total_seconds()
+
+    async def start(self, uids):
+        """Become the leader of a drain that has called for these pods, and answer them."""
+        self.call(uids)
+        await self.add_on.run()
+        return await self.plan()
+
+    def answer(self, uid):
+        return self.holds.stored[uid].status.workload
+
+    @property
+    def turns(self):
+        """The pods that exist, and may be evicted now."""
+        uids = (uid for uid in sorted(self.holds.stored) if f"pod-{uid}" in self.pods)
+        return "".join(uid for uid in uids if self.answer(uid).has_turn(self.time.now()))
