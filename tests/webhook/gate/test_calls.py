@@ -285,6 +285,18 @@ def test_recreated_pod_is_not_held_for_its_predecessors_responders(
     assert not hold_message(call(site, {"preconditions": {"uid": OTHER_UID}}))
 
 
+def test_retry_without_a_uid_finds_the_recreated_pod_after_a_minute(
+    world: World, site: Running, tmp_path: Path
+) -> None:
+    begin(world, site)
+    world.put_pod(metadata={"uid": OTHER_UID})
+    (tmp_path / "other").mkdir()
+    with gated(tmp_path / "other", world) as other:  # it has not cached the earlier pod
+        assert hold_message(call(other))
+        world.time.moment += timedelta(seconds=61)
+        assert "not found" in denial(call(other), 404)
+
+
 def test_call_joins_an_eviction_that_is_in_progress(world: World, site: Running) -> None:
     world.put_pod(FAILOVER, MESH)
     world.put(EVICTIONS, under_way())

@@ -104,6 +104,16 @@ def test_call_that_waits_for_its_write_does_not_delay_other_lookups():
     assert plain == ""
 
 
+def test_write_that_outlasts_the_call_does_not_change_its_answer():
+    world = SlowWorld(0.04)
+    world.write_latency = 60
+    world.add_policy(atMost="4h")
+    world.add_pod("job", "node", "job")
+    answer = run(world, lambda replica: replica.call("job"))
+    assert HELD in answer
+    assert "the hold is still being recorded" in answer
+
+
 @pytest.mark.parametrize("timeout", [10, 30])
 def test_first_call_waits_only_briefly_for_a_leader_that_does_not_answer(timeout):
     world = SlowWorld(0.01)
