@@ -115,9 +115,20 @@ class Leader(Objects):
         owners = {self.workload.name.partition("/")[2]: scale}
         self.objects |= {"deployments": owners, "statefulsets": owners}
 
-    def put_pod(self, uid, workload=None, *, is_seen=True, is_tied=False, labels=(), **options):
+    def put_pod(
+        self,
+        uid,
+        workload=None,
+        *,
+        is_seen=True,
+        is_tied=False,
+        labels=(),
+        annotations=(),
+        **options,
+    ):
         document = self.pods[f"pod-{uid}"] = pod_document(uid, workload or self.workload, **options)
         document["metadata"]["labels"] |= dict(labels)
+        document["metadata"]["annotations"] = dict(annotations)
         if is_tied:
             document["spec"]["nodeSelector"] = {"kubernetes.io/hostname": "node-1"}
         if is_seen:
@@ -153,12 +164,12 @@ class Leader(Objects):
             hold = record(uid, Phase.NONE).with_status(workload=WorkloadStatus())
             self.holds.put(called(self.inputs.get(uid, serving()), hold, self.clock.seconds / 60))
 
-    async def plan(self, seconds=None):
+    async def plan(self, seconds=None, workload=None):
         """Run one pass, and return in how many seconds it asks for the next."""
         if seconds is not None:
             self.clock.seconds = seconds
         (handler,) = self.add_on.handlers.values()
-        delay = await handler(WorkItem("availability", self.workload, ""))
+        delay = await handler(WorkItem("availability", workload or self.workload, ""))
         return None if delay is None else delay.total_seconds()
 
     async def start(self, uids):

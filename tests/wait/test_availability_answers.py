@@ -181,3 +181,19 @@ def test_pod_is_broken_if_it_was_unready_before_any_long_wait_began(other, with_
 def test_pods_of_a_stuck_rollout_take_no_place(state, limits, with_turn):
     pods = [pod("ab"[n], at_most=timedelta(minutes=limit)) for n, limit in enumerate(limits)]
     assert turns(plan(state, pods)) == with_turn
+
+
+def test_stuck_pods_leave_the_others_all_the_places_of_a_workload_without_them():
+    state = workload("abcdefghxy", "xy", x=-300, y=-300)
+    assert turns(plan(state, [pod(uid) for uid in "abc"])) == "ab"
+
+
+def test_turn_records_the_ready_pods_that_the_workload_must_regain():
+    assert plan(workload("abcde", e=0), [pod("a")])["a"].ready == 4
+    with_extra_pod = workload("abc")._replace(sizes=sizes_of(3, scale=2))
+    assert plan(with_extra_pod, [pod("a")])["a"].ready == 2
+
+
+def test_whole_workload_gives_no_further_turn_after_half_of_the_time_limit():
+    pods = [pod(uid, most_ready=4) for uid in "ab"]
+    assert turns(plan(workload("abcd"), pods, seconds=300)) == "a"

@@ -38,6 +38,7 @@ def delay(size, change, hold=None):
 def test_changes_of_a_large_workload_share_a_pass(size, seconds):
     assert delay(size, Change(cached(ready="False"), cached())) == seconds
     assert delay(size, Change(cached(), cached(labels={"role": "primary"}))) == seconds
+    assert delay(size, Change(cached(ready="False"), cached(ready="Unknown"))) == seconds
 
 
 @pytest.mark.parametrize(

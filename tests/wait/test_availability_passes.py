@@ -1,22 +1,26 @@
 """What one pass of the ``keepAvailable`` add-on reads, stores and reports."""
 
+import json
 from functools import partial
 from unittest.mock import AsyncMock
 
 import pytest
+from msgspec.structs import replace
 
 from cluster.failures import ServerFailure
 from cluster.key import Key
 from controller._add_ons.keep_available import add_on
 from controller.eviction.routing import WorkItem
+from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules._drain.disruption.workload_protection import SURGE_LABEL, Protection
-from rules._drain.hold.record import Phase
+from rules._drain.hold.record import HoldSpec, Phase
+from rules.api import PodReference
 from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER
 from tests.builders.availability_holds import serving
-from tests.builders.holds import OPEN, inputs
+from tests.builders.holds import OPEN, at, inputs
 from tests.wait.leader import Leader
-from tests.wait.parts import DB, WEB
+from tests.wait.parts import DB, WEB, record
 
 JOB = Key("shop", "Job/export")
 
@@ -400,3 +404,110 @@ async def test_turn_is_not_stored_after_a_slow_writes_conflict(
     leader.holds.write_seconds, leader.holds.has_conflicts = write_seconds, has_conflicts
     await leader.start("a")
     assert bool(leader.holds.written) is is_written
+
+
+async def test_last_pod_after_a_scale_down_to_one_is_treated_as_an_only_pod(create):
+    """The owner's status still counts the pod that has left."""
+    leader = create("ab")
+    await evict_first(leader)
+    leader.owner_wants(1, existing=2)
+    await leader.plan(20)
+    assert leader.answer("b").protection == Protection.SURGE
+
+
+@pytest.mark.parametrize("has_new_leader", [False, True])
+async def test_rollout_is_asked_for_the_replica_set_of_its_evicted_pod(create, has_new_leader):
+    leader = create("abc", Key("shop", "Rollout/web"))
+    leader.put_pod("a", template="v0")
+    await evict_first(leader)
+    pod = PodReference("web-v0-x2k4q" if has_new_leader else "web-x2k4q", "a")
+    leader.holds.put(replace(leader.holds.stored["a"], spec=HoldSpec(pod)))
+    if has_new_leader:
+        leader.add_on.stop()
+        await leader.add_on.run()
+        await leader.plan()
+    await leader.plan(20)
+    scales = [each for each in leader.reads if each.endswith("/scale")]
+    assert scales == ["replicasets/web-v0/scale", "replicasets/web-v1/scale"]
+
+
+async def test_terminating_pod_counts_as_missing_once_and_only_a_new_pod_replaces_it(create):
+    leader = create("abcde")
+    leader.put_pod("e", state="terminating")
+    leader.put_pod("b", labels={"role": "primary"})
+    await leader.start("ab")
+    assert (leader.turns, leader.answer("a").size) == ("a", 5)
+    leader.remove_pod("e")
+    await leader.plan(1)
+    assert (leader.turns, leader.answer("a").size) == ("a", 5)
+
+
+async def test_pod_whose_responders_have_started_keeps_its_last_answer(create):
+    leader = create("ab")
+    await leader.start("a")
+    before = leader.answer("a")
+    leader.core.waits.has_disruption_started.side_effect = lambda _, uid: uid == "a"
+    await leader.plan(5)
+    assert leader.answer("a") == before
+
+
+async def test_one_pod_with_a_tie_or_a_pdb_is_enough_to_read_the_records_and_pdbs_again(create):
+    leader = create("abcde", DB)
+    leader.put_pod("a", is_tied=True, labels={"role": "guarded"})
+    leader.add_pdb(5, selector={"matchLabels": {"role": "guarded"}})
+    leader.pdbs = []
+    leader.call("ab")
+    movable = leader.holds.stored["b"]
+    leader.holds.put(replace(movable, spec=replace(movable.spec, node="node-2")))
+    await leader.add_on.run()
+    await leader.plan(3)
+    assert leader.turns == "ab"
+    leader.holds.refresh_all.assert_awaited_once()
+
+
+async def test_waiting_pod_records_the_most_ready_pods_before_any_used_turn(create):
+    leader = create("abc")
+    for uid, ready in (("x", 4), ("y", 5)):
+        leader.holds.put(record(uid, Phase.GONE, size=5, ready=ready, turn_time=at(-1)))
+    await leader.start("a")
+    assert (leader.turns, leader.answer("a").ready) == ("", 5)
+
+
+@pytest.mark.parametrize(
+    ("is_seen", "seconds", "turns"), [(True, 61, ""), (True, 91, "a"), (False, 91, "")]
+)
+async def test_pair_gets_no_turn_just_after_its_new_pod_has_become_ready(
+    create, is_seen, seconds, turns
+):
+    leader = create("a")
+    leader.put_pod("b", template="v2", state="unready")
+    leader.clock.seconds = 60
+    leader.put_pod("b", template="v2", is_seen=is_seen)
+    leader.clock.seconds = seconds
+    await leader.start("a")
+    assert leader.turns == turns
+
+
+async def test_record_that_names_a_whole_virtual_cluster_keeps_its_pods_place(create):
+    virtual = Key("shop", "VirtualStatefulSet/tenant/default/web")
+    host = Key("shop", "Service/tenant")
+    owners = [{"kind": "StatefulSet", "name": "web", "controller": True}]
+    leader = create("", virtual)
+    add = partial(
+        leader.put_pod,
+        workload=host,
+        labels={NAMESPACE_LABEL: "default"},
+        annotations={OWNERS_ANNOTATION: json.dumps(owners)},
+    )
+    for uid in "abc":
+        add(uid)
+    evicted = record("x", Phase.GONE, host, size=4, ready=4, turn_time=at(-1))
+    leader.holds.put(replace(evicted, spec=HoldSpec(PodReference("web-3", "x"))))
+    await leader.start("a")
+    assert (leader.turns, leader.answer("a").ready) == ("", 4)
+    for state, turns in (("unready", ""), ("ready", "a")):
+        add("d", state=state)
+        await leader.plan()
+        assert leader.turns == turns
+        await leader.plan(workload=host)
+        assert leader.answer("x").awaits_replacement == (state == "unready")

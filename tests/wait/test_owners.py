@@ -27,3 +27,8 @@ def test_rollout_has_the_replica_sets_of_its_running_and_evicted_pods(workload, 
 @pytest.mark.parametrize(("templates", "reads"), [(10, 10), (11, 0)])
 def test_rollout_with_too_many_replica_sets_is_not_read(templates, reads):
     assert len(scaled_objects("Rollout/web", map(str, range(templates)), [])) == reads
+
+
+def test_cut_name_of_an_evicted_pod_needs_to_match_only_one_replica_set():
+    names = scaled_objects(f"Rollout/{LONG}", ["5d9c7b8f6d", "6f4b9c7d8"], [f"{LONG}-6f4b9x2k4q"])
+    assert names == [f"{LONG}-5d9c7b8f6d", f"{LONG}-6f4b9c7d8"]

@@ -89,8 +89,9 @@ async def test_missing_permission_ties_no_pod_and_is_reported_once():
     cluster = cluster_with(claim=NEVER_GRANTED)
     tied = tied_pods(cluster)
     with capture_logs() as logs:
-        assert [await is_tied(tied, uid) for uid in "aab"] == [False] * 3
-    assert len(logs) == 1
+        for uid in "aab":
+            assert not await is_tied(tied, uid)
+            assert len(logs) == 1
     assert cluster.reads.count("pods/pod-a") == 1
 
 
