@@ -197,3 +197,13 @@ def test_turn_records_the_ready_pods_that_the_workload_must_regain():
 def test_whole_workload_gives_no_further_turn_after_half_of_the_time_limit():
     pods = [pod(uid, most_ready=4) for uid in "ab"]
     assert turns(plan(workload("abcd"), pods, seconds=300)) == "a"
+
+
+def test_second_group_of_tied_pods_claims_no_place_from_the_first():
+    state, turn = workload("abcde"), WorkloadTurn(WEB)
+    plan(state, [pod("e")], turn)
+    for seconds in (1, 6):
+        groups = tied("cd", "y") + tied("ab", "x", called=-5)
+        pods = [each._replace(last_call=at(seconds)) for each in groups]
+        assert turns(plan(state, pods, turn, seconds)) == ""
+    assert turns(plan(state, pods, turn, 16)) == "ab"

@@ -484,8 +484,18 @@ async def test_pair_gets_no_turn_just_after_its_new_pod_has_become_ready(
     leader.clock.seconds = 60
     leader.put_pod("b", template="v2", is_seen=is_seen)
     leader.clock.seconds = seconds
+    leader.put_pod("a", labels={"role": "primary"})
     await leader.start("a")
     assert leader.turns == turns
+
+
+async def test_list_that_shows_a_newly_ready_pod_of_a_rollout_withholds_the_turn(create):
+    leader = create("ab")
+    leader.clock.seconds = 60
+    del leader.pods["pod-b"]
+    leader.put_pod("c", template="v2", is_seen=False)
+    await leader.start("a")
+    assert leader.answer("a").problem == "its rollout may be about to delete one of its two pods"
 
 
 async def test_record_that_names_a_whole_virtual_cluster_keeps_its_pods_place(create):

@@ -37,10 +37,10 @@ def cached(
     return build_cache_entry(document, read_pod(document))
 
 
-def evicted(size):
+def evicted(size, name="shop-5d4-zzzzz-x-default-x-tenant"):
     """The record of a pod of ``shop`` that left when its virtual cluster had four ready pods."""
     turn = {"name": "Service/tenant", "size": size, "ready": 4, "turnTime": "2026-12-29T01:31:22Z"}
-    pod = {"name": "shop-5d4-zzzzz-x-default-x-tenant", "uid": "gone"}
+    pod = {"name": name, "uid": "gone"}
     return decode_model(EvictionHold, {"spec": {"pod": pod}, "status": {"workload": turn}})
 
 
@@ -88,3 +88,9 @@ def test_record_counts_the_running_services_and_daemons_of_its_virtual_cluster()
     ]
     counted = virtual_cluster_pods(Key("host", "Service/tenant"), remaining() + uncounted)
     assert [each.uid for each in counted] == ["uid-0", "uid-1", "uid-2"]
+
+
+def test_evicted_pod_delays_a_workload_whose_name_vcluster_has_shortened():
+    workload = Key("host", f"VirtualDeployment/tenant/default/{'a' * 60}")
+    hold = evicted(4, name=f"{'a' * 52}-3f9c2b7d1e")
+    assert count_lost_pods(workload, [hold], remaining()) == LostPods(1, 1)

@@ -104,14 +104,20 @@ def test_call_that_waits_for_its_write_does_not_delay_other_lookups():
     assert plain == ""
 
 
-def test_write_that_outlasts_the_call_does_not_change_its_answer():
-    world = SlowWorld(0.04)
-    world.write_latency = 60
-    world.add_policy(atMost="4h")
-    world.add_pod("job", "node", "job")
-    answer = run(world, lambda replica: replica.call("job"))
-    assert HELD in answer
-    assert "the hold is still being recorded" in answer
+def test_write_that_outlasts_the_calls_deadline_does_not_change_its_answer():
+    """With some of these latencies, the lookups end just before the deadline."""
+
+    def is_held_by_policy(latency, write_latency):
+        world = SlowWorld(latency)
+        world.write_latency = write_latency
+        world.add_policy(atMost="4h")
+        world.add_pod("job", "node", "job")
+        return HELD in run(world, lambda replica: replica.call("job"))
+
+    latencies = [quarters / 4 for quarters in range(1, 21)]
+    with_late_write = [is_held_by_policy(each, 60) for each in latencies]
+    assert with_late_write == [is_held_by_policy(each, 0) for each in latencies]
+    assert set(with_late_write) == {True, False}
 
 
 @pytest.mark.parametrize("timeout", [10, 30])
