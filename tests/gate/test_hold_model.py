@@ -182,7 +182,7 @@ def test_model_check_fails_if_no_controller_is_prompted(monkeypatch):
 
 def test_model_check_fails_if_a_single_replica_is_left_to_its_pdb(monkeypatch):
     for module in (availability_add_on, uncached_pdbs):
-        monkeypatch.setattr(module, "is_pdb_for_several", lambda *_, **__: True)
+        monkeypatch.setattr(module, "may_leave_to_pdb", lambda *_, **__: True)
     assert availability_model_reports(availability_judges.EARLY, PATIENCE, (1, 4, 7))
 
 

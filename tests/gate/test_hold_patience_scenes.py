@@ -68,9 +68,9 @@ def test_only_pod_stays_until_a_new_node_takes_its_replacement(conflict):
 
 
 @pytest.mark.parametrize("has_surge", [False, True])
-@pytest.mark.parametrize("broken_seconds", [0, 40], ids=["healthy", "stuck"])
-def test_single_replica_in_a_rollout_is_not_left_to_its_pdb(broken_seconds, has_surge):
-    rollout = Change(Moment.ANY_TIME, -5, Action.RESTART, seconds=broken_seconds)
+@pytest.mark.parametrize("unready_seconds", [25, 55], ids=["starting", "stuck"])
+def test_single_replica_in_a_rollout_is_not_left_to_its_pdb(unready_seconds, has_surge):
+    rollout = Change(Moment.ANY_TIME, -5, Action.RESTART, seconds=unready_seconds)
     spec = web("Deployment", 1, rollout, startup=30, budget=1)
     assert not drain(spec, has_surge=has_surge)["web"].outages
 

@@ -12,10 +12,10 @@ from rules._drain.disruption.workload_protection import (
     counts_as_replica,
     free_places,
     has_one_pod_per_template,
-    is_pdb_for_several,
     is_ready,
     is_service,
     max_unavailable,
+    may_leave_to_pdb,
     opts_out_of_surge,
 )
 from rules._drain.hold.node import DELETED_NODE
@@ -86,12 +86,12 @@ def test_pod_is_left_only_to_a_pdb_whose_workload_wants_several(
     status = BudgetStatus(expected_pods=expected_pods)
     pdb = DisruptionBudget(spec=BudgetSpec(**setting), status=status)
     may_be_single = has_one_pod_per_template(workload, templates)
-    assert is_pdb_for_several(pdb, may_be_single=may_be_single) is is_for_several
+    assert may_leave_to_pdb(pdb, may_be_single=may_be_single) is is_for_several
 
 
 def test_pod_is_left_to_a_pdb_that_selects_and_keeps_only_that_pod():
     status = BudgetStatus(expected_pods=1, desired_healthy=1)
-    assert is_pdb_for_several(DisruptionBudget(spec=BudgetSpec(min_available=1), status=status))
+    assert may_leave_to_pdb(DisruptionBudget(spec=BudgetSpec(min_available=1), status=status))
 
 
 @pytest.mark.parametrize(

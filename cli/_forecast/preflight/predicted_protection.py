@@ -17,8 +17,8 @@ from rules._drain.disruption.workload_protection import (
     counts_as_replica,
     free_places,
     has_one_pod_per_template,
-    is_pdb_for_several,
     is_service,
+    may_leave_to_pdb,
     opts_out_of_surge,
 )
 from rules._drain.hold.conditions import policy_waits
@@ -91,7 +91,7 @@ def predict_protection(
     keys = {
         Key(each.metadata.namespace, each.metadata.name)
         for each in pdbs
-        if is_pdb_for_several(each, may_be_single=may_be_single)
+        if may_leave_to_pdb(each, may_be_single=may_be_single)
     }
     return choose_protection(
         pod.workload,

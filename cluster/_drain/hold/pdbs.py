@@ -7,7 +7,7 @@ from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import DISRUPTION_BUDGETS
 from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.disruption.workload_protection import is_pdb_for_several
+from rules._drain.disruption.workload_protection import may_leave_to_pdb
 from rules.decode import DecodeError
 from rules.policies import selector_matches
 
@@ -30,6 +30,6 @@ async def read_pdb_problem(cluster: Cluster, namespace: str, labels: Mapping[str
     ]
     if not selecting:
         return "no PodDisruptionBudget selects the pod any more"
-    if not any(map(is_pdb_for_several, selecting)):
+    if not any(map(may_leave_to_pdb, selecting)):
         return "its PodDisruptionBudget now expects only one pod"
     return ""

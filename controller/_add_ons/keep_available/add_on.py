@@ -57,7 +57,7 @@ from rules._drain.disruption.virtual_clusters import host_owner_of
 from rules._drain.disruption.workload_protection import (
     Protection,
     has_one_pod_per_template,
-    is_pdb_for_several,
+    may_leave_to_pdb,
     opts_out_of_surge,
 )
 from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
@@ -259,7 +259,7 @@ class AvailabilityAddOn(AddOn):
         return Plan(now, workload, called, answers, turn)
 
     async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
-        """Return the PDBs of the called pods that are for several pods, all of this workload."""
+        """Return the PDBs of the called pods that may decide, and select no other workload."""
         templates = [template_of(pod) for pod in facts.replicas]
         may_be_single = has_one_pod_per_template(key.name, templates)
         called = (p for p in facts.replicas if p.uid in facts.inputs and not self._is_leaving(p))
@@ -267,7 +267,7 @@ class AvailabilityAddOn(AddOn):
             pdb.metadata.name: pdb
             for pod in called
             for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
-            if is_pdb_for_several(pdb, may_be_single=may_be_single)
+            if may_leave_to_pdb(pdb, may_be_single=may_be_single)
         }
         if not pdbs or self._sizes(key, facts.replicas, facts.scale).to_regain <= 1:
             return []  # the protection of an only pod does not depend on its PDB

@@ -43,7 +43,7 @@ class Applicant(NamedTuple):
     wants_turn: bool
     last_call: datetime
     has_pdb: bool = False
-    """Whether it has a PDB for several pods that selects no other workload."""
+    """Whether it has a PDB that may decide, and that selects no other workload."""
     first_call: datetime | None = None
     at_most: timedelta = timedelta.max
     most_ready: int = 0

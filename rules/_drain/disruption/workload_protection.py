@@ -90,8 +90,8 @@ def has_one_pod_per_template(workload: str, templates: Collection[Hashable]) -> 
     return replaces_early(workload) and 1 < len(templates) == len(set(templates))
 
 
-def is_pdb_for_several(pdb: DisruptionBudget, *, may_be_single: bool = False) -> bool:
-    """Whether a pod may be left to this PDB. One for a single replica can let that pod go.
+def may_leave_to_pdb(pdb: DisruptionBudget, *, may_be_single: bool = False) -> bool:
+    """Whether the PDB may decide. One for a single replica must not let that pod go.
 
     The PDB's ``expectedPods`` is what the owner wanted when Kubernetes computed the allowed
     disruptions. Only with a number as ``minAvailable`` does it count pods, which may be extra.
