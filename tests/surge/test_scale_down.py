@@ -159,6 +159,9 @@ class States:
     def note_creation_error(self, *_):
         pass
 
+    async def prompt_replica_sets(self, *_):
+        return None
+
     def note_size(self, *_):
         pass
 

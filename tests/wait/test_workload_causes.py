@@ -18,6 +18,7 @@ from tests.wait.parts import DB, WEB, cached_pods, record
 from tests.wait.times import at
 
 WAITING = record("a", problem="one of its pods has not been replaced yet")
+EVICTED = record("z", Phase.GONE, size=4)
 SURGED = record("a", protection=Protection.SURGE)
 OWNER = OwnerReference(kind="ReplicaSet", name="web-v1")
 NEW_REPLICA_SET = "a new ReplicaSet may have been denied its pods"
@@ -76,7 +77,7 @@ def causes_of(
     ids=str,
 )
 async def test_message_names_a_missing_pods_cause_before_unready_pods(state, beginnings):
-    found = await causes_of(**state).find(state.get("workload", WEB), [WAITING])
+    found = await causes_of(**state).find(state.get("workload", WEB), [WAITING, EVICTED])
     assert len(found) == len(beginnings), found
     assert all(map(str.startswith, found, beginnings)), found
 
@@ -127,8 +128,9 @@ async def test_advice_names_four_records_that_keep_a_place_for_a_missing_pod(is_
         ({"is_missing": True, "workload": DB}, [WAITING], 1),
         ({"is_missing": True, "workload": DB, "unready": "d"}, [WAITING], 0),
         ({"is_missing": True, "workload": DB, "unready": "d", "is_overdue": True}, [WAITING], 1),
-        ({"new": "cd"}, [WAITING], 2),
-        ({"new": "cd", "is_progressing": True}, [WAITING], 0),
+        ({"new": "cd"}, [WAITING, EVICTED], 2),
+        ({"new": "cd"}, [WAITING], 0),
+        ({"new": "cd", "is_progressing": True}, [WAITING, EVICTED], 0),
     ],
 )
 async def test_one_pod_per_template_is_prompted_while_a_held_pod_awaits_a_missing_one(
@@ -136,5 +138,5 @@ async def test_one_pod_per_template_is_prompted_while_a_held_pod_awaits_a_missin
 ):
     causes = causes_of(**state)
     await causes.prompt_controllers(state.get("workload", WEB), holds)
-    assert sum(len(each.args[1]) for each in causes.prompts.repeat.await_args_list) == prompted_pods
-    assert causes.prompts.stop.await_count == (0 if prompted_pods else 1)
+    (call,) = causes.prompts.repeat.await_args_list
+    assert len(call.args[1]) == prompted_pods
