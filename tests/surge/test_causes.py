@@ -186,6 +186,30 @@ def test_pausing_the_deployment_ends_a_surge_only_during_a_rollout(rollout):
     assert bool(converge(world).given_up) == bool(rollout)
 
 
+@pytest.mark.parametrize(
+    ("replica_sets", "replicas"),
+    [(("second", "third"), 2), (("second", "second"), 1), (("second",), 1)],
+    ids=["one pod in each", "a larger one", "within maxSurge"],
+)
+def test_extra_replica_stays_while_a_scale_down_would_delete_the_last_ready_pod(
+    replica_sets, replicas
+):
+    world = surging(1, "web-1")
+    new = world.pods.pop("web-2")
+    for name in (f"web-{each}-{number}" for number, each in enumerate(replica_sets)):
+        world.pods[name] = new._replace(uid=name, name=name)
+    world.obstacle = ReplacementProblem(FailureReason.UNSUPPORTED, "it is paused")
+    world.rollout = ROLLOUT
+    world.settle()
+    world.now += MINUTE
+    assert world.settle().given_up
+    assert world.replicas == replicas
+
+    del world.pods["web-1"], world.turns["web-1"]
+    world.settle()
+    assert world.replicas == 1
+
+
 @pytest.mark.parametrize(("replicas", "last_failure"), [(2, UNREADY), (2, REVERTED), (1, REVERTED)])
 def test_surge_that_is_likely_to_fail_is_tried_if_the_pdb_keeps_refusing(replicas, last_failure):
     world = World(replicas, facts={"last_failure": last_failure})

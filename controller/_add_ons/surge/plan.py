@@ -463,7 +463,12 @@ def _needed_minimum(surge: Surge, deployment: Deployment) -> int:
 def _min_safe_replicas(
     surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
 ) -> int:
-    """Return the lowest replica count that deletes no unready pod that is original or held."""
+    """Return the lowest replica count that deletes no pod that surge must not remove.
+
+    Those are the unready pods that are original or held, and the last ready pod.
+    """
+    if _may_delete_last_ready_pod(surge, deployment):
+        return deployment.replicas
     unready = [pod for pod in deployment.pods if not pod.is_ready]
     if any(pod.uid in held for pod in unready):
         return len(deployment.pods) - sum(pod.uid in surge.departing_pods for pod in unready)
@@ -471,6 +476,18 @@ def _min_safe_replicas(
         return 0
     marked = surge.marked_pods
     return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
+
+
+def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment) -> bool:
+    """A scale-down shrinks a rollout's largest ReplicaSet, or the oldest of equal ones.
+
+    So if repeated rollouts have left each with one pod, the deletion costs decide nothing.
+    """
+    pods = deployment.pods
+    replica_sets = {pod.name.rpartition("-")[0] for pod in pods}
+    staying = [pod for pod in pods if pod.is_ready and pod.uid not in surge.departing_pods]
+    is_original = len(staying) == 1 and not surge.is_new_pod(staying[0])
+    return is_original and deployment.replicas < len(pods) == len(replica_sets)
 
 
 def _stored_causes(
