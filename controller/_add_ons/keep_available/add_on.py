@@ -190,11 +190,12 @@ class AvailabilityAddOn(AddOn):
     async def _reconcile(self, item: WorkItem) -> timedelta | None:
         """Raises ClusterFailure, DecodeError and NotLeadingError."""
         key = item.key
-        inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in self._holds_of(key)}
+        holds = self._holds_of(key)
+        inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in holds}
         self._index.follow(self._records)
-        scale = await self._follow_pods(key) if inputs else None
-        await self._causes.prompt_controllers(key, self._holds_of(key))
-        causes = await self._causes.find(key, self._holds_of(key))
+        scale = await self._follow_pods(key, holds) if inputs else None
+        await self._causes.prompt_controllers(key, holds)
+        causes = await self._causes.find(key, holds)
         if not self._holds_of(key):
             self._turns.pop(key, None)
             self._places.pop(key, None)
@@ -221,12 +222,14 @@ class AvailabilityAddOn(AddOn):
         nodes = {plan.called[uid].hold.spec.node for uid in last}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
 
-    async def _follow_pods(self, key: Key) -> int | None:
-        """Read since when pods are unready, and return the owner's answer if that matters."""
-        for pod in unready_pods_that_delay_turns(self._index.replicas(key)):
-            await self._unready.read(pod)
+    async def _follow_pods(self, key: Key, holds: list[EvictionHold]) -> int | None:
+        """Return the owner's answer if that matters, and read since when pods are unready."""
         pods = self._index.replicas(key)
-        return await self._owners.follow(key, pods, self._sizes(key, pods, scale=None))
+        sizes = self._sizes(key, Facts(pods, (), {}, scale=None), len(pods), holds)
+        scale = await self._owners.follow(key, pods, sizes)
+        for pod in unready_pods_that_delay_turns(pods):
+            await self._unready.read(pod)
+        return scale
 
     async def _plan(self, key: Key, facts: Facts) -> Plan:
         """Answer for each pod that a drain calls for. Nothing is stored yet, not even a turn."""
@@ -260,8 +263,7 @@ class AvailabilityAddOn(AddOn):
 
     async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
         """Return the PDBs of the called pods that may decide, and select no other workload."""
-        templates = [template_of(pod) for pod in facts.replicas]
-        may_be_single = has_one_pod_per_template(key.name, templates)
+        may_be_single = has_one_pod_per_template(key.name, list(map(template_of, facts.replicas)))
         called = (p for p in facts.replicas if p.uid in facts.inputs and not self._is_leaving(p))
         pdbs = {
             pdb.metadata.name: pdb
@@ -269,18 +271,19 @@ class AvailabilityAddOn(AddOn):
             for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
             if may_leave_to_pdb(pdb, may_be_single=may_be_single)
         }
-        if not pdbs or self._sizes(key, facts.replicas, facts.scale).to_regain <= 1:
+        if not pdbs or self._workload(key, facts, self._holds_of(key)).sizes.to_regain <= 1:
             return []  # the protection of an only pod does not depend on its PDB
         return [pdb for pdb in pdbs.values() if not await self._shared_pdbs.is_shared(key, pdb)]
 
     async def _read_ties(self, key: Key, facts: Facts) -> dict[str, Tie]:
         """Find the pods that can return only to a drained node. An only pod goes last anyway."""
-        if self._sizes(key, facts.replicas, facts.scale).expected <= 1:
+        records = self._holds_of(key)
+        if len(facts.replicas) <= 1 and self._workload(key, facts, records).sizes.expected <= 1:
             return {}
         pods = {pod.uid: pod for pod in facts.replicas if not self._is_leaving(pod)}
         holds = {
             uid: hold
-            for hold in self._holds_of(key)
+            for hold in records
             if (uid := hold.metadata.name) in pods and uid in facts.inputs and hold.is_open
             if is_on_drained_node(hold, facts.inputs[uid])
         }
@@ -319,38 +322,38 @@ class AvailabilityAddOn(AddOn):
 
     def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
         """Describe a workload from ``facts``, which may be newer than the cache."""
-        pods, sizes = facts.replicas, self._sizes(key, facts.replicas, facts.scale)
+        pods, cached = facts.replicas, self._index.replicas(key)
         replicas = [self._replica(pod, facts.doubtful) for pod in pods]
         available = {each.uid for each in replicas if each.is_available}
         used_turns = taken_places(key.name, holds, available)
         ready_before = max((hold.status.workload.ready for hold in used_turns), default=0)
         if lost := self._lost_before_upgrade(key, pods).without_ready_replacement:
-            ready = min(len(available) + lost, self._recorded_size(key, pods))
+            ready = min(len(available) + lost, self._recorded_size(key, pods, holds))
             ready_before = max(ready_before, ready)
         opts_out = any(opts_out_of_surge(dict(pod.value.labels)) for pod in pods)
-        seen = {pod.uid for pod in self._index.replicas(key) if pod.value.health.is_ready}
+        seen = {pod.uid for pod in cached if pod.value.health.is_ready}
         return Workload(
             key.name,
             replicas,
-            sizes,
+            self._sizes(key, facts, len(cached), holds),
             has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
             has_newly_ready_pod=bool(available - seen) or self._index.has_newly_ready_pod(key),
             ready_before=ready_before,
         )
 
-    def _sizes(self, key: Key, pods: Sequence[CachedPod], scale: int | None) -> Sizes:
+    def _sizes(self, key: Key, facts: Facts, cached: int, holds: list[EvictionHold]) -> Sizes:
         return compute_sizes(
-            existing=len(pods),
-            cached=len(self._index.replicas(key)),
+            existing=len(facts.replicas),
+            cached=cached,
             departed=self._index.missing(key),
-            recorded=self._recorded_size(key, pods),
-            scale=scale,
+            recorded=self._recorded_size(key, facts.replicas, holds),
+            scale=facts.scale,
             without_surge=self._core.waits.sizes_without_surge.get(key),
             wants_several=self._owners.wants_several(key),
         )
 
-    def _recorded_size(self, key: Key, pods: Sequence[CachedPod]) -> int:
-        evicted = taken_places(key.name, self._holds_of(key), {pod.uid for pod in pods})
+    def _recorded_size(self, key: Key, pods: Sequence[CachedPod], holds: list[EvictionHold]) -> int:
+        evicted = taken_places(key.name, holds, {pod.uid for pod in pods})
         recorded = self._places[key].recorded_size(evicted, can_ask=self._owners.can_ask(key))
         return max(recorded, len(pods) + self._lost_before_upgrade(key, pods).without_replacement)
 

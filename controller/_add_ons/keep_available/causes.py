@@ -30,7 +30,7 @@ class Causes:
 
     async def find(self, workload: Key, holds: Sequence[EvictionHold]) -> list[str]:
         """Say why the workload's pods are missing or unready, if a held pod waits for them."""
-        known, pods = self.waits.causes, self.index.replicas(workload)
+        known = self.waits.causes
         known.expect_replacements(workload.namespace)
         waiting = [hold for hold in holds if _waits_for_replacement(hold)]
         is_many = len(waiting) > _MANY_WAITING_PODS
@@ -38,7 +38,7 @@ class Causes:
             known.note_no_missing_pod(workload)
             return []
         limit = min(filter(None, (hold.status.limit_time for hold in waiting)), default=None)
-        causes, held = [], waiting[0].spec.pod
+        pods, causes, held = self.index.replicas(workload), [], waiting[0].spec.pod
         if error := known.of_surge(workload):
             causes.append(error)
         elif not self._may_lack_pod(workload, holds):
@@ -56,12 +56,11 @@ class Causes:
         return list(filter(None, causes))
 
     async def prompt_controllers(self, workload: Key, holds: Sequence[EvictionHold]) -> None:
-        pods = self.index.replicas(workload)
+        is_awaited = any(map(_waits_for_replacement, holds)) and self._may_lack_pod(workload, holds)
+        pods = self.index.replicas(workload) if is_awaited else []
         # A StatefulSet may create its next pod only once an earlier one is ready.
         is_starting = not replaces_early(workload.name) and any(map(is_unready, pods))
-        is_due = not is_starting or self.waits.causes.is_overdue(workload)
-        is_awaited = any(map(_waits_for_replacement, holds))
-        chosen = pods if is_due and is_awaited and self._may_lack_pod(workload, holds) else []
+        chosen = [] if is_starting and not self.waits.causes.is_overdue(workload) else pods
         by_template = {template_of(pod): PodReference(pod.key.name, pod.uid) for pod in chosen}
         await self.prompts.repeat(workload, by_template.values())
 

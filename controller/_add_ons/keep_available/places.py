@@ -61,17 +61,15 @@ class Places:
             if not workload.lacks_replacement(hold.spec.pod.name, self._size_at_turn(hold)):
                 self._recreated.add(hold.metadata.name)
 
-    def recovered(
-        self, evicted: EvictionHold, workload: Workload, *, can_ask: bool
-    ) -> EvictionHold:
-        """Return the record without the counts that the workload has regained."""
-        if not workload.replicas or (not can_ask and self._has_rollout_ended(evicted, workload)):
-            return record_replacement(evicted)
-        ready = min(evicted.status.workload.ready, workload.sizes.expected)
+    def recovered(self, hold: EvictionHold, workload: Workload, *, can_ask: bool) -> EvictionHold:
+        """Return an evicted pod's record without the counts that the workload has regained."""
+        if not workload.replicas or (not can_ask and self._has_rollout_ended(hold, workload)):
+            return record_replacement(hold)
+        if hold.metadata.name not in self._recreated:
+            return hold
+        ready = min(hold.status.workload.ready, workload.sizes.expected)
         is_ready = len(workload.available) >= ready
-        if evicted.metadata.name in self._recreated and (is_ready or not can_ask):
-            return record_replacement(evicted, is_ready=is_ready)
-        return evicted
+        return record_replacement(hold, is_ready=is_ready) if is_ready or not can_ask else hold
 
     def _size_at_turn(self, evicted: EvictionHold) -> int:
         return 0 if evicted.metadata.name in self._recreated else evicted.status.workload.size
