@@ -42,10 +42,11 @@ def cluster(tmp_path_factory, request):
 
 @pytest.fixture
 def pool(cluster):
-    """Its nodes are deleted afterwards, because they would count in a later topology spread."""
+    """Its nodes and policies are deleted afterwards, because a later check would count them."""
     pool = Pool(cluster)
     yield pool
     cluster.plane.kubectl("delete", "nodes", "--ignore-not-found", *pool.nodes, check=True)
+    cluster.plane.kubectl("delete", "responderpolicies", "--all", "-n", pool.namespace, check=True)
 
 
 @pytest.fixture

@@ -18,6 +18,7 @@ _EXAMPLES: Final = _ROOT / "examples"
 _PLACES: Final = {
     "../examples/": "examples/",
     "../sdk/README.md": "sdk.md",
+    "sdk/README.md": "sdk.md",
     "../CHANGELOG.md": "changelog.md",
     "../../docs/": "",
     "docs/": "",
