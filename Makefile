@@ -307,7 +307,7 @@ kustomize: setup ## Generate charts/kustomize and docs/rbac.md from the chart
 	$(BIN)/python -m tools.generate.rbac > docs/rbac.md
 
 site: setup ## Build the documentation into site/; broken links are errors
-	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --quiet --strict
+	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
 
 ENGINE ?= docker
 IMAGE ?= usher:dev
