@@ -51,11 +51,11 @@ class KedaScene(Scene):
         self.original = self.apply(**spec)
         self.reconcile()
 
-    def apply(self, **spec):
+    def apply(self, manager="gitops", **spec):
         advanced = {"horizontalPodAutoscalerConfig": {"behavior": QUICK_SCALE_DOWN}}
         document = keda.scaled_object(self._annotations, advanced=advanced, **spec)
         return self.call(
-            "PATCH", f"{self._path}?fieldManager=gitops", document, content_type=APPLY
+            "PATCH", f"{self._path}?fieldManager={manager}", document, content_type=APPLY
         ).body
 
     def scaled_object(self):
@@ -141,7 +141,12 @@ def test_single_replica_stays_available_and_scaled_object_ends_unchanged(cluster
         drain.wait()
 
 
-def test_minimum_that_a_user_applies_during_the_surge_is_kept(cluster, tmp_path):
+@pytest.mark.parametrize(
+    ("manager", "keda_minimum", "replicas"), [("gitops", 2, 2), ("argocd-controller", 0, 1)]
+)
+def test_minimum_that_is_applied_during_the_surge_is_kept_unless_argo_cd_repeats_it(
+    cluster, tmp_path, manager, keda_minimum, replicas
+):
     def apply_hpa(minimum):
         document = {
             "apiVersion": "autoscaling/v2",
@@ -149,10 +154,10 @@ def test_minimum_that_a_user_applies_during_the_surge_is_kept(cluster, tmp_path)
             "metadata": {"name": "web"},
             "spec": autoscaler_spec("web", minimum, 5),
         }
-        path = plain.path("horizontalpodautoscalers", "web") + "?fieldManager=gitops"
+        path = plain.path("horizontalpodautoscalers", "web") + f"?fieldManager={manager}"
         plain.call("PATCH", path, document, content_type=APPLY)
 
-    scaled = KedaScene(cluster, tmp_path, minReplicaCount=0)
+    scaled = KedaScene(cluster, tmp_path, manager=manager, minReplicaCount=0)
     plain = Scene(cluster, tmp_path)
     plain.start()
     apply_hpa(1)
@@ -161,19 +166,19 @@ def test_minimum_that_a_user_applies_during_the_surge_is_kept(cluster, tmp_path)
         scaled.wait_until_surged(evictions[scaled])
         plain.wait_for_message(evictions[plain], UNSCHEDULED)
         assert plain.get("horizontalpodautoscalers", "web")["spec"]["minReplicas"] == 2
-        scaled.apply(minReplicaCount=2)
+        scaled.apply(manager, minReplicaCount=2)
         apply_hpa(2)
         for scene in evictions:
             scene.open()
         for scene, eviction in evictions.items():
-            scene.expect_replacement(eviction, replicas=2)
+            scene.expect_replacement(eviction, replicas=replicas)
             assert scene.course(scene.before).least_ready == 1
-    for document, field in (
-        (scaled.scaled_object(), "minReplicaCount"),
-        (plain.get("horizontalpodautoscalers", "web"), "minReplicas"),
+    for document, field, minimum in (
+        (scaled.scaled_object(), "minReplicaCount", keda_minimum),
+        (plain.get("horizontalpodautoscalers", "web"), "minReplicas", replicas),
     ):
         owners = [each["manager"] for each in entries_owning(document["metadata"], field)]
-        assert (document["spec"][field], owners) == (2, ["gitops"])
+        assert (document["spec"][field], owners) == (minimum, [manager])
 
 
 def test_next_controller_restores_scaled_objects_after_a_crash(cluster, tmp_path):

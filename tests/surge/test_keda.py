@@ -380,6 +380,16 @@ async def test_raised_minimum_that_a_user_applies_during_the_surge_is_kept(spec,
     assert (POD in pod_names(world)) == is_withdrawn
 
 
+async def test_raised_minimum_that_argo_cd_applies_again_is_restored():
+    world = ManagedWorld(minReplicaCount=0)
+    owner = managed("argocd-controller", "triggers", "minReplicaCount")
+    world.set_owners(owner)
+    await crash_during_the_surge(world)
+    world.set_owners(owner, managed("usher-controller", "minReplicaCount", operation="Update"))
+    await Leader(world).lead([POD])
+    assert_no_trace(world)
+
+
 async def test_surge_that_an_earlier_release_stored_is_finished():
     world = KedaWorld()
     raised = {"users": 1, "previous": 1, "wanted": 2}

@@ -60,6 +60,7 @@ _SCALE_DOWN_TIMEOUT: Final = timedelta(minutes=1)
 """How long a handover waits for the deletion of surplus pods."""
 _DELETION_TIME: Final = timedelta(seconds=10)
 """How long a scale-down may take to reach the ReplicaSet that is to delete a pod."""
+_ARGO_CD_MANAGER: Final = "argocd-controller"
 
 
 def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fields
@@ -177,8 +178,9 @@ def _adopt_live_minimum(
 
     A server-side apply of the value that surge has set changes only the field's ``owners``. Surge's
     own write took the field from all of them, so one that owns a raised value has applied it since.
+    Argo CD does not count: it applies an ignored field's live value, and reports other drift.
     """
-    is_applied = any(owner.operation == "Apply" for owner in owners)
+    is_applied = any(o.operation == "Apply" and o.manager != _ARGO_CD_MANAGER for o in owners)
     if stored is None or (is_applied and live != stored.users):
         return ReplicaOverride.from_replicas(live)
     return stored.adopt_live_replicas(live)
