@@ -27,7 +27,7 @@ class JobRemedy(Enum):
 
     POLICY = "remedy: the policy for Jobs"
     SELECTOR = "remedy: the policy for Jobs, with a podSelector for its pods"
-    GATE = "remedy: install Usher with the chart value gate=hold, and apply a policy for Jobs"
+    GATE = "remedy: run Usher with the chart value gate=hold, and a policy for Jobs"
     UNKNOWN = "unless a policy that you may not list holds it"
     NONE = "no policy can hold it, so let it finish first"
 

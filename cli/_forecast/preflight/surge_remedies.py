@@ -16,7 +16,8 @@ def steps_to_surge(pod: DrainedPod, context: PreflightContext) -> str:
     """The chart values come first, because Usher adds the responder only to new pods."""
     is_kept = any(map(keeps_available, selecting_policies(pod, context)))
     is_single = context.workload_sizes.get(pod.workload_key) == 1
-    if is_kept and is_single and not context.settings.has_surge:  # the policy needs no label
+    can_hold = bool(context.settings.wait_limit) and not context.settings.is_standing_down
+    if is_kept and is_single and can_hold and not context.settings.has_surge:  # needs no label
         return f"{BEFORE_SURGE} set the chart value surge.enabled=true"
     step = f"add the label {SURGE_LABEL}=true to the pod template {RESTARTS}"
     if pod.metadata.labels.get(SURGE_LABEL) == "true":

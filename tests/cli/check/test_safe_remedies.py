@@ -1,5 +1,6 @@
 """A remedy is complete, and names its harm. A report explains each harm once."""
 
+from datetime import timedelta
 from io import StringIO
 
 import pytest
@@ -8,6 +9,7 @@ from rich.console import Console
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from cli.drain import preflight_text
+from cluster._installation.upstream import UpstreamState
 from controller._add_ons.surge.deployments import AutoscalerObject
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
@@ -178,6 +180,18 @@ def test_pod_that_has_only_the_surge_label_must_restart_once_surge_is_on(respond
     report = build_report(with_settings(cluster(*NODES, labeled), has_surge=False))
     (text,) = (each.remedy for each in report.problems if each.name == "surge-off")
     assert text.endswith("and then restart the pods at a safe time") == (not responders)
+
+
+@pytest.mark.parametrize("name", ["surge-off", "spent-budget"])
+@pytest.mark.parametrize(
+    "settings", [{"upstream": UpstreamState.ACTIVE}, {"wait_limit": timedelta()}]
+)
+def test_single_replica_that_keep_available_cannot_hold_must_restart_for_surge(name, settings):
+    only = pod(WEB, labels={"app": "web", "pod-template-hash": "5f7c", "usher.dev/surge": "true"})
+    state = cluster(*NODES, only, pdb(WEB, 1, 1), KEEP)
+    report = build_report(with_settings(state, has_surge=False, **settings))
+    (text,) = (each.remedy for each in report.problems if each.name == name)
+    assert text.endswith("and then restart the pods at a safe time")
 
 
 def scaled_object(maximum):
