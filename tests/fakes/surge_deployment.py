@@ -116,6 +116,7 @@ class World:
             held=held,
             margins=margins,
             evictable=self.evictable,
+            replica_sets=len({name.rpartition("-")[0] for name in self.pods}),
         )
 
     def step(self) -> SurgePlan:

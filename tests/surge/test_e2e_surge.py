@@ -1,6 +1,7 @@
 """Pods of Deployments are replaced before they go; with Kubernetes' own controllers."""
 
 import re
+import time
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
@@ -20,6 +21,8 @@ from tests.surge.bed import Shop, surging
 
 pytestmark = pytest.mark.e2e
 MANY = 20
+SCALE_DOWN_SECONDS = 3
+"""Long enough for surge to undo a withdrawn replacement."""
 PLAIN = {"containers": [{"name": "c", "image": "c"}]}
 """The spec of a pod without responders."""
 
@@ -251,6 +254,32 @@ def test_surge_waits_for_a_running_rollout(shop: Shop) -> None:
     shop.open()
     shop.wait_until_gone("pods", old["metadata"]["name"])
     shop.wait_until_settled(1)
+
+
+@pytest.mark.parametrize("name", ["web", "w" * 60], ids=["short", "pod names without the hash"])
+def test_withdrawal_after_two_rollouts_keeps_the_only_ready_pod(shop: Shop, name: str) -> None:
+    def roll_out(version: str) -> None:
+        time.sleep(1)  # Kubernetes orders ReplicaSets by their creation time, in whole seconds
+        template = {"metadata": {"labels": {"version": version}}}
+        shop.patch(shop.path("deployments", name), {"spec": {"template": template}})
+        eventually(lambda: version in versions(), "the rollout has a pod without a node")
+
+    def versions() -> list[str]:
+        return sorted(pod["metadata"]["labels"].get("version", "1") for pod in shop.pods(name))
+
+    shop.deploy(name)
+    before = shop.version()
+    (eviction,) = shop.ask()
+    shop.wait_for_message(eviction, "to be scheduled")
+    roll_out("2")
+    roll_out("3")
+    eventually(lambda: versions() == ["1", "2", "3"], "each ReplicaSet has one pod")
+    shop.withdraw(eviction.replace("pod-1-", "drain-"))
+    time.sleep(SCALE_DOWN_SECONDS)
+    assert shop.ready(name) == 1
+    shop.open()
+    shop.wait_until_settled(1, name)
+    assert shop.course(before).least_ready == 1
 
 
 @pytest.mark.parametrize(

@@ -76,6 +76,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     evictable: Collection[str] = (),
     refusals: Mapping[str, ReplacementProblem] = MappingProxyType({}),
     min_replicas_owners: Collection[FieldOwner] = (),
+    replica_sets: int = 1,
 ) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
@@ -83,7 +84,8 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
     The eviction of an ``evictable`` pod is expected, so it keeps its replacement after its turn.
     ``refusals`` say, by UID, why surge cannot remove a pod itself. ``min_replicas_owners`` are the
-    field managers of the autoscaler's ``minReplicas``, apart from Usher.
+    field managers of the autoscaler's ``minReplicas``, apart from Usher. ``replica_sets`` is the
+    number of ReplicaSets that have pods.
     """
     if surge is None and not turns:
         return SurgePlan(None)
@@ -114,7 +116,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     after = _keep_needed_surplus(after, deployment, held, margins, now)
     after = leave_to_eviction(after, deployment, refusals, now)
     after, blocked = _mark_replaced_pods_for_removal(after, deployment, margins)
-    after = _set_replica_counts(after, deployment, requested, held)
+    after = _set_replica_counts(after, deployment, requested, held, replica_sets)
     if scaled_object:
         after = _set_min_replica_count(after, deployment, scaled_object)
     after = _finish_scale_down(after, deployment, scaled_object)
@@ -397,11 +399,18 @@ def _mark_replaced_pods_for_removal(
 
 
 def _set_replica_counts(
-    surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
+    surge: Surge,
+    deployment: Deployment,
+    requested: Collection[str],
+    held: Collection[str],
+    replica_sets: int,
 ) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
     needed = _needed_replicas(surge, deployment)
-    safe = _min_safe_replicas(surge, deployment, requested, held)
+    if _may_delete_last_ready_pod(surge, deployment, replica_sets):
+        safe = deployment.replicas
+    else:
+        safe = _min_safe_replicas(surge, deployment, requested, held)
     wanted = max(needed, min(deployment.replicas, safe))
     minimum = surge.minimum
     if minimum and deployment.autoscaler:
@@ -465,12 +474,7 @@ def _needed_minimum(surge: Surge, deployment: Deployment) -> int:
 def _min_safe_replicas(
     surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
 ) -> int:
-    """Return the lowest replica count that deletes no pod that surge must not remove.
-
-    Those are the unready pods that are original or held, and the last ready pod.
-    """
-    if _may_delete_last_ready_pod(surge, deployment):
-        return deployment.replicas
+    """Return the lowest replica count that deletes no unready pod that is original or held."""
     unready = [pod for pod in deployment.pods if not pod.is_ready]
     if any(pod.uid in held for pod in unready):
         return len(deployment.pods) - sum(pod.uid in surge.departing_pods for pod in unready)
@@ -480,16 +484,15 @@ def _min_safe_replicas(
     return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
 
 
-def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment) -> bool:
+def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment, replica_sets: int) -> bool:
     """A scale-down shrinks a rollout's largest ReplicaSet, or the oldest of equal ones.
 
     So if repeated rollouts have left each with one pod, the deletion costs decide nothing.
     """
     pods = deployment.pods
-    replica_sets = {pod.name.rpartition("-")[0] for pod in pods}
     staying = [pod for pod in pods if pod.is_ready and pod.uid not in surge.departing_pods]
     is_original = len(staying) == 1 and not surge.is_new_pod(staying[0])
-    return is_original and deployment.replicas < len(pods) == len(replica_sets)
+    return is_original and deployment.replicas < len(pods) == replica_sets
 
 
 def _stored_causes(
