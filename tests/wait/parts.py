@@ -57,7 +57,7 @@ def pod_document(uid, workload=WEB, *, state="ready", template="v1", node="node-
     }
     if state == "terminating":
         metadata["deletionTimestamp"] = "2026-07-01T12:00:00Z"
-    ready = {"type": "Ready", "status": str(state == "ready")}
+    ready = {"type": "Ready", "status": str(state in ("ready", "terminating"))}
     status = {"phase": "Failed" if state == "ended" else "Running", "conditions": [ready]}
     return {"metadata": metadata, "spec": {"nodeName": node}, "status": status}
 

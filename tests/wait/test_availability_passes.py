@@ -146,6 +146,13 @@ async def test_pod_gets_no_turn_if_the_other_one_only_seems_available(create, fa
     assert leader.answer("a").problem
 
 
+async def test_stateful_sets_pod_gets_no_turn_while_the_other_one_terminates_but_is_ready(create):
+    leader = create("ab", DB)
+    leader.put_pod("b", state="terminating")
+    await leader.start("a")
+    assert (leader.turns, leader.answer("a").problem) == ("", "pod pod-b is unavailable")
+
+
 async def test_pod_that_has_just_left_without_a_turn_counts_as_missing_until_it_is_replaced(create):
     leader = create("abcd")
     leader.remove_pod("d")
@@ -207,7 +214,7 @@ async def test_scale_down_frees_a_place_only_if_the_owner_confirms_it_again(
     assert leader.turns == turns
 
 
-@pytest.mark.parametrize(("seconds", "turns"), [(5, "b"), (20, "a")])
+@pytest.mark.parametrize(("seconds", "turns"), [(5, "b"), (20, "a"), (-20, "a")])
 async def test_new_leader_honors_a_turn_until_it_has_lapsed(create, seconds, turns):
     leader = create("abc")
     await leader.start("b")
