@@ -7,6 +7,7 @@ from cli._forecast.finding import Findings, Occurrence
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
+from cli._forecast.preflight.surge_remedies import surges_by_policy
 from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, selects_by_responders
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
@@ -162,7 +163,9 @@ def _disabled_surge(forecast: Forecast) -> Iterator[Occurrence]:
     )
     for each in forecast.gated:
         if _lacks_surge(each, forecast.state):
-            restart = "" if SURGE_RESPONDER in each.pod.responders else _THEN_RESTART
+            pod, context = each.pod, forecast.state.context
+            can_surge = SURGE_RESPONDER in pod.responders or surges_by_policy(pod, context)
+            restart = "" if can_surge else _THEN_RESTART
             yield Occurrence(each.subject, "asks for surge, which is off", remedy + restart)
 
 

@@ -12,12 +12,17 @@ from rules._text.hazards import AT_A_SAFE_TIME, BEFORE_SURGE, RESTARTS
 from rules.policies import SURGE_RESPONDER
 
 
-def steps_to_surge(pod: DrainedPod, context: PreflightContext) -> str:
-    """The chart values come first, because Usher adds the responder only to new pods."""
+def surges_by_policy(pod: DrainedPod, context: PreflightContext) -> bool:
+    """Whether ``keepAvailable`` would ask for a surge, so that the pod needs no responder."""
     is_kept = any(map(keeps_available, selecting_policies(pod, context)))
     is_single = context.workload_sizes.get(pod.workload_key) == 1
     can_hold = bool(context.settings.wait_limit) and not context.settings.is_standing_down
-    if is_kept and is_single and can_hold and not context.settings.has_surge:  # needs no label
+    return is_kept and is_single and can_hold
+
+
+def steps_to_surge(pod: DrainedPod, context: PreflightContext) -> str:
+    """The chart values come first, because Usher adds the responder only to new pods."""
+    if surges_by_policy(pod, context) and not context.settings.has_surge:
         return f"{BEFORE_SURGE} set the chart value surge.enabled=true"
     step = f"add the label {SURGE_LABEL}=true to the pod template {RESTARTS}"
     if pod.metadata.labels.get(SURGE_LABEL) == "true":

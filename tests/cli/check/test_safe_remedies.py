@@ -184,14 +184,14 @@ def test_pod_that_has_only_the_surge_label_must_restart_once_surge_is_on(respond
 
 @pytest.mark.parametrize("name", ["surge-off", "spent-budget"])
 @pytest.mark.parametrize(
-    "settings", [{"upstream": UpstreamState.ACTIVE}, {"wait_limit": timedelta()}]
+    "settings", [{}, {"upstream": UpstreamState.ACTIVE}, {"wait_limit": timedelta()}]
 )
-def test_single_replica_that_keep_available_cannot_hold_must_restart_for_surge(name, settings):
+def test_single_replica_must_restart_for_surge_if_keep_available_cannot_hold_it(name, settings):
     only = pod(WEB, labels={"app": "web", "pod-template-hash": "5f7c", "usher.dev/surge": "true"})
     state = cluster(*NODES, only, pdb(WEB, 1, 1), KEEP)
     report = build_report(with_settings(state, has_surge=False, **settings))
     (text,) = (each.remedy for each in report.problems if each.name == name)
-    assert text.endswith("and then restart the pods at a safe time")
+    assert text.endswith("and then restart the pods at a safe time") == bool(settings)
 
 
 def scaled_object(maximum):
