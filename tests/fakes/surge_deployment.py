@@ -107,9 +107,6 @@ class World:
             ready = {name for name, pod in self.pods.items() if pod.is_ready}
             margins = [PdbMargin("shop", ready | {f"other-{n}" for n in range(others)}, desired)]
         held = self.held & self.pods.keys()
-        replica_sets = {}
-        for name in self.pods:
-            replica_sets.setdefault(name.rpartition("-")[0], set()).add(name)
         return plan(
             self.surge,
             deployment,
@@ -119,7 +116,7 @@ class World:
             held=held,
             margins=margins,
             evictable=self.evictable,
-            replica_sets=list(replica_sets.values()),
+            replica_sets=len({name.rpartition("-")[0] for name in self.pods}),
         )
 
     def step(self) -> SurgePlan:

@@ -256,14 +256,8 @@ def test_surge_waits_for_a_running_rollout(shop: Shop) -> None:
     shop.wait_until_settled(1)
 
 
-@pytest.mark.parametrize(
-    ("name", "replicas"),
-    [("web", 1), ("w" * 60, 1), ("web", 2)],
-    ids=["one replica", "pod names without the hash", "two replicas"],
-)
-def test_withdrawal_after_two_rollouts_keeps_the_ready_pods(
-    shop: Shop, name: str, replicas: int
-) -> None:
+@pytest.mark.parametrize("name", ["web", "w" * 60], ids=["short", "pod names without the hash"])
+def test_withdrawal_after_two_rollouts_keeps_the_only_ready_pod(shop: Shop, name: str) -> None:
     def roll_out(version: str) -> None:
         time.sleep(1)  # Kubernetes orders ReplicaSets by their creation time, in whole seconds
         template = {"metadata": {"labels": {"version": version}}}
@@ -273,20 +267,19 @@ def test_withdrawal_after_two_rollouts_keeps_the_ready_pods(
     def versions() -> list[str]:
         return sorted(pod["metadata"]["labels"].get("version", "1") for pod in shop.pods(name))
 
-    shop.deploy(name, replicas=replicas)
+    shop.deploy(name)
     before = shop.version()
-    evictions = shop.ask()
-    eventually(lambda: len(versions()) > replicas, "there is a replacement without a node")
+    (eviction,) = shop.ask()
+    shop.wait_for_message(eviction, "to be scheduled")
     roll_out("2")
     roll_out("3")
-    eventually(lambda: versions() == ["1"] * replicas + ["2", "3"], "the replacement is deleted")
-    for eviction in evictions:
-        shop.withdraw(eviction.replace("pod-1-", "drain-"))
+    eventually(lambda: versions() == ["1", "2", "3"], "each ReplicaSet has one pod")
+    shop.withdraw(eviction.replace("pod-1-", "drain-"))
     time.sleep(SCALE_DOWN_SECONDS)
-    assert shop.ready(name) == replicas
+    assert shop.ready(name) == 1
     shop.open()
-    shop.wait_until_settled(replicas, name)
-    assert shop.course(before).least_ready == replicas
+    shop.wait_until_settled(1, name)
+    assert shop.course(before).least_ready == 1
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ Source: ``k8s.io/api`` (apps/v1, core/v1, autoscaling/v2) and ``pkg/controller/d
 Kubernetes 1.37.2.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -218,14 +218,6 @@ class AutoscalerObject(ApiType):
 def controller_of(metadata: ObjectMeta) -> Owner:
     """Return the object's controlling owner, or an empty reference."""
     return next((owner for owner in metadata.owner_references if owner.controller), Owner())
-
-
-def group_by_replica_set(pods: Iterable[ReplicaPod]) -> list[set[str]]:
-    """Return the UIDs of each ReplicaSet's pods. Long pod names omit the template hash."""
-    groups: dict[str, set[str]] = {}
-    for pod in pods:
-        groups.setdefault(controller_of(pod.metadata).uid, set()).add(pod.metadata.uid)
-    return list(groups.values())
 
 
 def unsupported_owner_problem(owner: Owner) -> ReplacementProblem:

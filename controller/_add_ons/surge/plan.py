@@ -60,8 +60,6 @@ _SCALE_DOWN_TIMEOUT: Final = timedelta(minutes=1)
 """How long a handover waits for the deletion of surplus pods."""
 _DELETION_TIME: Final = timedelta(seconds=10)
 """How long a scale-down may take to reach the ReplicaSet that is to delete a pod."""
-_ROLLOUT_REPLICA_SETS: Final = 2
-"""How many ReplicaSets have pods during a single rollout."""
 _ARGO_CD_MANAGER: Final = "argocd-controller"
 
 
@@ -78,7 +76,7 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     evictable: Collection[str] = (),
     refusals: Mapping[str, ReplacementProblem] = MappingProxyType({}),
     min_replicas_owners: Collection[FieldOwner] = (),
-    replica_sets: Collection[set[str]] = (),
+    replica_sets: int = 1,
 ) -> SurgePlan:
     """Plan the next write for ``deployment``, whose stored state is ``surge``.
 
@@ -86,8 +84,8 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
     The eviction of an ``evictable`` pod is expected, so it keeps its replacement after its turn.
     ``refusals`` say, by UID, why surge cannot remove a pod itself. ``min_replicas_owners`` are the
-    field managers of the autoscaler's ``minReplicas``, apart from Usher. ``replica_sets`` are the
-    UIDs of the pods, grouped by their ReplicaSets.
+    field managers of the autoscaler's ``minReplicas``, apart from Usher. ``replica_sets`` is the
+    number of ReplicaSets that have pods.
     """
     if surge is None and not turns:
         return SurgePlan(None)
@@ -405,11 +403,11 @@ def _set_replica_counts(
     deployment: Deployment,
     requested: Collection[str],
     held: Collection[str],
-    replica_sets: Collection[set[str]],
+    replica_sets: int,
 ) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
     needed = _needed_replicas(surge, deployment)
-    if _may_delete_needed_pod(surge, deployment, replica_sets):
+    if _may_delete_last_ready_pod(surge, deployment, replica_sets):
         safe = deployment.replicas
     else:
         safe = _min_safe_replicas(surge, deployment, requested, held)
@@ -486,22 +484,15 @@ def _min_safe_replicas(
     return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
 
 
-def _may_delete_needed_pod(
-    surge: Surge, deployment: Deployment, replica_sets: Collection[set[str]]
-) -> bool:
+def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment, replica_sets: int) -> bool:
     """A scale-down shrinks a rollout's largest ReplicaSet, or the oldest of equal ones.
 
-    Repeated rollouts can leave it with only ready pods, so that the deletion costs decide nothing.
+    So if repeated rollouts have left each with one pod, the deletion costs decide nothing.
     """
     pods = deployment.pods
-    staying = {pod.uid for pod in pods if pod.is_ready} - surge.departing_pods
-    has_spare_pod = len(staying) > surge.replicas.users
-    if len(replica_sets) <= _ROLLOUT_REPLICA_SETS or has_spare_pod:
-        return False
-    original = {pod.uid for pod in pods if not surge.is_new_pod(pod)}
-    largest = max(map(len, replica_sets))
-    shrinking = [each for each in replica_sets if len(each) == largest and each & original]
-    return deployment.replicas < len(pods) and any(each <= staying for each in shrinking)
+    staying = [pod for pod in pods if pod.is_ready and pod.uid not in surge.departing_pods]
+    is_original = len(staying) == 1 and not surge.is_new_pod(staying[0])
+    return is_original and deployment.replicas < len(pods) == replica_sets
 
 
 def _stored_causes(

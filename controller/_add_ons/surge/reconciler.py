@@ -44,7 +44,7 @@ from controller._add_ons.surge._protection import ProtectionReader
 from controller._add_ons.surge._removal import RemovalChecker
 from controller._add_ons.surge._scaler import Scaler, WorkloadWrite, deployment_reference
 from controller._add_ons.surge._turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
-from controller._add_ons.surge.deployments import MetadataOnlyObject, group_by_replica_set
+from controller._add_ons.surge.deployments import MetadataOnlyObject, controller_of
 from controller._add_ons.surge.events import no_replacement_event, replacement_events
 from controller._add_ons.surge.metrics import SurgeMetrics
 from controller._add_ons.surge.model import (
@@ -493,7 +493,7 @@ class SurgeReconciler:
             evictable=set(self._awaited.find(surge, observed, active, now) if surge else ()),
             refusals={each.pod: each.refusal for each in waiters if each.refusal},
             min_replicas_owners=_min_replicas_owners(observed),
-            replica_sets=group_by_replica_set(observed.pods.values()),
+            replica_sets=len({controller_of(pod.metadata).uid for pod in observed.pods.values()}),
         )
 
     async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
