@@ -12,8 +12,9 @@ from unittest.mock import AsyncMock, MagicMock
 import aiohttp
 import pytest
 from kubernetes_asyncio import client
-from usher_responder import Turn, evictions, follower, respond, responder, turn
-from usher_responder.evictions import ClusterError, ClusterEvictions, MissingError, ServerTime
+from usher_responder import Turn, follower, respond, responder, turn
+from usher_responder._client import ClusterEvictions
+from usher_responder.evictions import ClusterError, MissingError, ServerTime
 from usher_responder.protocol import Document
 from usher_responder.testing import FakeEvictions
 
@@ -133,7 +134,7 @@ class OldWatch:
 
 
 async def test_expired_watch_causes_a_relist(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(evictions.watch, "Watch", OldWatch)
+    monkeypatch.setattr("usher_responder._client.watch.Watch", OldWatch)
     api = Api(FakeEvictions())
     with suppress(asyncio.CancelledError):
         await respond(work, evictions=cluster(api))

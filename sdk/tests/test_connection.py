@@ -17,9 +17,10 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from kubernetes_asyncio import client, config
 from kubernetes_asyncio.config import incluster_config
 from usher_responder import _client, connect, connection, election
+from usher_responder._client import ClusterEvictions
 from usher_responder._interface import UndecidedForbiddenError
 from usher_responder.election import LeaseElection, LeaseLostError
-from usher_responder.evictions import ClusterError, ClusterEvictions, ForbiddenError, MissingError
+from usher_responder.evictions import ClusterError, ForbiddenError, MissingError
 from usher_responder.protocol import Pod
 
 

@@ -22,16 +22,16 @@ from usher_responder import (
     respond,
     responder,
 )
+from usher_responder._client import ClusterEvictions
 from usher_responder._replica import Replica
 from usher_responder.election import LeaseLostError
-from usher_responder.evictions import ClusterError, ClusterEvictions
+from usher_responder.evictions import ClusterError
 from usher_responder.protocol import (
     Progress,
     completion_entry,
     format_time,
     parse_time,
     progress_entry,
-    superseded_uids,
 )
 from usher_responder.testing import FakeEvictions
 
@@ -279,15 +279,6 @@ async def test_ended_evictions_leave_no_turn_and_evicted_pods_leave_nothing():
         assert [each for each in turns if each._evictions is evictions] == []
         assert list(runner._jobs) == [withdrawn.document["metadata"]["uid"]]
     assert journal == ["start stays", "start goes", "undo stays"]
-
-
-def test_only_a_finished_turn_supersedes_the_pods_earlier_evictions():
-    evictions = FakeEvictions(lambda: datetime(2026, 7, 1, tzinfo=UTC))
-    first, second, active = (evictions.add(idle, uid="same") for _ in range(3))
-    evictions.withdraw(first)
-    evictions.withdraw(second)
-    documents = [each.document for each in (first, second, active)]
-    assert superseded_uids(documents, NAME) == {first.document["metadata"]["uid"]}
 
 
 async def test_pages_shrink_for_large_evictions_and_grow_again(server, monkeypatch):

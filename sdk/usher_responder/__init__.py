@@ -43,6 +43,4 @@ else:
         """Import the names that need kubernetes-asyncio on first use."""
         if name == "connect":
             return import_module("usher_responder.connection").connect
-        if name in ("connection", "election", "health", "kubeconfig", "permissions"):
-            return import_module(f"usher_responder.{name}")
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

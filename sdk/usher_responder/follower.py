@@ -314,6 +314,3 @@ async def _pod_still_exists(turn: Turn, *, is_deleted: bool) -> bool:
         if is_deleted:
             _log.warning("%s: skipping the undo hook, cannot read the pod: %s", turn, error)
         return not is_deleted
-
-
-Follower = ResponderRunner  # the released name

@@ -9,8 +9,6 @@ from datetime import MAXYEAR, MINYEAR, UTC, datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from usher_responder._succession import Attempt, superseded_attempts
-
 Document: TypeAlias = dict[str, Any]
 """A Kubernetes object decoded from JSON."""
 
@@ -110,22 +108,6 @@ def creation_order(eviction: Document) -> tuple[str, bool]:
     return eviction["metadata"]["creationTimestamp"], not has_condition(eviction, "Failed")
 
 
-def superseded_uids(evictions: list[Document], responder: str) -> set[str]:
-    """Return the UIDs of Evictions whose undo hooks must not run because of a later Eviction.
-
-    A later Eviction has evicted the same pod, or the responder has finished a later turn for it.
-    """
-    return superseded_attempts(
-        Attempt(
-            each["metadata"]["uid"],
-            pod_of(each),
-            is_turn_finished=state_of(each, responder) in (State.OVER, State.CANCELED),
-            is_evicted=has_condition(each, "TargetEvicted"),
-        )
-        for each in sorted(evictions, key=creation_order)[::-1]
-    )
-
-
 def responder_status(eviction: Document, responder: str) -> Document:
     """Return the responder's entry in ``status.responders``, or an empty dict."""
     entries = (
@@ -217,12 +199,3 @@ def parse_time(text: str) -> datetime:
 def format_time(instant: datetime) -> str:
     """Format a Kubernetes timestamp: UTC, in whole seconds."""
     return instant.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
-# Released names.
-progressed = progress_entry
-silent = message_entry
-completed = completion_entry
-applied = status_patch
-entry_of = responder_status
-manager_of = field_manager

@@ -258,6 +258,3 @@ def backoff_delays() -> Iterator[float]:
     while True:
         yield delay
         delay = min(delay * 2, _MAX_BACKOFF_SECONDS)
-
-
-pauses = backoff_delays  # the released name

@@ -16,7 +16,8 @@ from aiohttp import web
 from kubernetes_asyncio import client, config
 from kubernetes_asyncio.config import incluster_config
 from usher_responder import connect, connection
-from usher_responder.evictions import ClusterError, ClusterEvictions
+from usher_responder._client import ClusterEvictions
+from usher_responder.evictions import ClusterError
 
 from cluster._connection import configuration
 from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig

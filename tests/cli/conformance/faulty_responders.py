@@ -9,7 +9,8 @@ from itertools import chain, repeat
 from typing import Final
 
 from kubernetes_asyncio import client, config
-from usher_responder.evictions import ClusterError, ClusterEvictions
+from usher_responder._client import ClusterEvictions
+from usher_responder.evictions import ClusterError
 from usher_responder.protocol import (
     Document,
     Progress,
