@@ -47,5 +47,5 @@ def _load(module: str) -> ModuleType:
 
 def _import_own(name: str) -> None:
     package = import_module(name)
-    if not hasattr(getattr(package, "_compat", None), "ALIASES"):
+    if getattr(package, "DISTRIBUTION", None) != "kube-usher":
         raise ImportError(f"another distribution has replaced the package '{name}'")

@@ -1,3 +1,4 @@
 """Issues and rotates the webhook's TLS certificates, and keeps each caBundle up to date."""
 
-from certs import _compat  # noqa: F401
+DISTRIBUTION = "kube-usher"
+"""Tells ``kube_usher.py`` that no other distribution has replaced this package."""

@@ -4,7 +4,6 @@ Any number of agents can run at once, without leader election.
 """
 
 import asyncio
-import inspect
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -129,7 +128,6 @@ class Agent:
         """
         self._store = store
         self._bundles = bundles
-        self._writes_gate_secret = _takes_gate_secret(bundles)
         self._settings = settings
         self._output = output
         self._wall_clock = wall
@@ -367,19 +365,12 @@ class Agent:
 
     async def _read_store(self, configurations: list[WebhookConfiguration]) -> _ObservedState:
         """Read the store, which must happen after ``configurations``: see certs.injection."""
-        state = _ObservedState(configurations, await self._store.read())
-        if not self._writes_gate_secret:
-            state.gate_secret = ""  # or the gate's path would stay stale and block every renewal
-        return state
+        return _ObservedState(configurations, await self._store.read())
 
     async def _ensure_gate_secret(self, state: _ObservedState) -> _ObservedState:
         """Generate the gate secret if a webhook configuration asks for it; return the new state."""
         is_wanted = any(_gate_secret.is_wanted(each.document) for each in state.configurations)
         if state.gate_secret or not is_wanted or not isinstance(self._store, SecretStore):
-            return state
-        if not self._writes_gate_secret:
-            name = f"{type(self._bundles).__name__}.write"
-            self._log_once("gate", f"cannot write the gate secret: {name} takes no gate_secret")
             return state
         # A TLS Secret must have its keys, even before there is a certificate.
         files = {**encode(StoreContents()), **state.stored.files, **_gate_secret.generate()}
@@ -412,11 +403,10 @@ class Agent:
     async def _write_bundles(self, state: _ObservedState) -> list[ClusterFailure]:
         """Write every stale configuration, even after one has failed. Return the failures."""
         authorities = state.contents.authorities
-        secret = (state.gate_secret,) if self._writes_gate_secret else ()
         failures = []
         for each in state.stale_configurations:
             try:
-                await self._bundles.write(each, authorities, *secret)
+                await self._bundles.write(each, authorities, state.gate_secret)
             except ClusterFailure as failure:
                 failures.append(failure)
                 continue
@@ -549,15 +539,6 @@ def describe_failure(failure: ClusterFailure | OSError) -> str:
 def failure_label(failure: ClusterFailure | OSError) -> str:
     """Return a failure's ``kind`` metric label. All OSErrors share one value."""
     return failure.metric_label if isinstance(failure, ClusterFailure) else OSError.__name__
-
-
-def _takes_gate_secret(bundles: CaBundleClient) -> bool:
-    """Whether ``write`` has its third parameter, which a subclass written for 0.2 lacks."""
-    try:
-        inspect.signature(bundles.write).bind("read", "authorities", "gate_secret")
-    except TypeError:
-        return False
-    return True
 
 
 def _certificate_expiry(contents: StoreContents, step: RenewalStep) -> str:

@@ -4,4 +4,5 @@ One package does the work of each job, such as ``drain/``. The jobs share two en
 forecast in ``_forecast/``, and the validation of files in ``validation/``.
 """
 
-from cli import _compat  # noqa: F401
+DISTRIBUTION = "kube-usher"
+"""Tells ``kube_usher.py`` that no other distribution has replaced this package."""

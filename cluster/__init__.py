@@ -1,3 +1,4 @@
 """The Kubernetes client, and what is built on it: caches, lookups, queues, Leases and Events."""
 
-from cluster import _compat  # noqa: F401
+DISTRIBUTION = "kube-usher"
+"""Tells ``kube_usher.py`` that no other distribution has replaced this package."""

@@ -1,3 +1,4 @@
 """The controller: Eviction reconciliation, the default evictor and add-ons. See ``app.py``."""
 
-from controller import _compat  # noqa: F401
+DISTRIBUTION = "kube-usher"
+"""Tells ``kube_usher.py`` that no other distribution has replaced this package."""

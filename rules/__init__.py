@@ -4,7 +4,8 @@ For admission, start at :func:`rules.evaluate.evaluate`; :mod:`rules.catalog` li
 :mod:`rules._drain` has what only drains need. Callers supply the time.
 """
 
-from rules import _compat  # noqa: F401
+DISTRIBUTION = "kube-usher"
+"""Tells ``kube_usher.py`` that no other distribution has replaced this package."""
 
 FAMILIES: dict[str, dict[str, str]] = {
     "immutability": {

@@ -9,7 +9,6 @@ from typing import Any, Final
 from msgspec import Struct
 
 from rules import catalog
-from rules._compat.pickles import loads_older_pickles
 from rules._lifecycle.reports import pair_responder_reports
 from rules._lifecycle.states import state_transition
 from rules._model_parts.changes import changed_fields
@@ -24,7 +23,6 @@ from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
 
 
-@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class Policy:
     """The settings that decide whether a rule violation is denied, warned about or audited."""

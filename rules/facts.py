@@ -157,6 +157,10 @@ class PodToEvict(NamedTuple):
     """Long values are cut."""
     created: datetime = ZERO
     start_time: datetime | None = None
+    is_initializing: bool = False
+    """Whether it is Pending, but has started its work."""
+    is_serving: bool = False
+    """Whether it is a ready pod of a workload that ``keepAvailable`` can protect."""
 
     @property
     def is_running(self) -> bool:

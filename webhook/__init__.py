@@ -1,3 +1,4 @@
 """The admission webhook server: HTTPS, AdmissionReview encoding and the eviction gate."""
 
-from webhook import _compat  # noqa: F401
+DISTRIBUTION = "kube-usher"
+"""Tells ``kube_usher.py`` that no other distribution has replaced this package."""

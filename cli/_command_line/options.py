@@ -66,22 +66,6 @@ def is_on_command_line(name: str) -> bool:
     return click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE
 
 
-def deprecation_notice(flag: str, advice: str) -> None:
-    click.echo(f"Warning: {flag} is deprecated. {advice}", err=True)
-
-
-def deprecated_option(flag: str, advice: str) -> Callable[[CommandT], CommandT]:
-    """Declare a hidden, deprecated flag that has no effect other than printing a warning."""
-
-    def warn_if_set(_: click.Context, __: click.Parameter, value: str | None) -> None:
-        if value is not None:
-            deprecation_notice(flag, f"It has no effect. {advice}")
-
-    return click.option(
-        flag, hidden=True, expose_value=False, callback=warn_if_set, metavar="VALUE", help=advice
-    )
-
-
 def output_option(text: str, *formats: str) -> Callable[[CommandT], CommandT]:
     """Declare ``--output`` with the help ``text``. The first format is the default."""
     return click.option("-o", "--output", type=click.Choice(formats), default=formats[0], help=text)

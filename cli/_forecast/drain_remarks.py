@@ -113,7 +113,7 @@ def _effect(*, is_certain: bool) -> DrainEffect:
 
 
 def _with_effect(remark: PreflightFinding, effect: DrainEffect) -> PreflightFinding:
-    return PreflightFinding(remark.reason, effect, remark.text, remark.remedy)
+    return remark._replace(effect=effect)
 
 
 def _remarks(hang: Hang, causes: Sequence[_Cause], *, is_certain: bool) -> list[PreflightFinding]:

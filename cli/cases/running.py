@@ -40,7 +40,7 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
     Raises InputError for an unreadable file or an invalid policy.
     """
     authorizer = _load_authorizer(table, folder)
-    is_namespace_given = isinstance(table, CaseTable) and "namespace" in table.model_fields_set
+    is_namespace_given = "namespace" in table.model_fields_set
     deployments = Deployments(_named_files(table, folder), is_namespace_given=is_namespace_given)
     defaults = ValidationSettings(now=now, namespace=table.namespace)
     shared = load_policies(table.policies or (), "policies", folder, defaults, deployments)
@@ -64,7 +64,7 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
         parts = list(load_with_sources(case.object, folder, nulls=case.patch == PatchType.MERGE))
         reports = [validate_manifest(part, settings, alone=len(parts) == 1) for _, part in parts]
         effects = PolicyEffects()
-        if isinstance(case, Case) and case.is_creation:  # The legacy class has no policies.
+        if case.is_creation:
             policies, labels = shared, table.namespace_labels
             if case.policies is not None:
                 field = f"cases[{index}].policies"

@@ -9,12 +9,10 @@ from certs.injection import ConfigurationRef
 from cli._cluster.clients import ClusterOptions, connect
 from cli._command_line.model import Option
 from cli._command_line.values import KEY
-from cli.certs._location import OpenCertificateStore, StoreLocation
+from cli.certs._location import StoreLocation
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
-
-__all__ = ["OpenCertificateStore", "StorageOptions", "StoreLocation"]
 
 
 class StorageOptions(ClusterOptions):

@@ -6,7 +6,6 @@ from typing import Final
 import click
 
 from cli._command_line.model import typed_command
-from cli._command_line.options import deprecated_option
 from cli._servers.webhook import serve
 from cli._servers.webhook_settings import ServeOptions
 from cluster._connection.kubeconfig import IN_POD, ConfigurationError, context_names
@@ -19,7 +18,6 @@ Examples:
 
 
 @typed_command("serve", ServeOptions, epilog=_EPILOG)
-@deprecated_option("--workers", "The webhook is one process; add replicas to scale it.")
 def command(options: ServeOptions) -> None:
     """Run the admission webhook.
 

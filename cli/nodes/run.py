@@ -8,9 +8,9 @@ from typing import Annotated, Final, Literal
 import click
 
 from cli._cluster.clients import ClusterOptions
-from cli._cluster.leases import LeaseHolderOptions, LeaseOptions
+from cli._cluster.leases import LeaseOptions
 from cli._command_line.model import Option
-from cli._command_line.options import PATH, deprecation_notice, is_on_command_line
+from cli._command_line.options import PATH, is_on_command_line
 from cli._command_line.values import Now
 from cli._terminal.exits import InputError
 from cli._terminal.progress import progress_counter
@@ -20,7 +20,6 @@ from cli.nodes.rates import NodeEvictionRateOptions
 from cli.nodes.reading import ClusterState, read_dump
 from cli.nodes.timeline import read_timeline
 from cluster import clock
-from cluster.key import Key
 from controller._add_ons.node_health.planning import simulation
 from controller._add_ons.node_health.planning.plan import (
     REQUESTER,
@@ -54,10 +53,6 @@ class NodesOptions(ClusterOptions, LeaseOptions, NodeEvictionRateOptions):
         str, Option("The requester name that the controller uses for failed nodes.", metavar="NAME")
     ] = REQUESTER
     now: Now = None
-    lease_name: Annotated[str | None, Option("Use --lease.", hidden=True, metavar="NAME")] = None
-    lease_namespace: Annotated[
-        str | None, Option("Use --lease.", hidden=True, metavar="NAMESPACE")
-    ] = None
 
     def flag_conflicts(self) -> Iterator[str]:
         yield from super().flag_conflicts()
@@ -66,13 +61,6 @@ class NodesOptions(ClusterOptions, LeaseOptions, NodeEvictionRateOptions):
         # A configuration file that all commands share may set these.
         for name in filter(is_on_command_line, ("kubeconfig", "context") if self.files else ()):
             yield f"--{name} cannot be combined with FILE"
-
-    def leases(self) -> tuple[Key, ...]:
-        given = self.model_dump(include={"lease_name", "lease_namespace"}, exclude_none=True)
-        if not given or self.lease:
-            return super().leases()
-        deprecation_notice(f"--{min(given)}".replace("_", "-"), "Use --lease NAMESPACE/NAME.")
-        return (LeaseHolderOptions(**given).lease_key(),)
 
 
 def show_nodes(options: NodesOptions) -> None:

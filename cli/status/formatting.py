@@ -1,13 +1,12 @@
 """The phrases that the table and line outputs of ``status`` and ``drain`` share."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Final
 
 from cli._terminal.times import format_ago, format_due_time
-from cli.status._scope import count_evictions
 from cli.status._upstream_evictor import AWAITING_EVICTOR
-from cli.status.overview import Phase, PodEviction, PodFilter
+from cli.status.overview import Phase, PodEviction
 from cluster._responses.denials import is_from_gate
 from cluster.failures import ClusterFailure
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
@@ -130,8 +129,3 @@ def _describe_requester(request: EvictionRequest, now: datetime | None) -> str:
     called = last_eviction_call_time(request)
     when = f", {format_ago(called, now)}" if called and now else ""
     return f"{name} ({printable(caller.removeprefix('system:serviceaccount:'))}{when})"
-
-
-def summary_line(evictions: Sequence[PodEviction], namespace: str = "", remaining: int = 0) -> str:
-    """Count the evictions in ``namespace``, and the ``remaining`` pods on cordoned nodes."""
-    return count_evictions(evictions, remaining, PodFilter(namespace))

@@ -8,7 +8,7 @@ from cli._terminal.exits import InputError
 from cli.manifests._dumps import read_dump
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source
-from cli.status._summary import HELD_PODS, with_selection, with_unlisted
+from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
 from cluster.files.documents import Document, read_documents
@@ -77,7 +77,7 @@ def overview_of_dump(
         unknown=tuple(unknown),
         namespace=namespace,
     )
-    return with_unlisted(with_selection(overview, pod_filter), holds=has_old_holds)
+    return with_unlisted(overview._replace(selection=pod_filter), holds=has_old_holds)
 
 
 def _has_object_or_list(name: str, data: bytes) -> bool:

@@ -13,7 +13,7 @@ from cli._cluster.running_controller.search import refresh_leases, search_leases
 from cli._cluster.unreadable import UnreadableObject, try_read
 from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
 from cli._terminal.exits import InputError
-from cli.status._summary import HELD_PODS, with_selection, with_unlisted
+from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cluster._caches.informer import Informer
 from cluster._caches.store import Store
@@ -230,7 +230,7 @@ class StatusCache(Generic[PodT]):
             unknown=[error for error in dict.fromkeys(errors) if error],
             namespace=selection.namespace,
         )
-        overview = with_selection(overview, selection)
+        overview = overview._replace(selection=selection)
         is_denied = any(isinstance(e.failure, Forbidden) for e in (self._evictions, self._requests))
         return with_unlisted(overview, evictions=is_denied, holds=bool(why_no_holds))
 

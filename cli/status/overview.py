@@ -131,22 +131,6 @@ class PodEviction:
         return min(filter(None, map(deadline_of, self.requests)), default=None)
 
 
-class Overview(NamedTuple):
-    now: datetime
-    """API server time, like all timestamps here."""
-    leadership: Leadership | None
-    """None if the Lease can't be read."""
-    evictions: Sequence[PodEviction]
-    present: AbstractSet[str] = frozenset()
-    """The UIDs of all existing pods."""
-    unknown: Sequence[str] = ()
-    """What could not be read and why, usually a missing RBAC permission."""
-    namespace: str = ""
-    """The namespace that was searched; empty for all."""
-    remaining: Sequence[PodOnCordonedNode] = ()
-    """The other pods of the selected nodes that are being drained."""
-
-
 class PodFilter(NamedTuple):
     """Which pods to show. Empty ``pods`` and ``nodes`` select the whole namespace."""
 
@@ -162,6 +146,26 @@ class PodFilter(NamedTuple):
             return True
         names = {eviction.pod, Key("", eviction.pod.name)}
         return not names.isdisjoint(self.pods) or eviction.node in self.nodes
+
+
+class Overview(NamedTuple):
+    now: datetime
+    """API server time, like all timestamps here."""
+    leadership: Leadership | None
+    """None if the Lease can't be read."""
+    evictions: Sequence[PodEviction]
+    present: AbstractSet[str] = frozenset()
+    """The UIDs of all existing pods."""
+    unknown: Sequence[str] = ()
+    """What could not be read and why, usually a missing RBAC permission."""
+    namespace: str = ""
+    """The namespace that was searched; empty for all."""
+    remaining: Sequence[PodOnCordonedNode] = ()
+    """The other pods of the selected nodes that are being drained."""
+    lacks_evictions: bool = False
+    lacks_holds: bool = False
+    selection: PodFilter = PodFilter()
+    """The pods and nodes to which the status is limited."""
 
 
 def pod_evictions(

@@ -223,9 +223,6 @@ class CachingStateFinder:
                 )
         return Facts(results)
 
-    def forget_policies(self) -> None:
-        """Do nothing: watches keep policies and namespace labels up to date."""
-
     def _cached_result(  # noqa: PLR0911 - one case per lookup type
         self, user: User, lookup: Lookup, *, required: bool
     ) -> Any:

@@ -92,14 +92,6 @@ class ServerTime:
         return datetime.fromtimestamp(self._offset.least + self._monotonic(), UTC)
 
     @property
-    def error(self) -> timedelta:
-        """Always zero. It remains for programs written for 0.10, which ignored jumps."""
-        return timedelta()
-
-    def restore_error(self, error: timedelta) -> None:
-        """Do nothing; see :attr:`error`."""
-
-    @property
     def is_known(self) -> bool:
         """Whether a Date header has been received."""
         return self._offset is not None

@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from http import HTTPStatus
-from math import inf
 from time import monotonic
 from typing import Any, Final, NamedTuple, Self
 
@@ -89,8 +88,6 @@ class Transport:
         """The API server's time, from the Date headers of its responses."""
         self._permissions = PermissionHistory()
         self._was_clock_in_sync = True
-        self._failing_since = inf
-        """The monotonic time of the first request that failed since the last response."""
 
     async def __aenter__(self) -> Self:
         await self._configuration.load()
@@ -209,13 +206,7 @@ class Transport:
             headers["Authorization"] = settings.authorization
         return [*headers.items(), *settings.impersonation]
 
-    @property
-    def unreachable_seconds(self) -> float:
-        """How long the API server has been unreachable, or 0 if it is responding."""
-        return max(0, monotonic() - self._failing_since)
-
     def _record_response(self, call: RequestAttributes, code: str, sent_at: float) -> None:
-        self._failing_since = min(self._failing_since, sent_at) if code == NO_ANSWER else inf
         if self._observe is not None:
             self._observe(call.verb, call.name, code, monotonic() - sent_at)
 

@@ -29,7 +29,6 @@ from controller.eviction.planning.snapshot import (
     TargetPodSpec,
     TargetPodStatus,
 )
-from rules._compat.extended_tuple import ExtendedTuple
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import PodCondition, is_ready, is_service
@@ -84,21 +83,14 @@ class PodHealth(NamedTuple):
     phase: str = ""
     is_ready: bool = False
     is_deleted: bool = False
-
-    @property
-    def is_service(self) -> bool:
-        """Whether the pod is a replica of a workload that ``keepAvailable`` protects."""
-        return True
-
-
-class _ObservedHealth(ExtendedTuple, PodHealth):
     is_service: bool = True
+    """Whether the pod is a replica of a workload that ``keepAvailable`` protects."""
 
 
 @lru_cache(maxsize=4096)
-def _shared_health(health: PodHealth, *, is_service: bool) -> PodHealth:
-    # Most pods are replicas, and the plain tuple takes less memory.
-    return health if is_service else _ObservedHealth.extend(health, is_service=False)
+def _shared_health(health: PodHealth) -> PodHealth:
+    """Let equal pods share one tuple."""
+    return health
 
 
 class PodCacheEntry(NamedTuple):
@@ -370,8 +362,9 @@ def read_pod(
         sys.intern(pod.status.phase),
         is_ready(pod.status.conditions),
         metadata.deletion_timestamp is not None,
+        is_service(workload, pod.spec.restart_policy),
     )
-    health = _shared_health(health, is_service=is_service(workload, pod.spec.restart_policy))
+    health = _shared_health(health)
     labels: tuple[tuple[str, str], ...]
     if selected_keys is not None and len(metadata.labels) > MAX_LABELS:
         labels = reduce_labels(metadata.labels, selected_keys(metadata.namespace))

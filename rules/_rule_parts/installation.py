@@ -4,13 +4,10 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final
 
-from rules._compat.pickles import loads_older_pickles
-
 SYSTEM_NAMESPACES: Final = ("kube-system", "kube-node-lease")
 """The chart excludes these, and its own namespace, from the gate and the pod webhooks."""
 
 
-@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class Installation:
     """The defaults assume that every feature is on, so an unknown setting causes no warning."""

@@ -8,7 +8,7 @@ because ``$`` would let a trailing newline pass.
 import re
 from typing import Final
 
-from rules._text.memoize import memoized_with_keyword
+from rules._text.memoize import memoized
 
 MAX_LABEL_BYTES: Final = 63
 """Longest DNS label, label value and name part of a key, in bytes (RFC 1123 § 2.1)."""
@@ -81,14 +81,14 @@ def is_unprefixed_label_key(text: str) -> bool:
     return fits_in_bytes(text, MAX_LABEL_BYTES) and _is_name_part(text) is not None
 
 
-@memoized_with_keyword
+@memoized
 def is_qualified_name(text: str) -> bool:
     """Whether ``text`` is a name with an optional domain prefix, like a label key."""
     domain, slash, name = text.rpartition("/")
     return is_unprefixed_label_key(name) and (not slash or is_dns_subdomain(domain))
 
 
-@memoized_with_keyword
+@memoized
 def is_prefixed_key(text: str) -> bool:
     """Whether ``text`` is ``<domain>/<name>``, like a requester or responder name."""
     return "/" in text and is_qualified_name(text)
@@ -103,7 +103,7 @@ def is_uuid(text: str) -> bool:
     return _is_uuid(text) is not None
 
 
-@memoized_with_keyword
+@memoized
 def is_condition_reason(text: str) -> bool:
     """Whether ``text`` has the format of a condition's reason, ignoring its length."""
     return _is_condition_reason(text) is not None

@@ -1,7 +1,6 @@
 """Memoizes pure functions of short strings: names and timestamps repeat in every write."""
 
 from collections.abc import Callable
-from functools import wraps
 from typing import Final, TypeVar
 
 _SIZE: Final = 2048
@@ -31,14 +30,3 @@ class _Cache(dict[str, ResultT]):
 def memoized(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
     """Cache the results of ``function`` for short strings, using less than 2 MB of memory."""
     return _Cache(function).__getitem__  # called about 25 times per heartbeat review
-
-
-def memoized_with_keyword(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
-    """Like :func:`memoized`, for a public function: callers may pass ``text`` by name."""
-    cached = memoized(function)
-
-    @wraps(function)
-    def with_keyword(text: str) -> ResultT:
-        return cached(text)
-
-    return with_keyword

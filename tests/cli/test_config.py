@@ -167,13 +167,6 @@ def test_invalid_dry_run_value_is_an_error_and_not_skipped(usher):
     assert run.stderr.startswith("Error: config.yaml:1: dry-run: ")
 
 
-def test_workers_is_accepted_with_one_notice(usher):
-    config = _config("workers: 1\n")
-    assert _format(usher, "--config", config) == "text"
-    assert usher("serve", "--config", config).stderr.count("--workers is deprecated") == 1
-    assert "--workers" not in usher("serve", "--help").stdout
-
-
 @pytest.mark.parametrize("text", ["surge-pods:\n", "---\n", '{"audit-only": true, "port": 1}'])
 def test_empty_values_and_json_are_accepted(usher, text):
     run = usher("version", "--config", _config(text))

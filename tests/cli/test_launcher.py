@@ -41,8 +41,3 @@ def test_an_overwritten_package_is_named(tmp_path, name):
     assert run.returncode == 3
     assert f"replaced the package '{name}'" in run.stderr
     assert "pipx install" in run.stderr
-
-
-def test_python_m_webhook_runs_usher():
-    output = subprocess.check_output([sys.executable, "-m", "webhook", "-V"], cwd=ROOT, text=True)
-    assert output.startswith("usher 0.")

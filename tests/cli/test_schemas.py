@@ -23,7 +23,7 @@ def test_published_schemas_are_current():
     ("text", "valid"),
     [
         ("{port: 443, timeout: 5s, bind: [a, b], tls-min-version: 1.3, offline: true}", True),
-        ("{enforce: {first-sync: deny}, request-ttl: 3600, workers: 1}", True),
+        ("{enforce: {first-sync: deny}, request-ttl: 3600}", True),
         ("enforce-in: {team-a: {first-sync: deny}}", True),
         ("enforce-in: {team-a: deny}", False),
         ("prot: 443", False),

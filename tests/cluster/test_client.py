@@ -247,28 +247,6 @@ async def test_each_request_is_observed_once(server: Server) -> None:
     ]
 
 
-async def test_unreachable_time_grows_until_a_request_succeeds(
-    server: Server, cluster: Cluster
-) -> None:
-    answering = server.handler
-
-    async def lose(request: web.Request) -> web.Response:
-        await cut_off(request)
-        return web.Response()
-
-    assert cluster.unreachable_seconds == 0
-    server.handler = lose
-    silences = []
-    for _ in range(2):
-        with pytest.raises(Unreachable):
-            await cluster.get(PODS, KEY)
-        silences.append(cluster.unreachable_seconds)
-    assert 0 < silences[0] < silences[1]
-    server.handler = answering
-    await cluster.get(PODS, KEY)
-    assert cluster.unreachable_seconds == 0
-
-
 # --- answers that are late, cut or missing ------------------------------------------------------
 
 

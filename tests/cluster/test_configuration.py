@@ -545,7 +545,7 @@ async def test_unusable_proxy_url_is_rejected_without_its_password(
 
 def test_servers_do_not_import_kubernetes_asyncio_or_the_socks_library() -> None:
     """The models of kubernetes-asyncio take 35 MiB in each process."""
-    program = "import sys, cli.main, controller.app, cluster.lookups, certs.agent\n"
+    program = "import sys, cli.main, controller.app, cluster._admission.lookups, certs.agent\n"
     program += "assert not any(name.startswith('kubernetes_asyncio') for name in sys.modules)\n"
     program += "assert 'python_socks' not in sys.modules"
     subprocess.run([sys.executable, "-c", program], check=True)

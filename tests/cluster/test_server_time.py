@@ -133,14 +133,6 @@ def test_start_on_a_node_with_a_wrong_clock_is_no_jump(clocks: Clocks, ahead: in
     assert clocks.time.last_correction is None
 
 
-def test_members_of_0_10_show_the_one_time(clocks: Clocks) -> None:
-    clocks.ask()
-    clocks.server += 900 * SECOND
-    clocks.ask()
-    clocks.time.restore_error(900 * SECOND)
-    assert (clocks.time.reported_now(), clocks.time.error) == (clocks.server, timedelta())
-
-
 # --- state from earlier processes ---------------------------------------------------------------
 
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from cluster.resources import CONFIG_MAPS
-from rules.times import parse_time
+from rules._text.times import parse_time
 from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
 
 FORMAT_8 = Snapshot("773fa55d/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-29T01:31:26Z"))

@@ -28,36 +28,41 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from certs import _gate_secret, holdings
+from certs import _gate_secret, contents
 from certs.store import SecretStore
-from cli._forecast.objects.settings import read_controller_settings
+from cli._cluster.controller_settings import read_controller_settings
+from cli._cluster.leadership import read_leader_status
 from cli.drain import _client
-from cli.status.leadership import leadership_of
-from cluster._upstream import UpstreamState
-from cluster.controller_lease import BUDGETS, annotation
+from cluster._admission.lookups import LookupClient
+from cluster._installation.upstream import UpstreamState
+from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation
 from cluster.key import Key
-from cluster.lookups import LookupClient
 from cluster.resources import CONFIG_MAPS
+from controller._add_ons.gate_requests.planning import (
+    IDLE_TIMEOUT,
+    WithdrawalCause,
+    plan_gate_request,
+)
+from controller._add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
+from controller._add_ons.surge.store import SurgeStore
 from controller._upstream_probe import UpstreamProbe
-from controller.eviction.planning.conditions import asked_deadline
-from controller.eviction.planning.restoration import plan_restoration, read_exported
-from controller.evictor.planning import Answer, remembered
-from controller.gate.planning import PATIENCE, Cause, look_at
-from controller.node_health.planning.budget import StoredBudgets, restored
-from controller.surge.memory import Memory
-from controller.wait.planning import WaitingPod, decide_wait
+from controller.eviction.planning.conditions import parse_requested_deadline
+from controller.eviction.planning.restoration import decode_backup_object, plan_restoration
+from controller.evictor.planning import AttemptResult, recover_attempts
+from rules._drain.hold.limits import decide_wait
 from rules._drain.hold.phases import HoldInputs, decide_hold
 from rules._drain.hold.pod_view import waiting_pod
-from rules._drain.hold.record import HOLD_KIND, EvictionHold
+from rules._drain.hold.record import HOLD_KIND, Clocks, EvictionHold
 from rules._drain.hold.requests import first_hold
+from rules._drain.wait.condition import WaitingPod
+from rules._lifecycle.delete_options import requested_options
+from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION
+from rules._lifecycle.states import condition_of
+from rules._text.times import parse_time
 from rules.api import Eviction, EvictionRequest
 from rules.crd import definitions
-from rules.decode import SHAPES, decode_model, decode_object
-from rules.delete_options import requested_options
+from rules.decode import KIND_SCHEMAS, decode_model, decode_object
 from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_matches
-from rules.request_metadata import AUTOSCALER_ANNOTATION
-from rules.states import condition_of
-from rules.times import parse_time
 from tests.compat import RELEASED, RELEASES, every_release
 from tests.compat.recorded_objects import assert_nothing_lost, lines, stored
 from tests.fakes.keda_cluster import KedaWorld
@@ -76,7 +81,9 @@ def test_custom_resources_match_the_crds_and_decode_in_full(release):
             (served,) = (each for each in versions[kind] if each["name"] == version)
             jsonschema_rs.validate(served["schema"]["openAPIV3Schema"], document)
             document["metadata"].pop("managedFields", None)  # recorded for the upstream probe
-            assert_nothing_lost(document, decode_object(SHAPES[group, version, kind], document))
+            assert_nothing_lost(
+                document, decode_object(KIND_SCHEMAS[group, version, kind], document)
+            )
 
 
 @every_release
@@ -100,34 +107,37 @@ def test_export_passes_the_audit_and_restores_its_open_requests(usher, release):
 def test_evictor_resumes_its_retry_count(release):
     (eviction,) = stored(release, "Eviction", "web")
     (report,) = eviction["status"]["responders"]
-    attempts = remembered(read_exported(eviction))
+    attempts = recover_attempts(decode_backup_object(eviction))
     assert attempts.count == int(re.search(r"\d+", report["message"])[0])
-    assert attempts.answer is Answer.REFUSED
+    assert attempts.answer is AttemptResult.REFUSED
     assert attempts.words.startswith("Cannot evict pod")
 
 
 def test_exceeded_deadline_is_read_from_the_condition():
     (request,) = stored("8649b1b", "EvictionRequest", "late")
     (eviction,) = stored("8649b1b", "Eviction", "late")
-    failed = condition_of(read_exported(eviction).status.conditions, "Failed")
-    assert asked_deadline(failed) == parse_time(
+    failed = condition_of(decode_backup_object(eviction).status.conditions, "Failed")
+    assert parse_requested_deadline(failed) == parse_time(
         request["metadata"]["annotations"]["usher.dev/deadline"]
     )
 
 
 def test_gate_request_is_kept_until_it_is_abandoned():
     (document,) = stored("8649b1b", "EvictionRequest", "gate-")
-    request = read_exported(document)
+    request = decode_backup_object(document)
     created = request.metadata.creation_timestamp
-    waiting = look_at(request, created + timedelta(minutes=2), PATIENCE)
+    waiting = plan_gate_request(request, created + timedelta(minutes=2), IDLE_TIMEOUT)
     assert (waiting.cause, waiting.node) == (None, "a")
-    assert look_at(request, created + PATIENCE, PATIENCE).cause is Cause.SILENCE
+    assert (
+        plan_gate_request(request, created + IDLE_TIMEOUT, IDLE_TIMEOUT).cause
+        is WithdrawalCause.SILENCE
+    )
 
 
 def gate_request(pod):
     requests = stored("72d18a9", "EvictionRequest", "gate-")
     (document,) = (each for each in requests if each["spec"]["target"]["pod"]["name"] == pod)
-    return read_exported(document)
+    return decode_backup_object(document)
 
 
 def test_stored_gate_requests_keep_their_queue_time_blocker_and_slot_offer():
@@ -170,9 +180,11 @@ def test_stored_wait_policy_holds_a_pod_as_long_as_in_the_release_that_stored_it
     kind, labels, until
 ):
     (document,) = stored("72d18a9", kind)
-    policy = decode_object(SHAPES["usher.dev", "v1alpha1", kind], document)
+    policy = decode_object(KIND_SCHEMAS["usher.dev", "v1alpha1", kind], document)
     now = parse_time("2026-12-25T20:00:00Z")
-    decision = decide_wait(WaitingPod(now, labels, [policy]), now, timedelta(days=1), now)
+    decision = decide_wait(
+        WaitingPod(now, labels, [policy]), Clocks(now, now), timedelta(days=1), now
+    )
     assert decision.until == parse_time(until)
 
 
@@ -186,12 +198,12 @@ def test_chart_keeps_the_name_and_key_of_the_gate_secret():
 @every_release
 def test_lease_keeps_its_leader_pause_and_rate_limits(release):
     (lease,) = stored(release, "Lease")
-    state = leadership_of(Key("", ""), lease, parse_time(lease["spec"]["renewTime"]))
+    state = read_leader_status(Key("", ""), lease, parse_time(lease["spec"]["renewTime"]))
     assert state.leader == lease["spec"]["holderIdentity"]
     if release in RELEASES[:3]:  # later ones ran without node health, whose format is unchanged
-        budgets = json.loads(annotation(lease, BUDGETS))
-        assert_nothing_lost(budgets, decode_model(StoredBudgets, budgets))
-        zones = restored(decode_model(StoredBudgets, budgets))
+        budgets = json.loads(annotation(lease, RATE_LIMITS_ANNOTATION))
+        assert_nothing_lost(budgets, decode_model(StoredBuckets, budgets))
+        zones = from_lease_state(decode_model(StoredBuckets, budgets))
         assert len(zones) == (2 if release == "72d18a9" else 1)
     if release == "364830d":
         assert state.pause is None
@@ -204,7 +216,7 @@ def test_lease_with_the_clock_error_of_0_10_keeps_its_leader_pause_and_settings(
     (lease,) = lines("cb082fc9", "clock-jump.jsonl")
     assert annotation(lease, "usher.dev/clock-error-seconds") == "599"
     key = Key(lease["metadata"]["namespace"], lease["metadata"]["name"])
-    state = leadership_of(key, lease, parse_time(lease["spec"]["renewTime"]))
+    state = read_leader_status(key, lease, parse_time(lease["spec"]["renewTime"]))
     assert state.leader
     assert state.pause.reason == "storage incident"
     settings = read_controller_settings(lease["metadata"]["annotations"])
@@ -231,24 +243,24 @@ async def test_drain_reads_the_common_labels_from_the_stored_lease(release, monk
 def test_secret_keeps_its_certificates(release):
     (secret,) = (each for each in stored(release, "Secret") if "tls.crt" in each["data"])
     files = {name: base64.b64decode(text) for name, text in secret["data"].items()}
-    decoded = holdings.decode(files)
-    leaf = x509.load_pem_x509_certificate(files[holdings.CERTIFICATE])
-    assert holdings.has_signed(decoded.newest, leaf)
-    assert f"usher.{secret['metadata']['namespace']}.svc" in holdings.names_of(leaf)
-    assert holdings.encode(decoded).keys() == files.keys() - {"gate-secret"}  # tested below
+    decoded = contents.decode(files)
+    leaf = x509.load_pem_x509_certificate(files[contents.CERTIFICATE])
+    assert contents.is_issuer_of(decoded.newest_ca, leaf)
+    assert f"usher.{secret['metadata']['namespace']}.svc" in contents.subject_alt_names(leaf)
+    assert contents.encode(decoded).keys() == files.keys() - {"gate-secret"}  # tested below
 
     # All releases wrote unencrypted PKCS #8 keys.
-    key = ec.generate_private_key(decoded.newest.public_key().curve)
+    key = ec.generate_private_key(decoded.newest_ca.public_key().curve)
     pem = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    assert holdings.decode({"ca.key": pem}).key.public_key() == key.public_key()
+    assert contents.decode({"ca.key": pem}).key.public_key() == key.public_key()
 
 
 @pytest.mark.parametrize("release", RELEASES[1:])
 async def test_surge_config_map_keeps_the_replica_counts(release):
     (config_map,) = stored(release, "ConfigMap")
-    memory = Memory(AsyncMock(get=AsyncMock(return_value=config_map)), Key("two", "surge"))
+    memory = SurgeStore(AsyncMock(get=AsyncMock(return_value=config_map)), Key("two", "surge"))
     await memory.load()
     entries = dict(iter(memory))
     assert entries.keys() == config_map["data"].keys() != set()
@@ -300,7 +312,7 @@ async def test_surge_config_map_keeps_its_failures(release):
     ((uid, failure),) = failures.items()
     clock = Mock(now=lambda: parse_time(failure["time"]) + timedelta(minutes=30))
     cluster = AsyncMock(get=AsyncMock(return_value=config_map), time=clock)
-    memory = Memory(cluster, Key("two", "surge"))
+    memory = SurgeStore(cluster, Key("two", "surge"))
     await memory.load()
     assert_nothing_lost(failure["problem"], memory.last_failure(uid, failure["revision"]))
     assert memory.last_failure(uid, "another revision") is None
@@ -344,7 +356,7 @@ def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):
         if document["kind"] == HOLD_KIND:
             decoded = decode_model(EvictionHold, document)
         else:
-            decoded = decode_object(SHAPES[group, version, document["kind"]], document)
+            decoded = decode_object(KIND_SCHEMAS[group, version, document["kind"]], document)
         assert_nothing_lost(document, decoded)
 
 

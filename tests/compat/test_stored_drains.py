@@ -26,11 +26,11 @@ from functools import partial
 
 import pytest
 
-from controller.wait import _http_probe
-from controller.wait.add_on import WaitSettings
+from controller._add_ons.wait_responder import _http_probe
+from controller._add_ons.wait_responder.add_on import WaitSettings
 from rules._drain.hold.record import EvictionHold, Phase
+from rules._text.times import format_time, parse_time
 from rules.decode import decode_model
-from rules.times import format_time, parse_time
 from tests.autoscaler import simulated
 from tests.autoscaler.pool import PAUSED
 from tests.autoscaler.simulated import MARKS, in_virtual_time, marks, usher

@@ -6,8 +6,8 @@ import pytest
 
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
-from controller.surge._field_owners import FieldOwner, field_owners
-from controller.surge.memory import Memory
+from controller._add_ons.surge._field_owners import FieldOwner, field_owners
+from controller._add_ons.surge.store import SurgeStore
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
 from tests.compat.recorded_objects import stored
@@ -176,7 +176,7 @@ def handed_over_surge():
 
 async def test_stored_handover_leaves_its_pod_to_an_eviction():
     world = handed_over_surge()
-    memory = Memory(world, STATE_CONFIG_MAP)
+    memory = SurgeStore(world, STATE_CONFIG_MAP)
     await memory.load()
     ((_, entry),) = memory
     assert entry.surge.pods_left_to_eviction == {world.old}

@@ -11,8 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.compat.names import PACKAGES
-
+PACKAGES = ("certs", "cli", "cluster", "controller", "rules", "webhook", "sdk/usher_responder")
 ROOT = Path(__file__).parents[2]
 FILES = sorted(file for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
 OWN_OBJECT = {"self", "cls", "super()"}
@@ -96,10 +95,13 @@ def test_product_does_not_silence_ruff_about_private_members():
 @pytest.mark.parametrize(
     ("source", "found"),
     [
-        ("from rules.times import _PATTERN", ["rules.times:_PATTERN"]),
-        ("def f():\n    from rules.times import _PATTERN as P", ["rules.times:_PATTERN"]),
+        ("from rules._text.times import _PATTERN", ["rules._text.times:_PATTERN"]),
+        (
+            "def f():\n    from rules._text.times import _PATTERN as P",
+            ["rules._text.times:_PATTERN"],
+        ),
         ("from rules._drain.hold.clock import LONGEST_SILENCE", []),
-        ("from rules import _compat", []),
+        ("from rules import _text", []),
     ],
 )
 def test_private_module_may_be_imported_but_no_private_name(source, found):

@@ -9,9 +9,9 @@ import pytest
 from msgspec.structs import replace
 
 from cluster._caches.store import build_cache_entry
+from cluster._drain.hold.events import withdrawn_event
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
-from controller._add_ons.gate_requests._legacy import withdrawal_event
 from controller._add_ons.gate_requests.planning import (
     IDLE_TIMEOUT,
     NODE_CHECK_INTERVAL,
@@ -24,6 +24,7 @@ from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
 from controller.metrics import Metrics
+from rules._drain.hold.drain import describe_withdrawal
 from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
@@ -231,7 +232,8 @@ def test_withdrawal_event_names_the_cause() -> None:
     request = request_called_ago(IDLE_TIMEOUT, cordoned=True)
     assert request.metadata.annotations[CORDONED_NODE_ANNOTATION] == NODE
     silence, uncordoned, preempted, refused = (
-        withdrawal_event(cause, request, IDLE_TIMEOUT).message for cause in WithdrawalCause
+        withdrawn_event(describe_withdrawal(cause, NODE, IDLE_TIMEOUT)).message
+        for cause in WithdrawalCause
     )
     assert "PodDisruptionBudget refuses" in refused
     assert silence == "The eviction was withdrawn: the caller has not retried for 20m."

@@ -2,7 +2,6 @@
 
 import ast
 import re
-from importlib import import_module
 from itertools import accumulate
 
 import pytest
@@ -11,11 +10,6 @@ from tools import ROOT
 
 FOLDERS = ("tests", "sdk/tests", "tools")
 TEST_MODULE = re.compile(r"(^|\.)(test|optional|verify)_\w+$")
-ALIASES = {
-    old.replace(":", "."): new
-    for package in ("rules", "cluster", "webhook", "controller", "certs", "cli")
-    for old, new in import_module(f"{package}._compat").ALIASES.items()
-}
 
 
 def references(source):
@@ -61,10 +55,6 @@ def imported_test_modules(names, folder):
     }
 
 
-def used_aliases(names):
-    return {name: ALIASES[name] for name in with_parents(names) if name in ALIASES}
-
-
 def shims(names):
     return {name for name in names if name.endswith(".*")}
 
@@ -85,15 +75,6 @@ def test_nothing_imports_a_test_module(files):
     assert found == {}, "move what they share; see docs/testing.md#support-code"
 
 
-def test_only_the_compatibility_tests_use_aliases(files):
-    found = {
-        path: aliases
-        for path, names in files.items()
-        if not path.is_relative_to(ROOT / "tests/compat") and (aliases := used_aliases(names))
-    }
-    assert found == {}, "use the current names"
-
-
 def test_no_module_forwards_another_with_a_star_import(files):
     assert [path for path, names in files.items() if shims(names)] == []
 
@@ -112,20 +93,3 @@ def test_no_module_forwards_another_with_a_star_import(files):
 )
 def test_check_finds_each_way_to_import_a_test_module(source, is_found):
     assert bool(imported_test_modules(references(source), ROOT / "tests/gate")) == is_found
-
-
-@pytest.mark.parametrize(
-    ("source", "is_found"),
-    [
-        ("from certs.contents import Holdings", True),
-        ("import cli.judgement.findings", True),
-        ("from cli import judgement", True),
-        ("from certs import contents\ncontents.Holdings()", True),
-        ("from certs import contents\nmonkeypatch.setattr(contents, 'Holdings', None)", True),
-        ("monkeypatch.setattr('certs.contents.Holdings', None)", True),
-        ("from certs.contents import StoreContents\nStoreContents.newest", True),
-        ("from certs.contents import StoreContents\nStoreContents.newest_ca", False),
-    ],
-)
-def test_check_finds_each_way_to_name_an_alias(source, is_found):
-    assert bool(used_aliases(references(source))) == is_found

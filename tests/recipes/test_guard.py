@@ -11,7 +11,6 @@ VERIFY = "tests/recipes/verify_guard.py"
 CHECKS = (
     "tests/chart/test_files.py",
     "tests/cli/test_explain.py",
-    "tests/compat/test_new_names.py",
     "tests/rules/test_cases.py",
     "tests/rules/test_catalog.py",
 )

@@ -10,7 +10,6 @@ pytestmark = pytest.mark.slow
 RECIPE = "Add a rule"
 VERIFY = "tests/recipes/verify_rule.py"
 CHECKS = (
-    "tests/compat/test_new_names.py",
     "tests/rules/test_cases.py",
     "tests/rules/test_catalog.py",
     "tests/rules/test_reads.py",

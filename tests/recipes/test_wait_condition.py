@@ -25,8 +25,7 @@ def test_wait_condition_added_by_the_contributor_guide_passes_type_import_and_te
     tree = Tree(tmp_path)
     tree.follow(RECIPE)
     tree.check_types_and_layers()
-    compat = (f"tests/compat/test_{name}.py" for name in ("new_names", "names", "classes"))
-    tree.run("pytest", VERIFY, "tests/chart/test_files.py", "tests/rules/test_crd.py", *compat)
+    tree.run("pytest", VERIFY, "tests/chart/test_files.py", "tests/rules/test_crd.py")
 
 
 @pytest.mark.exhaustive

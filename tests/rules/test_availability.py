@@ -20,7 +20,7 @@ from rules._drain.disruption.workload_protection import (
 )
 from rules._drain.hold.node import DELETED_NODE
 from rules._drain.hold.phases import Step, decide_hold, rests_on_pdb
-from rules._drain.hold.pod_view import ObservedPod, waiting_pod
+from rules._drain.hold.pod_view import waiting_pod
 from rules._drain.hold.record import LastPlace, Phase, WorkloadStatus
 from rules._drain.hold.review import Observation, review_hold
 from rules._drain.hold.workload_answer import (
@@ -124,7 +124,7 @@ def test_terminating_pod_counts_as_a_replica_in_a_stateful_set_but_not_in_a_depl
 
 @pytest.mark.parametrize("is_held", [True, False])
 def test_keep_available_holds_only_a_serving_pod(is_held):
-    pod = ObservedPod.extend(PodToEvict(LivePod(uid="uid"), Pod()), is_serving=is_held)
+    pod = PodToEvict(LivePod(uid="uid"), Pod(), is_serving=is_held)
     seen = inputs()._replace(pod=waiting_pod(pod, [KEEP]))
     assert decide_hold(NEW, seen, at(0)).holds is is_held
     assert concerns_workload(called(seen)) is is_held

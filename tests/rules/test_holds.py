@@ -13,7 +13,7 @@ from rules._drain.hold.phases import (
     decide_hold,
     next_phase,
 )
-from rules._drain.hold.pod_view import ObservedPod, waiting_pod
+from rules._drain.hold.pod_view import waiting_pod
 from rules._drain.hold.probes import needed_probes
 from rules._drain.hold.record import RELEASE_ANNOTATION, Phase, is_recent
 from rules._drain.hold.responders import has_disruption_started
@@ -408,7 +408,7 @@ def test_running_native_sidecar_does_not_count_as_initializing(started, history,
 
 def test_pending_finished_or_terminating_pod_is_not_held():
     pod = PodToEvict(LivePod("uid"), Pod(), labels={"busy": "true"})
-    initializing = ObservedPod.extend(pod._replace(is_pending=True), is_initializing=True)
+    initializing = pod._replace(is_pending=True, is_initializing=True)
     assert waiting_pod(pod, ()).labels == waiting_pod(initializing, ()).labels == {"busy": "true"}
     for other in (
         pod._replace(is_pending=True),

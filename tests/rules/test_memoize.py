@@ -1,6 +1,6 @@
 """Memoized results are correct, and the cache is bounded."""
 
-from rules._text.memoize import memoized, memoized_with_keyword
+from rules._text.memoize import memoized
 
 calls: list[str] = []
 
@@ -36,7 +36,3 @@ def test_cache_size_is_bounded() -> None:
     beyond_the_bound = str(9999 - 2048)
     assert memoized_upper(beyond_the_bound) == beyond_the_bound
     assert calls == [beyond_the_bound]
-
-
-def test_text_can_be_passed_by_keyword() -> None:
-    assert memoized_with_keyword(memoized_upper)(text="a/x") == "A/X"

@@ -5,14 +5,11 @@ from itertools import pairwise
 
 import pytest
 
-from controller._add_ons.wait_responder._legacy import (
-    WaitDecision,
-    WaitingPod,
-    decide_wait,
-    hold_pod_until_timeout,
-)
 from controller._add_ons.wait_responder.planning import next_responder_status
+from rules._drain.hold.limits import WaitDecision, decide_wait, hold_to_limit
+from rules._drain.hold.record import Clocks
 from rules._drain.hold.windows import next_open_time
+from rules._drain.wait.condition import WaitingPod
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules._text.times import parse_time
 from rules.api import ResponderStatus
@@ -25,6 +22,7 @@ from rules.policies import (
 from tests.builders.wait_policies import BUSY, CAP, MINUTE, START, policy
 
 IDLE = {"matchLabels": {"busy": "false"}}
+CLOCKS = Clocks(START, START)
 
 
 def pod(*policies):
@@ -53,30 +51,28 @@ def pod(*policies):
 )
 def test_pod_is_held_until_the_reported_time(wait, minutes, reason):
     held, until = pod(policy(wait)), START + minutes * MINUTE
-    decision = decide_wait(held, START, CAP, START)
+    decision = decide_wait(held, CLOCKS, CAP, START)
     assert decision.until == until
     assert reason in decision.message
-    assert decide_wait(held, START, CAP, until - timedelta(seconds=1)) == decision
-    assert decide_wait(held, START, CAP, until).until is None
+    assert decide_wait(held, CLOCKS, CAP, until - timedelta(seconds=1))[:2] == decision[:2]
+    assert decide_wait(held, CLOCKS, CAP, until).until is None
 
 
 @pytest.mark.parametrize(
     ("released", "reason"),
     [
-        (None, "the pod is not running"),
-        (pod(policy({}))._replace(is_node_ready=False), "the pod's node is not ready"),
         (pod(), "no policy holds the pod"),
         (pod(ResponderPolicy()), "no policy holds the pod"),
         (pod(policy({"while": IDLE, "minAge": "10m"})), "no policy holds the pod"),
     ],
 )
 def test_pod_that_no_wait_condition_holds_is_released_at_once_with_the_reason(released, reason):
-    assert decide_wait(released, START, CAP, START) == WaitDecision(reason)
+    assert decide_wait(released, CLOCKS, CAP, START)[:2] == (reason, None)
 
 
 def test_namespace_policy_cannot_weaken_cluster_policy():
     policies = policy({"atMost": "1s"}), policy({"while": IDLE}), policy({}, ClusterResponderPolicy)
-    decision = decide_wait(pod(*policies), START, CAP, START + MINUTE)
+    decision = decide_wait(pod(*policies), CLOCKS, CAP, START + MINUTE)
     assert decision.until == START + 240 * MINUTE
     assert decision.message.startswith("ClusterResponderPolicy ci")
 
@@ -131,4 +127,4 @@ def test_earliest_of_several_windows_opens_first():
 def test_start_time_in_the_year_9999_does_not_overflow():
     last = parse_time("9999-12-31T23:59:59Z")
     expected = WaitDecision("busy; waiting until 9999-12-31T23:59:59Z at most", last)
-    assert hold_pod_until_timeout("busy", last, CAP, START) == expected
+    assert hold_to_limit("busy", last, CAP, START)[:2] == expected[:2]

@@ -208,7 +208,6 @@ def test_upstream_write_without_a_valid_timestamp_does_not_make_usher_yield(time
 async def test_upstream_controller_is_detected_by_its_writes_if_there_is_no_probe_request():
     server = Server()
     server.detector = UpstreamDetector(server, server.time.now)
-    await server.detector.wait_until_gone()
+    await server.detector.check_cluster_role()
     server.write_eviction()
-    await server.detector.wait_until_detected()
     assert await server.states(TICK) == [ACTIVE]

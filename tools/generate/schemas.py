@@ -45,10 +45,7 @@ def _property(options: dict[str, click.Option]) -> dict[str, Any]:
         commands[option.help].append(command)
         variants += [each for each in _variants(option) if each not in variants]
     text = "\n".join(f"{', '.join(names)}: {help_}" for help_, names in commands.items())
-    schema = {"description": text} | (variants[0] if len(variants) == 1 else {"anyOf": variants})
-    if all(option.hidden for option in options.values()):
-        schema["deprecated"] = True
-    return schema
+    return {"description": text} | (variants[0] if len(variants) == 1 else {"anyOf": variants})
 
 
 def _variants(option: click.Option) -> list[dict[str, Any]]:

@@ -1,10 +1,8 @@
 """Uncached API reads that the gate makes before it admits an eviction or answers 404."""
 
 from collections.abc import Sequence
-from datetime import datetime
 
 from cluster._admission.lookups import LookupClient
-from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.key import Key
@@ -21,20 +19,13 @@ class _Pod(ApiType):
 
 
 class UncachedReader:
-    """Reads pods, nodes and the controller's Lease, uncached. Methods may raise ClusterFailure."""
+    """Reads pods and the controller's Lease, uncached. Methods may raise ClusterFailure."""
 
-    def __init__(
-        self, cluster: Cluster, leases: Sequence[Key], nodes: NodeReader | None = None
-    ) -> None:
+    def __init__(self, cluster: Cluster, leases: Sequence[Key]) -> None:
         """``leases`` lists the possible locations of the controller's Lease, likeliest first."""
         self._cluster = cluster
-        self._nodes = nodes or NodeReader(cluster)
         self._pause = PauseReader(cluster, leases)
         self.find_lease = self._pause.find_lease
-
-    async def get_pod(self, lookup: PodToEvictLookup) -> PodToEvict | None:
-        pod, _ = await self.get_pod_and_tolerations(lookup)
-        return pod
 
     async def get_pod_and_tolerations(
         self, lookup: PodToEvictLookup
@@ -43,17 +34,6 @@ class UncachedReader:
         if pod is None:
             return None, ()
         return LookupClient.decode_pod_to_evict(pod), decode(_Pod, pod).spec.tolerations
-
-    async def is_draining(self, node: str) -> bool:
-        return await self.draining_since(node) is not None
-
-    async def draining_since(self, node: str) -> datetime | None:
-        """Return when the node was cordoned, or None if it is not being drained.
-
-        The time is Go's zero time if it is unknown.
-        """
-        state = await self._nodes.require(node)
-        return state.cordon_time if state.exists and state.is_cordoned else None
 
     async def pause_reason(self) -> str | None:
         """Return the reason given to ``usher pause``, which may be "", or None if not paused."""

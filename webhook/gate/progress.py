@@ -8,10 +8,6 @@ from typing import Final, NamedTuple
 from rules._drain.hold.record import caller_digest
 from rules._lifecycle.controller_failure import controller_failure
 from rules._lifecycle.old_hold_format import (
-    HELD_LABEL,
-    PROBE_PASSED_ANNOTATION,
-    PROBE_PROBLEM_ANNOTATION,
-    WAIT_LIMIT_ANNOTATION,
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
     is_in_wait_phase,
@@ -63,22 +59,9 @@ class GateEvictionRequest(NamedTuple):
     """Each user's last recorded call, by :func:`call_time_annotation`."""
     node: str = ""
     """The pod's node, if it was being drained."""
-    is_held: bool = False
-    """This field and the following ones describe a hold that Usher 0.3 stored on the request."""
     wait_reason: str = ""
+    """This field and the next describe a hold that Usher 0.3 stored on the request."""
     wait_start: datetime | None = None
-    wait_limit: datetime | None = None
-    probe_passed: datetime | None = None
-    probe_problem: str = ""
-
-    @property
-    def is_open(self) -> bool:
-        """Whether it belongs to a drain that has not been given up."""
-        return self.is_active_or_queued or bool(self.wait_reason)
-
-    @property
-    def is_waiting(self) -> bool:
-        return self.is_held and bool(self.wait_reason)
 
     @property
     def is_active_or_queued(self) -> bool:
@@ -99,12 +82,8 @@ def read_gate_request(request: EvictionRequest) -> GateEvictionRequest:
         is_background=is_descheduler_request(request),
         callers=_call_times_by_user(request),
         node=annotations.get(CORDONED_NODE_ANNOTATION, ""),
-        is_held=HELD_LABEL in request.metadata.labels,
         wait_reason=annotations[WAIT_REASON_ANNOTATION] if is_in_wait_phase(request) else "",
         wait_start=time_from_annotation(request, WAIT_START_ANNOTATION),
-        wait_limit=time_from_annotation(request, WAIT_LIMIT_ANNOTATION),
-        probe_passed=time_from_annotation(request, PROBE_PASSED_ANNOTATION),
-        probe_problem=annotations.get(PROBE_PROBLEM_ANNOTATION, ""),
     )
     if is_queued(request):
         return cached._replace(

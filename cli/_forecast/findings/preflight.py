@@ -11,7 +11,6 @@ from cli._forecast.prediction.pods import subject_of
 from cli._forecast.preflight.catalog import REASONS
 from cli._forecast.preflight.check import PreflightCheck
 from cli._forecast.preflight.reasons import paused, unheard_responders
-from cli._forecast.preflight.results import SummarizedRemark
 from rules._drain.warnings.policies import pod_warnings
 from rules.field import Path
 
@@ -23,11 +22,7 @@ def _remarks(check: PreflightCheck, forecast: Forecast) -> Iterator[Occurrence]:
         result = each.declared if is_installed and not each.is_excluded else each.result
         for remark in result.remarks:
             is_reported = remark.reason == check.name and remark.remedy
-            if (
-                is_reported
-                and isinstance(remark, SummarizedRemark)
-                and not _is_covered(check, each.pod)
-            ):
+            if is_reported and remark.summary and not _is_covered(check, each.pod):
                 yield Occurrence(each.subject, remark.summary, remark.remedy)
 
 

@@ -1,15 +1,14 @@
 """A preflight check, which the CLI's output calls a "reason", with its input and its result."""
 
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import KW_ONLY, dataclass, field
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._forecast.objects.pods import DrainedPod
 from cluster.key import Key
-from rules._compat.extended_tuple import ExtendedTuple
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.surge import SurgeFacts
 from rules._drain.hold.node import NodeState
@@ -137,19 +136,12 @@ class CheckFinding(NamedTuple):
     """The problem, worded to follow the pod's name."""
     remedy: str = ""
     """``usher check`` reports only the results that have one."""
-
-
-class SummarizedFinding(ExtendedTuple, CheckFinding):
-    summary: str
+    summary: str = ""
     """What ``usher check`` prints in place of ``text``, so that several workloads share a line."""
 
 
 def _no_result(_pod: DrainedPod, _context: PreflightContext) -> None:
     return None
-
-
-def _no_occurrences(_forecast: object) -> tuple[()]:
-    return ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +162,3 @@ class PreflightCheck:
     """The flag that accepts the risk, in ``usher drain`` and in ``kubectl drain``."""
     explains_hang: bool = False
     """Whether its result can be why the forecast expects the pod to stay."""
-    _: KW_ONLY
-    # Usher reads these two from a ``Finding``. They remain here for programs written for 0.7.
-    find: Callable[[Any], Iterable[object]] = _no_occurrences
-    is_abridged: bool = False

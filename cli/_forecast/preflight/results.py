@@ -6,10 +6,9 @@ from typing import NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.catalog import REASONS
-from cli._forecast.preflight.check import DrainEffect, PreflightContext, SummarizedFinding
+from cli._forecast.preflight.check import DrainEffect, PreflightContext
 from cli._forecast.preflight.upstream import responders_in_order, why_request_skips_wait
 from cli._forecast.preflight.waits import PodWait, predict_wait
-from rules._compat.extended_tuple import ExtendedTuple
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from rules.api import Eviction
@@ -22,15 +21,8 @@ class PreflightFinding(NamedTuple):
     text: str
     """The problem, followed by its remedy."""
     remedy: str = ""
-
-    @property
-    def problem(self) -> str:
-        return self.text.removesuffix(f"; {self.remedy}")
-
-
-class SummarizedRemark(ExtendedTuple, PreflightFinding):
-    summary: str
-    """The problem as ``usher check`` prints it."""
+    summary: str = ""
+    """The problem as ``usher check`` prints it, or "" if only a drain reports it."""
 
 
 class PreflightResult(NamedTuple):
@@ -91,9 +83,8 @@ def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[Prefligh
         finding = check.look(pod, context)
         if finding is not None:
             text = "; ".join(filter(None, (finding.text, finding.remedy)))
-            summary = finding.summary if isinstance(finding, SummarizedFinding) else finding.text
-            remark = PreflightFinding(check.name, finding.effect, text, finding.remedy)
-            yield SummarizedRemark.extend(remark, summary=summary)
+            summary = finding.summary or finding.text
+            yield PreflightFinding(check.name, finding.effect, text, finding.remedy, summary)
             if check.ends_look:
                 return
 

@@ -13,9 +13,10 @@ from certs.injection import CaBundleClient
 from certs.inspection import InspectionReport
 from cli._command_line.model import Option, typed_command
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli.certs._location import StoreLocation
 from cli.certs.options import ADDRESS, SubjectNameOptions
 from cli.certs.running import run
-from cli.certs.storage import StorageOptions, StoreLocation
+from cli.certs.storage import StorageOptions
 from cluster import clock
 from cluster.files.content import FileError, read_file
 

@@ -152,17 +152,6 @@ class ReplicaPodSpec(SpecWithNodeName):
         return {each.persistent_volume_claim.claim_name for each in self.volumes} - {""}
 
 
-class TopologyNodeSpec(ApiType):
-    unschedulable: bool = False
-
-
-class TopologyNode(ApiType):
-    """A released model of a node. Usher itself does not use it."""
-
-    metadata: ObjectMeta = ObjectMeta()
-    spec: TopologyNodeSpec = TopologyNodeSpec()
-
-
 class ReplicaPod(ApiType):
     metadata: ObjectMeta = ObjectMeta()
     status: ReplicaPodStatus = ReplicaPodStatus()

@@ -11,8 +11,7 @@ from typing import Final, NamedTuple
 from cachetools import LRUCache, cached
 
 from rules._drain.hold.record import ConditionKind
-from rules._drain.wait.condition import Unmet
-from rules._drain.wait.condition import WaitingPod as _WaitingPod  # see rules/_compat/
+from rules._drain.wait.condition import Unmet, WaitingPod
 from rules._drain.wait.table import UNTIL_IT_ENDS, conditions_of, kinds_of
 from rules._model_parts.field_validation import validate_fields
 from rules._model_parts.pod_parts import StatusWithPhase
@@ -82,11 +81,11 @@ class PolicyWait(NamedTuple):
         kinds = kinds_of(self.spec)
         return kinds if kinds and not self.error else [ConditionKind.WORK]
 
-    def kinds_for(self, pod: _WaitingPod) -> list[ConditionKind]:
+    def kinds_for(self, pod: WaitingPod) -> list[ConditionKind]:
         """The kinds of condition that apply to ``pod``."""
         return [k for k in self.kinds if pod.workload or k is not ConditionKind.AVAILABILITY]
 
-    def unmet(self, kind: ConditionKind, pod: _WaitingPod, now: datetime) -> Unmet | None:
+    def unmet(self, kind: ConditionKind, pod: WaitingPod, now: datetime) -> Unmet | None:
         """Return the unmet condition of one of the policy's :attr:`kinds`."""
         if self.error:
             return Unmet(printable(f"{self.name} is invalid: {self.error}"))
@@ -111,7 +110,7 @@ class SurplusWait(PolicyWait):
 
 
 def _last_unmet(
-    wait: WaitSpec, kind: ConditionKind, pod: _WaitingPod, now: datetime
+    wait: WaitSpec, kind: ConditionKind, pod: WaitingPod, now: datetime
 ) -> Unmet | None:
     """Return the condition of one kind that ends last. A window must be open at that time."""
     checks = [(c.checks[kind], value) for c, value in conditions_of(wait) if kind in c.checks]
@@ -156,7 +155,7 @@ def _first_error(wait: WaitSpec) -> FieldError | None:
     return next(errors, None) or next(validate_wait(wait), None)
 
 
-def unmet_conditions(pod: _WaitingPod, now: datetime) -> frozenset[tuple[str, str]]:
+def unmet_conditions(pod: WaitingPod, now: datetime) -> frozenset[tuple[str, str]]:
     """Return the clock's name and the kind of each unmet condition, apart from probes."""
     return frozenset(
         (wait.clock_name, kind.value)

@@ -6,7 +6,6 @@
 from collections.abc import Sequence
 from typing import Final, Protocol
 
-from rules._compat.extended_tuple import ExtendedTuple
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import is_service
 from rules._drain.hold.conditions import ContainerSpec
@@ -63,15 +62,6 @@ class _DecodedPod(Protocol):
     def status(self) -> _Status: ...
 
 
-class ObservedPod(ExtendedTuple, PodToEvict):
-    """A pod to evict, with what else a policy's ``wait`` must know."""
-
-    is_initializing: bool = False
-    """Whether it is Pending, but has started its work."""
-    is_serving: bool = False
-    """Whether it is a ready pod of a workload that ``keepAvailable`` can protect."""
-
-
 def live_pod(pod: _DecodedPod) -> LivePod:
     return LivePod(
         uid=pod.metadata.uid,
@@ -89,7 +79,10 @@ def observe_pod(pod: _DecodedPod) -> PodToEvict:
     annotations = metadata.annotations
     responders = annotations.get(RESPONDERS_ANNOTATION)
     declared = {} if responders is None else {RESPONDERS_ANNOTATION: responders}
-    target = PodToEvict(
+    is_initializing = status.is_initializing(spec.init_containers)
+    workload = workload_of(metadata.owner_references, metadata.labels, annotations)
+    is_serving = is_service(workload, spec.restart_policy) and status.is_ready
+    return PodToEvict(
         live_pod(pod),
         Pod(
             metadata=ObjectMeta(annotations=declared),
@@ -103,18 +96,13 @@ def observe_pod(pod: _DecodedPod) -> PodToEvict:
         annotations={key: value[:_MAX_ANNOTATION_LENGTH] for key, value in annotations.items()},
         created=metadata.creation_timestamp or ZERO,
         start_time=status.start_time,
-    )
-    is_initializing = status.is_initializing(spec.init_containers)
-    workload = workload_of(metadata.owner_references, metadata.labels, annotations)
-    is_serving = is_service(workload, spec.restart_policy) and status.is_ready
-    return ObservedPod.extend(
-        target, is_initializing=is_initializing, is_serving=is_serving and not is_initializing
+        is_initializing=is_initializing,
+        is_serving=is_serving and not is_initializing,
     )
 
 
 def is_at_work(pod: PodToEvict) -> bool:
-    is_initializing = isinstance(pod, ObservedPod) and pod.is_initializing
-    return pod.is_running or (is_initializing and not pod.is_terminating)
+    return pod.is_running or (pod.is_initializing and not pod.is_terminating)
 
 
 def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | None:
@@ -127,5 +115,5 @@ def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | 
         policies,
         annotations=pod.annotations,
         start_time=pod.start_time,
-        workload="its workload" if isinstance(pod, ObservedPod) and pod.is_serving else "",
+        workload="its workload" if pod.is_serving else "",
     )

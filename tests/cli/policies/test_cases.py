@@ -2,16 +2,12 @@
 
 import json
 import re
-from datetime import UTC, datetime
 from pathlib import Path
 
 import jsonschema_rs
 import pytest
 import yaml
 
-from cli.cases import _legacy
-from cli.cases.running import Result, run_cases
-from rules.evaluate import Policy
 from tests.builders.policy_manifests import (
     API_VERSIONS,
     BACKUP,
@@ -184,8 +180,3 @@ def test_bad_input_exits_2_and_names_the_cause(usher, fields, message):
     write("invalid.yaml", policy({"app": "web"}))
     run = run_case(usher, **fields)
     assert (run.exit_code, message in run.stderr) == (2, True), run.stderr
-
-
-def test_case_classes_of_earlier_releases_still_run():
-    table = _legacy.CaseFile(cases=(_legacy.Case("a case", workload()),))
-    assert list(run_cases(table, Path(), Policy(), datetime.now(UTC))) == [Result("a case", ())]

@@ -48,11 +48,6 @@ def _run(source, module, *arguments):
 
 def _record_interfaces(release, source, folder):
     scripts = {
-        "names.txt": ["tests.compat.names"],  # the next three read it
-        "indirect.txt": ["tests.compat.indirect", release],
-        "classes.txt": ["tests.compat.classes"],
-        "pickles.txt": ["tests.compat.pickles"],
-        "policy.pickle": ["tests.compat.recorder.policy_pickle"],
         "flags.txt": ["tests.compat.interfaces", "flags"],
         "metrics.txt": ["tests.compat.interfaces", "metrics"],
     }

@@ -4,7 +4,7 @@ import sys
 from unittest.mock import patch
 
 from cli.main import main
-from controller.wait import _http_probe
+from controller._add_ons.wait_responder import _http_probe
 
 if __name__ == "__main__":
     with patch.object(_http_probe, "_pod_address", return_value="127.0.0.1"):

@@ -24,7 +24,6 @@ from tests.builders.reviews import NOW, POD_UID
 from webhook.gate.decision import ClassifiedPod, EvictionState, PodState
 from webhook.gate.messages import held_event_message, skipped_responders_warning, waiting_message
 from webhook.gate.progress import (
-    GateEvictionRequest,
     GateProgress,
     gate_progress,
     read_gate_request,
@@ -127,18 +126,3 @@ def test_invalid_eviction_gives_a_warning_with_its_cause() -> None:
         NOW,
     )
     assert text == "pod web-0 is evicted without its responders; No such pod."
-
-
-@pytest.mark.parametrize(
-    ("state", "is_open"),
-    [
-        ({"stands": True}, True),
-        ({"queued_time": NOW}, True),
-        ({"wait_reason": "a policy holds the pod"}, True),
-        ({}, False),
-    ],
-    ids=["active", "queued", "held by Usher 0.3", "withdrawn"],
-)
-def test_request_is_open_until_its_drain_is_given_up(state, is_open):
-    request = GateEvictionRequest(POD, call_time=NOW, **{"stands": False} | state)
-    assert request.is_open is is_open

@@ -28,7 +28,6 @@ from cli._forecast.preflight.check import (
     DrainEffect,
     PreflightCheck,
     PreflightContext,
-    SummarizedFinding,
 )
 from cli._forecast.preflight.closed_pdbs import why_unscheduled
 from cli._forecast.preflight.operators import pdb_owner, remedy_for_pdb
@@ -68,7 +67,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
             return finding
         # One missing node blocks many PDBs.
         summary = f"is held by a PDB that waits for a pod that {why_unscheduled(unscheduled)}"
-        return SummarizedFinding.extend(finding, summary=summary)
+        return finding._replace(summary=summary)
     return CheckFinding(DrainEffect.WARN, f"{held}: {spent.reason}; {outlook}")
 
 
