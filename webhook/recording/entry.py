@@ -43,7 +43,10 @@ class RequestAndResponse(NamedTuple):
 
 
 class _RecordedLookups(Struct, frozen=True):
-    """The cluster state in a recorded review, with one JSON list per type of lookup."""
+    """The cluster state in a recorded review, with one JSON list per type of lookup.
+
+    A named tuple is stored by position, so its fields must keep their order.
+    """
 
     permissions: tuple[tuple[Permission, bool], ...] = ()
     targets: tuple[tuple[TargetLookup, PodsByNameAndUid], ...] = ()
