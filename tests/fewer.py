@@ -8,7 +8,7 @@ A test is in the default run unless it has one of these markers:
 ``count(20_000, in_ci=5_000)`` lowers a number of cases, calls or pods. A test that uses it has the
 marker ``scaled``, so that the extended run repeats it at its full size.
 
-``old_upgrade`` marks an exhaustive test that upgrades from a release older than the last two. It
+``old_upgrade`` marks an exhaustive test that upgrades from a release older than the last one. It
 runs only with ``USHER_TEST_OLD_UPGRADES=1``, which ``make test-all`` and the release workflow set.
 """
 

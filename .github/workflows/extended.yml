@@ -10,7 +10,7 @@ on:
         description: The seed of a run to repeat. Leave it empty for new random cases.
         type: string
       old-upgrades:
-        description: Also upgrade from releases older than the last two.
+        description: Also upgrade from releases older than the last one.
         type: boolean
   workflow_call:
     inputs:

@@ -221,14 +221,10 @@ def released_source(chart):
 
 
 def _from_each_release_since(first):
-    """The default run takes the last release, and the extended run also the one before it."""
-    *older, previous, last = RELEASED[RELEASED.index(first) :]
+    """The default run takes only the last release."""
+    *older, last = RELEASED[RELEASED.index(first) :]
     before_a_release = [pytest.mark.exhaustive, pytest.mark.old_upgrade]
-    charts = [
-        *(pytest.param(each, marks=before_a_release) for each in older),
-        pytest.param(previous, marks=pytest.mark.exhaustive),
-        last,
-    ]
+    charts = [*(pytest.param(each, marks=before_a_release) for each in older), last]
     return pytest.mark.parametrize("chart", charts, ids=lambda chart: chart.stem)
 
 

@@ -122,7 +122,7 @@ def runner(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("runner")
     upstream, python = folder / "usher", folder / "python"
     _git("clone", "--quiet", str(ROOT), str(upstream))
-    _git("-C", str(upstream), "tag", "--force", "v0.15.0")
+    _git("-C", str(upstream), "tag", "--force", "v0.16.0")
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", python], check=True)
     (packages,) = python.glob("lib/python*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))

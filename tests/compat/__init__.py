@@ -1,7 +1,8 @@
 """Compatibility with the released versions, checked against what their own code produced.
 
-Files under released/ never change. Routes are checked in tests/webhook/test_routes.py and chart
-values in tests/chart/test_released_values.py.
+released/ has one record for each storage format, and that of the last release. Its files never
+change. Routes are checked in tests/webhook/test_routes.py and chart values in
+tests/chart/test_released_values.py.
 """
 
 from pathlib import Path
@@ -9,7 +10,7 @@ from pathlib import Path
 import pytest
 
 RELEASED = Path(__file__).parent / "released"
-RELEASES = (
+FORMATS = (
     "364830d",
     "8649b1b",
     "72d18a9",
@@ -23,9 +24,9 @@ RELEASES = (
     "6dac9bea",
     "cb082fc9",
     "18b351e7",
-    "1cfe26c3",
-    "3b6c93fa",
-    "a9a46b8b",
 )
+"""The first release of each storage format, oldest first."""
+LAST_RELEASE = "e7692896"
+RELEASES = tuple(dict.fromkeys((*FORMATS, LAST_RELEASE)))
 
 every_release = pytest.mark.parametrize("release", RELEASES)

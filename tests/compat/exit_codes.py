@@ -1,22 +1,17 @@
-"""Run commands with the last two releases and with today's code, and compare their exit codes."""
+"""Run commands with the last release and with today's code, and compare their exit codes."""
 
 import json
 import os
 import re
 import subprocess
 import sys
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
-from tests.compat import RELEASES
-from tests.fewer import count
-
-ROOT = Path(__file__).parents[2]
-LAST_TWO = RELEASES[-2:]
-_COMPARED = LAST_TWO[-count(2, in_ci=1) :]
-_VERSIONS = {"3b6c93fa": "0.13", "a9a46b8b": "0.14"}
+from tests.compat import LAST_RELEASE
+from tests.compat.changelog import upgrade_steps
+from tools import ROOT
 
 # Each command runs in a fork, so that a release is imported only once.
 _RUNNER = """
@@ -38,13 +33,12 @@ print(json.dumps(codes))
 
 
 class Difference(NamedTuple):
-    """An exit code that has changed, and the row of the upgrade notes that explains it."""
+    """An exit code that has changed, and some words of the upgrade step that explains it."""
 
     scene: str
-    release: str
     old: int
     new: int
-    area: str
+    step: str
 
 
 def _extract(release, folder):
@@ -79,30 +73,17 @@ def differences(commands, folder):
     """Return the exit codes that differ. ``commands`` has the name of a scene before each one."""
     scenes = [scene for scene, *_ in commands]
     jobs = [job for _, *job in commands]
-    sources = {release: _extract(release, folder / release) for release in _COMPARED}
-    today = exit_codes(ROOT, jobs)
-    return {
-        (scene, release, old, new)
-        for release, source in sources.items()
-        for scene, old, new in zip(scenes, exit_codes(source, jobs), today, strict=True)
-        if old != new
-    }
+    released = _extract(LAST_RELEASE, folder / LAST_RELEASE)
+    codes = zip(scenes, exit_codes(released, jobs), exit_codes(ROOT, jobs), strict=True)
+    return {(scene, old, new) for scene, old, new in codes if old != new}
 
 
 def expected(listed):
     """Return what ``differences`` must find, given all listed differences."""
-    return {each[:4] for each in listed if each.release in _COMPARED}
-
-
-def upgrade_note(difference):
-    """Return the row that a user of that release reads, or ""."""
-    page = (ROOT / "CHANGELOG.md").read_text("utf-8")
-    own = f"### Upgrade from {_VERSIONS[difference.release]}\n"
-    later, _, rest = page.partition(own)
-    text = later + rest.partition("\n## ")[0]
-    return " ".join(re.findall(rf"^\| {re.escape(difference.area)} \|.*", text, re.MULTILINE))
+    return {(each.scene, each.old, each.new) for each in listed}
 
 
 def is_announced(difference):
-    """Whether the upgrade note states the new exit code."""
-    return bool(re.search(rf"\bexits? with {difference.new}\b", upgrade_note(difference)))
+    """Whether the upgrade step states the new exit code."""
+    new_code = re.compile(rf"\bexits? with {difference.new}\b")
+    return any(difference.step in step and new_code.search(step) for step in upgrade_steps())

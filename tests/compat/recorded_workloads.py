@@ -6,6 +6,7 @@ import pytest
 
 from cluster.resources import CONFIG_MAPS
 from rules._text.times import parse_time
+from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
 
 FORMAT_8 = Snapshot("773fa55d/workloads.jsonl", "crd-1-30-4", parse_time("2026-12-29T01:31:26Z"))
@@ -14,9 +15,7 @@ FORMAT_10 = Snapshot("29065d37/workloads.jsonl", "crd-1-30-2", parse_time("2026-
 FORMAT_11 = Snapshot.load("6dac9bea/workloads.jsonl")
 FORMAT_12 = Snapshot.load("cb082fc9/workloads.jsonl")
 FORMAT_13 = Snapshot.load("18b351e7/workloads.jsonl")
-FORMAT_13_BY_0_12 = Snapshot.load("1cfe26c3/workloads.jsonl")
-FORMAT_13_BY_0_13 = Snapshot.load("3b6c93fa/workloads.jsonl")
-FORMAT_13_BY_0_14 = Snapshot.load("a9a46b8b/workloads.jsonl")
+OF_LAST_RELEASE = Snapshot.load(f"{LAST_RELEASE}/workloads.jsonl")
 RETRY_SECONDS = 5
 since_format_8 = pytest.mark.parametrize(
     "snapshot",
@@ -27,9 +26,7 @@ since_format_8 = pytest.mark.parametrize(
         FORMAT_11,
         FORMAT_12,
         FORMAT_13,
-        FORMAT_13_BY_0_12,
-        FORMAT_13_BY_0_13,
-        FORMAT_13_BY_0_14,
+        OF_LAST_RELEASE,
     ],
     ids=lambda each: each.release,
 )

@@ -1,4 +1,4 @@
-"""The commands that scripts run on a cluster exit as they did in the last two releases."""
+"""The commands that scripts run on a cluster exit as they did in the last release."""
 
 import json
 
@@ -8,7 +8,6 @@ from rules.api import RESPONDERS_ANNOTATION
 from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Workload, started, without_usher
 from tests.compat.exit_codes import (
-    ROOT,
     Difference,
     differences,
     exit_codes,
@@ -17,6 +16,7 @@ from tests.compat.exit_codes import (
 )
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST
+from tools import ROOT
 
 pytestmark = pytest.mark.e2e
 
@@ -63,7 +63,6 @@ def commands(tmp_path_factory):
             yield found
 
 
-@pytest.mark.scaled
 def test_only_the_listed_exit_codes_differ_on_a_cluster(commands, tmp_path):
     assert differences(commands, tmp_path) == expected(DIFFERENCES)
     assert all(map(is_announced, DIFFERENCES))

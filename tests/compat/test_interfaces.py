@@ -1,21 +1,22 @@
-"""Released flags, environment variables, configuration keys, health routes and metrics."""
+"""The last release's flags, variables, configuration keys, health routes and metrics."""
 
 import click
 import pytest
 
 from cli._command_line.configuration import configurable_options
 from cli.main import usher
-from tests.compat import RELEASED, RELEASES
+from tests.compat import LAST_RELEASE, RELEASED
+from tests.compat.changelog import upgrade_steps
 from tests.compat.interfaces import metric_families
 from webhook.metrics import WebhookMetrics
 
-last_release = pytest.mark.parametrize("release", RELEASES[-1:])
+RECORD = RELEASED / LAST_RELEASE
 REMOVED = {"usher serve --workers=", "usher nodes --lease-name=", "usher nodes --lease-namespace="}
 
 
-def released_flags(release):
+def released_flags():
     """Yield a context and a flag, which ends in `=` if it takes a value."""
-    for line in (RELEASED / release / "flags.txt").read_text().splitlines():
+    for line in (RECORD / "flags.txt").read_text().splitlines():
         path, flags = line.split(": ")
         command = usher
         for name in path.split()[1:]:
@@ -25,18 +26,22 @@ def released_flags(release):
                 yield click.Context(command, info_name=path, **command.context_settings), flag
 
 
-@last_release
-def test_every_flag_is_accepted(release):
-    for ctx, flag in released_flags(release):
+def test_every_flag_is_accepted():
+    for ctx, flag in released_flags():
         arguments = [flag[:-1], "value"] if flag.endswith("=") else [flag]
         values, _, (option, *_) = ctx.command.make_parser(ctx).parse_args(arguments)
         takes_value = values[option.name] in ("value", ["value"])
         assert takes_value == flag.endswith("="), (ctx.info_name, flag)
 
 
-@last_release
-def test_every_configuration_key_and_variable_is_read(release, monkeypatch):
-    for ctx, flag in released_flags(release):
+@pytest.mark.parametrize("removed", sorted(REMOVED))
+def test_removed_flag_has_an_upgrade_step(removed):
+    command, _, flag = removed.removesuffix("=").rpartition(" ")
+    assert any(command in step and flag in step for step in upgrade_steps())
+
+
+def test_every_configuration_key_and_variable_is_read(monkeypatch):
+    for ctx, flag in released_flags():
         key = flag.removeprefix("--").removesuffix("=")
         if key.startswith(("-", "no-")) or key in ("help", "version", "config"):
             continue
@@ -48,10 +53,9 @@ def test_every_configuration_key_and_variable_is_read(release, monkeypatch):
             assert options[key].resolve_envvar_value(ctx) == "value", (ctx.info_name, key)
 
 
-@last_release
-def test_every_metric_keeps_its_type_and_labels(release):
+def test_every_metric_keeps_its_type_and_labels():
     current = metric_families()
-    for line in (RELEASED / release / "metrics.txt").read_text().splitlines():
+    for line in (RECORD / "metrics.txt").read_text().splitlines():
         name, kind, *labels = line.split()
         assert current[name].kind == kind, name
         assert set(labels) <= set(current[name].labels), name

@@ -6,10 +6,8 @@ import sys
 
 import pytest
 
-from tests.compat import RELEASED, RELEASES
+from tests.compat import LAST_RELEASE, RELEASED
 from tools import ROOT
-
-LAST = RELEASES[-1]
 
 
 def record(commit, *flags):
@@ -22,9 +20,9 @@ def record(commit, *flags):
 
 @pytest.mark.slow
 def test_recorded_release_is_not_overwritten():
-    done = record(LAST)
+    done = record(LAST_RELEASE)
     assert done.returncode == 2
-    assert f"{LAST} is already recorded" in done.stderr
+    assert f"{LAST_RELEASE} is already recorded" in done.stderr
 
 
 @pytest.mark.e2e
@@ -36,7 +34,7 @@ def test_current_commit_can_be_recorded(tmp_path):
     (folder,) = (tmp_path / "tests/compat/released").iterdir()
     assert (tmp_path / f"tests/chart/released/{folder.name}.tgz").is_file()
     files = {each.name: each.read_text("utf-8") for each in folder.iterdir()}
-    assert files.keys() >= {each.name for each in (RELEASED / LAST).iterdir()}
+    assert files.keys() >= {each.name for each in (RELEASED / LAST_RELEASE).iterdir()}
     objects = map(json.loads, files["objects.jsonl"].splitlines())
     (secret,) = (each["data"] for each in objects if each["kind"] == "Secret")
     assert (secret["ca.key"], secret["tls.key"]) == ("", "")

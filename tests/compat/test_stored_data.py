@@ -63,7 +63,7 @@ from rules.api import Eviction, EvictionRequest
 from rules.crd import definitions
 from rules.decode import KIND_SCHEMAS, decode_model, decode_object
 from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_matches
-from tests.compat import RELEASED, RELEASES, every_release
+from tests.compat import LAST_RELEASE, RELEASED, RELEASES, every_release
 from tests.compat.recorded_objects import assert_nothing_lost, lines, stored
 from tests.fakes.keda_cluster import KedaWorld
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader
@@ -339,9 +339,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("6dac9bea", 76),
         ("cb082fc9", 76),
         ("18b351e7", 76),
-        ("1cfe26c3", 76),
-        ("3b6c93fa", 76),
-        ("a9a46b8b", 76),
+        (LAST_RELEASE, 76),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):

@@ -34,6 +34,7 @@ from rules.decode import decode_model
 from tests.autoscaler import simulated
 from tests.autoscaler.pool import PAUSED
 from tests.autoscaler.simulated import MARKS, in_virtual_time, marks, usher
+from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
 from tests.compat.recorded_objects import assert_nothing_lost
 from tests.fakes.stateful_set_cluster import Replica
@@ -67,9 +68,7 @@ SNAPSHOTS = (
     Snapshot.load("6dac9bea/holds.jsonl"),
     Snapshot.load("cb082fc9/holds.jsonl"),
     Snapshot.load("18b351e7/holds.jsonl"),
-    Snapshot.load("1cfe26c3/holds.jsonl"),
-    Snapshot.load("3b6c93fa/holds.jsonl"),
-    Snapshot.load("a9a46b8b/holds.jsonl"),
+    Snapshot.load(f"{LAST_RELEASE}/holds.jsonl"),
 )
 pytestmark = pytest.mark.parametrize("snapshot", SNAPSHOTS, ids=lambda each: each.release)
 

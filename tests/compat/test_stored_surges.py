@@ -17,9 +17,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_11,
     FORMAT_12,
     FORMAT_13,
-    FORMAT_13_BY_0_12,
-    FORMAT_13_BY_0_13,
-    FORMAT_13_BY_0_14,
+    OF_LAST_RELEASE,
     since_format_8,
 )
 from tests.fakes.keda_cluster import ManagedWorld
@@ -152,9 +150,7 @@ async def test_surge_finishes_with_the_replacement_that_an_earlier_release_start
         FORMAT_11,
         FORMAT_12,
         FORMAT_13,
-        FORMAT_13_BY_0_12,
-        FORMAT_13_BY_0_13,
-        FORMAT_13_BY_0_14,
+        OF_LAST_RELEASE,
     ],
     ids=lambda each: each.release,
 )

@@ -63,6 +63,7 @@ from rules.api import EvictionRequest
 from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from tests.autoscaler.simulated import in_virtual_time, usher
+from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import Snapshot
 from tests.compat.recorded_objects import assert_nothing_lost
 from tests.compat.recorded_workloads import (
@@ -72,9 +73,7 @@ from tests.compat.recorded_workloads import (
     FORMAT_11,
     FORMAT_12,
     FORMAT_13,
-    FORMAT_13_BY_0_12,
-    FORMAT_13_BY_0_13,
-    FORMAT_13_BY_0_14,
+    OF_LAST_RELEASE,
     RETRY_SECONDS,
     Drain,
     since_format_8,
@@ -89,9 +88,7 @@ FAILURES = (
     Snapshot.load("6dac9bea/failure.jsonl"),
     Snapshot.load("cb082fc9/failure.jsonl"),
     Snapshot.load("18b351e7/failure.jsonl"),
-    Snapshot.load("1cfe26c3/failure.jsonl"),
-    Snapshot.load("3b6c93fa/failure.jsonl"),
-    Snapshot.load("a9a46b8b/failure.jsonl"),
+    Snapshot.load(f"{LAST_RELEASE}/failure.jsonl"),
 )
 
 every_format = pytest.mark.parametrize(
@@ -104,9 +101,7 @@ every_format = pytest.mark.parametrize(
         FORMAT_11,
         FORMAT_12,
         FORMAT_13,
-        FORMAT_13_BY_0_12,
-        FORMAT_13_BY_0_13,
-        FORMAT_13_BY_0_14,
+        OF_LAST_RELEASE,
     ],
     ids=lambda each: each.release,
 )
@@ -117,9 +112,7 @@ since_format_10 = pytest.mark.parametrize(
         FORMAT_11,
         FORMAT_12,
         FORMAT_13,
-        FORMAT_13_BY_0_12,
-        FORMAT_13_BY_0_13,
-        FORMAT_13_BY_0_14,
+        OF_LAST_RELEASE,
     ],
     ids=lambda each: each.release,
 )
@@ -340,7 +333,7 @@ async def test_failure_condition_is_removed_after_an_upgrade_if_the_quota_is_gon
 
 
 @in_virtual_time
-@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7", "1cfe26c3", "3b6c93fa", "a9a46b8b"])
+@pytest.mark.parametrize("release", ["cb082fc9", "18b351e7", LAST_RELEASE])
 async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upgrade(release):
     drain = Drain(Snapshot.load(f"{release}/forced.jsonl"), "forced")
     store = drain.world.store

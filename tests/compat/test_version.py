@@ -6,12 +6,11 @@ chart with an old number would pass its flags to the old image.
 
 import tarfile
 
-import pytest
 import yaml
 
 from cluster.release import VERSION
 from tests.chart.released import RELEASED as CHARTS
-from tests.compat import RELEASED, RELEASES
+from tests.compat import LAST_RELEASE, RELEASED
 from tests.compat.interfaces import flag_lines
 from tools import ROOT
 
@@ -19,16 +18,15 @@ CHART = ROOT / "charts/usher"
 _NOT_RECORDED = ("README.md", "files/dashboard.json")
 
 
-def recorded_chart(release):
-    """Return the content of each file in a release's chart, by its path."""
-    (path,) = (each for each in CHARTS if each.stem == release)
+def recorded_chart(path):
+    """Return the content of each file in a released chart, by its path."""
     with tarfile.open(path) as archive:
         files = (each for each in archive if each.isfile())
         return {e.name.removeprefix("usher/"): archive.extractfile(e).read() for e in files}
 
 
-def recorded_flags(release):
-    return (RELEASED / release / "flags.txt").read_text().splitlines()
+def recorded_flags():
+    return (RELEASED / LAST_RELEASE / "flags.txt").read_text().splitlines()
 
 
 def current_chart():
@@ -37,16 +35,16 @@ def current_chart():
 
 
 def changes_under_the_same_number(version, chart, flags):
-    """Yield each recorded release of ``version``, with each part that differs from it."""
-    for release in RELEASES:
-        recorded = recorded_chart(release)
+    """Yield each release of ``version``, with each part that differs from it."""
+    for path in CHARTS:
+        recorded = recorded_chart(path)
         if yaml.safe_load(recorded["Chart.yaml"])["version"] != version:
             continue
         for name in sorted(recorded.keys() | chart.keys()):
             if recorded.get(name) != chart.get(name):
-                yield release, name
-        if recorded_flags(release) != flags:
-            yield release, "flags"
+                yield path.stem, name
+        if path.stem == LAST_RELEASE and recorded_flags() != flags:
+            yield path.stem, "flags"
 
 
 def test_chart_and_flags_equal_those_of_a_recorded_release_with_the_same_version():
@@ -54,9 +52,9 @@ def test_chart_and_flags_equal_those_of_a_recorded_release_with_the_same_version
     assert list(changes) == [], "set a new version; see RELEASING.md"
 
 
-@pytest.mark.parametrize("part", ["flags", "templates/_arguments.tpl"])
-def test_new_flag_and_changed_template_are_found(part):
-    chart, flags = recorded_chart("9c0103e5"), recorded_flags("9c0103e5")
-    changes = set(changes_under_the_same_number("0.7.0", chart, flags))
-    assert ("773fa55d", part) in changes
-    assert {release for release, _ in changes} == {"773fa55d"}
+def test_new_flag_and_changed_template_are_found():
+    chart, template = recorded_chart(CHARTS[-1]), "templates/_arguments.tpl"
+    version = yaml.safe_load(chart["Chart.yaml"])["version"]
+    flags = [*recorded_flags(), "usher new: --help"]
+    changes = changes_under_the_same_number(version, chart | {template: b""}, flags)
+    assert list(changes) == [(LAST_RELEASE, template), (LAST_RELEASE, "flags")]

@@ -10,7 +10,7 @@ import sys
 import pytest
 import yaml
 
-from tests.compat import RELEASES
+from tests.chart.released import RELEASED
 from tools import ROOT
 
 EXTENDED_E2E = ("test-extended-chart", "test-extended-drains", "test-extended-api")
@@ -190,10 +190,10 @@ def test_each_test_case_is_selected_by_exactly_one_make_target():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("switch", "first"), [("0", RELEASES[-2]), ("1", "72d18a9")], ids=["weekly", "release"]
+    ("switch", "releases"), [("0", ()), ("1", RELEASED[2:-1])], ids=["weekly", "release"]
 )
-def test_upgrades_from_old_releases_run_only_before_a_release(monkeypatch, switch, first):
+def test_upgrades_from_old_releases_run_only_before_a_release(monkeypatch, switch, releases):
     monkeypatch.setenv("USHER_TEST_OLD_UPGRADES", switch)
     cases = collected_by("test-extended-chart", ["tests/chart/test_e2e_held_pods.py"])
-    upgraded = tuple(each for each in RELEASES if any(each in case for case in cases))
-    assert upgraded == RELEASES[RELEASES.index(first) :]
+    older = RELEASED[:-1]
+    assert tuple(each for each in older if any(each.stem in case for case in cases)) == releases

@@ -25,6 +25,7 @@ CHART_18B351E7: Final = _FOLDER / "18b351e7.tgz"
 CHART_1CFE26C3: Final = _FOLDER / "1cfe26c3.tgz"
 CHART_3B6C93FA: Final = _FOLDER / "3b6c93fa.tgz"
 CHART_A9A46B8B: Final = _FOLDER / "a9a46b8b.tgz"
+CHART_E7692896: Final = _FOLDER / "e7692896.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -42,5 +43,6 @@ RELEASED: Final = (
     CHART_1CFE26C3,
     CHART_3B6C93FA,
     CHART_A9A46B8B,
+    CHART_E7692896,
 )
 """Oldest first."""

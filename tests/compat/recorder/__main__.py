@@ -1,4 +1,4 @@
-"""Record a release's chart, Python API, flags, metrics and stored data, with its own code.
+"""Record a release's chart, flags, metrics and stored data, with its own code.
 
 The stored data comes from a real API server, and takes about three minutes. Its scenes need the
 features and the test rig of 0.11.0 or later.
@@ -25,11 +25,9 @@ def _git(*arguments):
 
 
 def _extract(release, source):
-    """Write the release into ``source``, with today's recorder, and list it as released."""
+    """Write the release into ``source``, with today's recorder."""
     subprocess.run(["tar", "-xf", "-"], input=_git("archive", release), cwd=source, check=True)
     shutil.copytree(ROOT / _RECORDER, source / _RECORDER, dirs_exist_ok=True)
-    with (source / "tests/compat/__init__.py").open("a", encoding="utf-8") as file:
-        file.write(f"RELEASES += ({release!r},)\n")
 
 
 def _run(source, module, *arguments):
@@ -46,14 +44,9 @@ def _run(source, module, *arguments):
     return done.stdout
 
 
-def _record_interfaces(release, source, folder):
-    scripts = {
-        "flags.txt": ["tests.compat.interfaces", "flags"],
-        "metrics.txt": ["tests.compat.interfaces", "metrics"],
-    }
-    for file, command in scripts.items():
-        output = _run(source, *command)
-        (folder / file).write_bytes(output)
+def _record_interfaces(source, folder):
+    for name in ("flags", "metrics"):
+        (folder / f"{name}.txt").write_bytes(_run(source, "tests.compat.interfaces", name))
 
 
 def _chart(release):
@@ -68,7 +61,7 @@ def _record(release, output):
         _extract(release, source)
         folder = source / _RECORDS / release
         folder.mkdir()
-        _record_interfaces(release, source, folder)
+        _record_interfaces(source, folder)
         _run(source, "tests.compat.recorder.stored_data", str(folder))
         shutil.copytree(folder, output / _RECORDS / release)
     (output / _CHARTS).mkdir(parents=True, exist_ok=True)
@@ -89,7 +82,7 @@ def main():
     try:
         commit = _git("rev-parse", "--verify", "--short=8", f"{options.commit}^{{commit}}")
         release = commit.decode().strip()
-        if (options.output / _RECORDS / release).exists():
+        if (options.output / _CHARTS / f"{release}.tgz").exists():
             parser.error(f"{release} is already recorded, and records never change")
         _record(release, options.output)
     except subprocess.CalledProcessError as error:
