@@ -12,7 +12,7 @@ from rules._text.durations import to_timedelta
 
 
 class ControllerSettings(NamedTuple):
-    """The defaults apply if the Lease is unreadable, or the controller is too old to write them."""
+    """The defaults apply if the Lease is unreadable, or does not have the settings."""
 
     wait_limit: timedelta = DEFAULT_WAIT_LIMIT
     eviction_deadline: timedelta = timedelta.max
@@ -23,7 +23,7 @@ class ControllerSettings(NamedTuple):
     reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
     annotates_nodes: bool = False
     stores_holds: bool = True
-    """False for a controller from before EvictionHolds."""
+    """False if no controller that stores EvictionHolds has written the Lease."""
     deadlines_resume: datetime | None = None
     """After an outage or a clock jump, the controller enforces no deadline before this time."""
     upstream: UpstreamState | None = None

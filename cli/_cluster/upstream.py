@@ -14,7 +14,7 @@ from cluster.resources import EVICTIONS
 QUESTION: Final = "whether Kubernetes' own eviction controller runs"
 _FIRST_VERSION: Final = (1, 38)
 _CAUSES: Final = {
-    None: "Usher's controller has not reported it; releases before 0.5 do not",
+    None: "Usher's controller has not reported it",
     UpstreamState.UNKNOWN: "Usher's controller is still testing it, or its log says why it cannot",
     UpstreamState.UNCHECKED: "Usher does not test it with controller.standDown=false",
 }

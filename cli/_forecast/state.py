@@ -36,7 +36,7 @@ GATE_WEBHOOKS: Final = (START_WEBHOOK, "retry.gate.usher.dev", _LAST_TRY, *CLOSE
 POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
 
 
-def selects_by_responders(webhook: Webhook) -> bool:
+def _selects_by_responders(webhook: Webhook) -> bool:
     """Whether the webhook gets only the evictions of pods that list responders."""
     return webhook.name in CLOSED_WEBHOOKS and bool(webhook.object_selector.match_labels)
 
@@ -118,7 +118,7 @@ class ClusterState:
         return any(
             selector_matches(each.namespace_selector, labels)
             for each in self.webhooks
-            if each.name in names and (has_responders or not selects_by_responders(each))
+            if each.name in names and (has_responders or not _selects_by_responders(each))
         )
 
     def is_excluded(self, namespace: str) -> bool:

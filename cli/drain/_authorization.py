@@ -11,17 +11,17 @@ import click
 
 from cli._forecast.objects.pods import DrainedPod
 from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
-from cluster._responses.denials import is_from_gate
 from cluster._responses.verdict import Verdict, verdict_of
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, TooManyRequests
+from cluster.failures import ClusterFailure
 from rules._text.texts import printable
 
 
 async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:
     """Return if the eviction passes authorization and admission. Otherwise raise ClusterFailure."""
+    uid, annotations = pod.metadata.uid, {PERMISSION_CHECK_ANNOTATION: "true"}
     try:
-        await _dry_run_past_gate(cluster, pod, options)
+        await cluster.evict(pod.key, uid, options, dry_run=True, annotations=annotations)
     except ClusterFailure as failure:
         verdict = verdict_of(failure)
         if verdict is Verdict.DEFERRED:  # waiting for a better answer to a dry run would never end
@@ -32,15 +32,3 @@ async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping
             click.echo(printable(warning), err=True)
         elif verdict is not Verdict.BLOCKED_BY_PDB:
             raise
-
-
-async def _dry_run_past_gate(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:
-    uid, annotations = pod.metadata.uid, {PERMISSION_CHECK_ANNOTATION: "true"}
-    try:
-        await cluster.evict(pod.key, uid, options, dry_run=True, annotations=annotations)
-    except TooManyRequests as denial:
-        if not is_from_gate(denial):
-            raise
-        # A gate before 0.9 admits only the form of kubectl drain --dry-run=server. That is second
-        # choice: it leaves request.dryRun false, so some webhooks take it for a real call.
-        await cluster.evict(pod.key, uid, {**options, "dryRun": ["All"]})

@@ -36,7 +36,7 @@ from rules._text.times import ZERO, format_time
 from rules.api import EvictionRequest, Intent
 
 ANSWER_TIME: Final = timedelta(seconds=30)
-"""A leader that leaves a queued request unanswered for this long is too old to grant it a slot."""
+"""A leader that leaves a queued request unanswered for this long counts as stalled."""
 _OWN_SLOTS_WARNING: Final = (
     "Warning: no controller has answered a request for a slot, so this command now counts each "
     "PodDisruptionBudget's slots itself. Run no other drain until it ends, or responders may start "

@@ -1,4 +1,4 @@
-"""Limit a drain's concurrent evictions in the client, if the leader is too old to grant slots.
+"""Limit a drain's concurrent evictions in the client, if the leader grants no slots.
 
 There is no lock, so two commands can take the same slot. PDBs are polled, because the drainer's
 role may list but not watch them.

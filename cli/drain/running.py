@@ -250,7 +250,7 @@ class DrainRun:
         causes = explain_denials(denials)
         is_dry_run = self._settings.dry_run is not DryRun.NONE
         if is_dry_run and context.unchecked_replacements and not causes:
-            causes = ["the gate is off, unavailable or too old to report its settings"]
+            causes = ["the gate is off or unavailable, and so does not report its settings"]
         for cause in causes:
             click.echo(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
         return with_denied_surges(context, pods)

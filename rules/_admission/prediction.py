@@ -27,7 +27,7 @@ _GUARDS: Final = tuple(rule for rule in catalog.POD if rule.guard)
 _ALL_DENY: Final = {guard.name: Enforcement.DENY for guard in _GUARDS}
 _find_settings: Final = re.compile(
     r"Usher validates pods \(audit-only=(True|False) deny=(\S*) response-budget=(\d{1,9}) "
-    r"pod-policies=(True|False)(?: by-namespace=(True|False))?"
+    r"pod-policies=(True|False) by-namespace=(True|False)"
 ).search
 
 
@@ -50,7 +50,7 @@ STRICTEST: Final = PodAdmission(Policy(_ALL_DENY, response_budget=0), adds_respo
 
 
 def describe_pod_admission(policy: Policy, namespace: str) -> str:
-    """Return the warning that :func:`read_pod_admission` reads. Only append to its format."""
+    """Return the warning that :func:`read_pod_admission` reads."""
     modes = {each.name: policy.enforcement_for(each, namespace=namespace) for each in _GUARDS}
     denying = (name for name, mode in modes.items() if mode == Enforcement.DENY)
     varies = any(name in policy.namespace_enforcement for name in modes)
@@ -62,7 +62,7 @@ def describe_pod_admission(policy: Policy, namespace: str) -> str:
 
 
 def read_pod_admission(warnings: Iterable[str]) -> PodAdmission | None:
-    """Return None if no warning has the settings, as with an older release."""
+    """Return None if no warning has the settings."""
     found = next(filter(None, map(_find_settings, warnings)), None)
     if found is None:
         return None

@@ -15,10 +15,7 @@ from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import HoldWorld
 from tests.gate.model.responder_model import DRAIN_SECONDS, play
 
-THEN_EVICT_CALLS = {
-    "annotated": {"annotations": {THEN_EVICT_ANNOTATION: "true"}},
-    "released": {"managedFields": [{"manager": "usher-drain", "operation": "Update"}]},
-}
+THEN_EVICT = {"annotations": {THEN_EVICT_ANNOTATION: "true"}}
 
 
 async def miss_deadline(model, seconds_ago):
@@ -110,23 +107,19 @@ async def test_anothers_deadline_does_not_let_a_running_drain_skip_responders(wo
 
 @pytest.mark.parametrize("is_drain_running", [False, True])
 @pytest.mark.parametrize("requester", [DRAIN_REQUESTER, "ops.acme.io/resize"])
-@pytest.mark.parametrize("call", THEN_EVICT_CALLS.values(), ids=THEN_EVICT_CALLS)
 @in_virtual_time
-async def test_then_evict_skips_responders_at_its_second_call(
-    world, call, requester, is_drain_running
-):
+async def test_then_evict_skips_responders_at_its_second_call(world, requester, is_drain_running):
     async with usher_with_pod(world) as gate:
         await retry(world, gate, "jane", 2 if is_drain_running else 0)
         request_with_deadline(world, requester)
         await asyncio.sleep(1)
-        assert await retry(world, gate, "jane", 2, **call) == [429, 200]
+        assert await retry(world, gate, "jane", 2, **THEN_EVICT) == [429, 200]
 
 
-@pytest.mark.parametrize("call", THEN_EVICT_CALLS.values(), ids=THEN_EVICT_CALLS)
 @in_virtual_time
-async def test_imitated_then_evict_without_a_missed_deadline_skips_nothing(world, call):
+async def test_imitated_then_evict_without_a_missed_deadline_skips_nothing(world):
     async with usher_with_pod(world) as gate:
-        assert set(await retry(world, gate, "jane", 10, **call)) == {429}
+        assert set(await retry(world, gate, "jane", 10, **THEN_EVICT)) == {429}
 
 
 @in_virtual_time
@@ -134,6 +127,6 @@ async def test_drain_waits_for_responders_again_after_then_evict_has_stopped(wor
     async with usher_with_pod(world) as gate:
         await retry(world, gate, "jane", 2)
         request_with_deadline(world, DRAIN_REQUESTER)
-        await retry(world, gate, "oncall", 2, **THEN_EVICT_CALLS["annotated"])
+        await retry(world, gate, "oncall", 2, **THEN_EVICT)
         assert (await retry(world, gate, "jane", 40))[-1] == 429
     assert (turns(world)[0], turns(world)[-1]) == ("Interrupted", "Active")

@@ -4,9 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
 from tests.cli.drain.terminal import Terminal
-from tests.controller.program import now_timestamp
 from tests.e2e.api import Object
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
@@ -115,22 +113,6 @@ def test_then_evict_skips_responders_beside_a_running_drain(node: Node) -> None:
     node.wait_for_turn("db-0")
     with _draining(node, "--deadline=1s", "--then-evict") as terminal:
         assert terminal.end() == 0, terminal.text
-
-
-def test_then_evict_call_of_a_released_command_skips_responders(node: Node) -> None:
-    """Only its field manager marks such a call."""
-    pod = node.run_pod("db-0", FIRST)
-    eventually(lambda: node.evict("db-0").code == 429 and node.list("evictions"), "a drain runs")
-    node.request(pod, "own")
-    overdue = {"metadata": {"annotations": {DEADLINE_ANNOTATION: now_timestamp()}}}
-    node.patch(node.path("evictionrequests", "own"), overdue)
-    node.wait_for_reason("evictionrequests", "own", "DeadlineExceeded")
-    assert node.evict("db-0").code == 429
-
-    def is_admitted() -> bool:
-        return node.evict("db-0", "?fieldManager=usher-drain").ok
-
-    eventually(is_admitted, "the gate admits the command's call")
 
 
 def test_primary_stays_until_its_pdb_selects_the_new_primary(node: Node) -> None:

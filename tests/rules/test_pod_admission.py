@@ -57,12 +57,7 @@ def test_published_settings_are_those_of_the_probes_namespace():
     assert predict_denial(new, elsewhere.with_denying_guards(), NOW)
 
 
-def test_settings_of_release_0_8_apply_to_every_namespace():
-    text = "Usher validates pods (audit-only=False deny= response-budget=5 pod-policies=True)"
-    assert read_pod_admission([text]).varies_by_namespace is False
-
-
-def test_no_admission_settings_are_parsed_from_the_probe_warning_of_an_older_webhook():
+def test_no_admission_settings_are_parsed_from_another_warning():
     assert (
         read_pod_admission(["Usher's gate answered: no such pod (mode=hold secret=valid)"]) is None
     )

@@ -13,12 +13,12 @@ from cluster._admission.lookups import LookupClient
 from cluster._caches.policy_cache import PolicyCache
 from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
 from cluster._drain.hold.nodes import NodeReader
-from cluster._drain.then_evict import CallMetadata
+from cluster._drain.then_evict import THEN_EVICT_ANNOTATION
 from cluster.client import Cluster
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
 from rules._lifecycle.delete_options import DeleteOptions
-from rules.api import ApiType, PodReference
+from rules.api import ApiType, ObjectMeta, PodReference
 from rules.decode import read
 from rules.evaluate import Policy
 from rules.facts import Facts, PodToEvict, PodToEvictLookup
@@ -63,7 +63,7 @@ _DECISION_LABELS: Final = {
 
 
 class _PolicyV1Eviction(ApiType):
-    metadata: CallMetadata = CallMetadata()
+    metadata: ObjectMeta = ObjectMeta()
     delete_options: DeleteOptions = DeleteOptions()
 
 
@@ -209,7 +209,7 @@ class Gate:
             is_dry_run_drain=bool(body.delete_options.dry_run) and not review.dry_run,
             is_from_descheduler=_DESCHEDULER in body.metadata.annotations.items(),
             is_dry_run=is_dry_run,
-            is_for_then_evict=body.metadata.is_for_then_evict,
+            is_for_then_evict=THEN_EVICT_ANNOTATION in body.metadata.annotations,
         )
 
     def _conclude(self, call: EvictionCall, findings: Findings) -> _Outcome:

@@ -9,7 +9,6 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cli._forecast.scheduling.replacements import Shortage
-from cluster._installation.registration.probe import Probe
 
 _REPORT: Final = "This report"
 ROOM: Final = "Free room"
@@ -119,8 +118,6 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
             yield _unreadable(found)
     yield from _unchecked_room(forecast)
     yield from _unchecked_replacements(forecast)
-    if state.gate.probe is Probe.NOT_UNDERSTOOD:
-        yield Occurrence("The gate", "is too old to answer this test", "upgrade Usher")
     if state.upstream_doubt:
         yield Occurrence(
             _REPORT,
@@ -133,7 +130,7 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 "has responders that a guard may deny in its replacements. The gate reports the "
-                "guards' settings, unless it is off, unavailable or too old",
+                "guards' settings, unless it is off or unavailable",
                 "check its responders if the guard response-budget or managing-priority denies",
             )
     for webhook in (each for each in required_pod_webhooks(state) if each.service is None):

@@ -8,7 +8,7 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
 from cli._forecast.preflight.surge_remedies import surges_by_policy
-from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState, selects_by_responders
+from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
@@ -190,13 +190,13 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
     See docs/security.md#fail-closed.
     """
     state = forecast.state
-    closed = [each for each in state.webhooks or () if each.name in CLOSED_WEBHOOKS]
-    if not closed or state.does_gate_fail_closed:
+    is_registered = any(each.name in CLOSED_WEBHOOKS for each in state.webhooks or ())
+    if not is_registered or state.does_gate_fail_closed:
         return
-    remedy = "label its namespace usher.dev/fail-closed=true"
-    if all(map(selects_by_responders, closed)):
-        remedy = f"upgrade Usher's chart to 0.11 or newer, and {remedy}"
-    remedy = f"if every eviction in its namespace may fail while Usher is down, {remedy}"
+    remedy = (
+        "if every eviction in its namespace may fail while Usher is down, "
+        "label its namespace usher.dev/fail-closed=true"
+    )
     for each in forecast.gated:
         is_protected = each.pod.responders or each.declared.wait.limit
         is_covered = state.is_called_for(

@@ -40,7 +40,7 @@ from cluster._connection.transport import HttpRequest
 from cluster._drain.hold.store import HOLDS
 from cluster._installation.registration.client import RegistrationClient
 from cluster._installation.registration.faults import find_faults
-from cluster._installation.registration.probe import GateAnswer, Probe
+from cluster._installation.registration.probe import GateAnswer
 from cluster._installation.registration.webhooks import (
     KINDS,
     ConfigurationKey,
@@ -124,9 +124,6 @@ class CheckClient(RegistrationClient):
         namespaces = filter(None, (namespace, "default", *context.namespace_labels))
         gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
         answer = await attempt(self.probe_gate(gated)) if gated else None
-        is_older = leadership and leadership.leader and not leadership.settings.is_recorded
-        if is_older and answer and answer.probe is Probe.FAILED_OPEN:
-            answer = GateAnswer(Probe.NOT_UNDERSTOOD)
         missing = {denied.permission: denied.resource for denied in denials}
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
         return await self._with_details(state, evictions or (), configurations, minor)

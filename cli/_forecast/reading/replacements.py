@@ -120,7 +120,7 @@ async def _ask_gate(
 ) -> PodAdmission | None:
     """Return the webhook's settings in the first of ``namespaces`` that has the gate.
 
-    Return None if there is none, or if the gate is unavailable or too old.
+    Return None if there is none, or if the gate is unavailable.
     """
     gates = [each for each in webhooks if each.name in GATE_WEBHOOKS]
     for namespace in namespaces:

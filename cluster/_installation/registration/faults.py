@@ -55,7 +55,7 @@ NO_ANSWER: Final = Fault(
 WRONG_SECRET: Final = Fault(
     Cause.WRONG_SECRET,
     "has another secret than the gate, which thus holds pods without starting their responders",
-    f"{_APPLY}. Use 0.7 or newer, and then replace Usher's pods with 'kubectl rollout restart'",
+    f"{_APPLY}, and then replace Usher's pods with 'kubectl rollout restart'",
 )
 
 

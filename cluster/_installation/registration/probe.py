@@ -17,8 +17,6 @@ class Probe(Enum):
     ANSWERED = auto()
     FAILED_OPEN = auto()
     FAILED_CLOSED = auto()
-    NOT_UNDERSTOOD = auto()
-    """Usher is older than 0.3, and its gate admits the call without a warning."""
     DENIED = auto()
     """Another webhook or policy rejected the call."""
 

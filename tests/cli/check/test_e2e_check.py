@@ -329,23 +329,6 @@ def test_check_accepts_a_gate_that_is_registered_as_a_validating_webhook(bed, ch
         _wait_for_report(check, workload, [], "held")
 
 
-def test_older_gate_that_does_not_answer_the_probe_is_not_reported_as_broken(bed, check):
-    """Before 0.3, the gate admits the probe without a warning, and the Lease has no settings."""
-    workload = Workload(bed.cluster).deploy(FIRST)
-    renewed = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S.%fZ}"
-    spec = {"holderIdentity": "old", "leaseDurationSeconds": 3600, "renewTime": renewed}
-    path = f"/apis/coordination.k8s.io/v1/namespaces/{workload.namespace}/leases"
-    workload.call("POST", path, {"metadata": {"name": "old"}, "spec": spec})
-    with _registered(bed, check, workload, _for_gate(lambda _, h: _called_at(h, "/gate", "/none"))):
-        _wait_for_report(check, workload, ["gate-not-answering"], "evicted")
-        report = check("-n", workload.namespace, "--lease", f"{workload.namespace}/old")
-    assert (problems(report), report["workloads"][0]["outcome"]) == ([], "held")
-    assert [(each["name"], each["subjects"]) for each in report["notes"]] == [
-        ("not-checked", ["The gate"]),
-        ("not-checked", [f"{workload.namespace}/Deployment/web"]),
-    ]
-
-
 @contextmanager
 def _registered(bed, check, workload, change):
     bed.register(change)

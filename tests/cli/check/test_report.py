@@ -47,7 +47,6 @@ def leader(**arguments):
         ({"webhooks": WEBHOOKS[1:]}, ["gate-not-registered"], "evicted", "evicted"),
         ({"gate": GateAnswer(Probe.FAILED_OPEN)}, ["gate-not-answering"], "evicted", "evicted"),
         ({"gate": GateAnswer(Probe.FAILED_CLOSED)}, ["gate-not-answering"], "blocked", "blocked"),
-        ({"gate": GateAnswer(Probe.NOT_UNDERSTOOD)}, ["not-checked"], "held", "held"),
         ({"gate": GateAnswer(Probe.DENIED)}, ["gate-not-answering"], "held", "held"),
         ({"gate": GateAnswer(Probe.ANSWERED, "warn")}, ["gate-not-holding"], "evicted", "evicted"),
         ({"gate": GateAnswer(authentication="unset")}, ["gate-without-secret"], "held", "held"),
@@ -313,16 +312,15 @@ def test_second_running_controller_is_a_problem():
     assert f"{LEASE.name} and {LEASE.namespace}/second-controller" in problem.message
 
 
-def test_namespace_label_is_the_remedy_only_if_the_chart_registers_its_webhook():
+def test_namespace_label_is_the_remedy_for_a_pod_that_does_not_fail_closed():
     def notes(*by_namespace):
         by_pod = Webhook("closed.gate.usher.dev", object_selector=FAIL_CLOSED)
         webhooks = (*WEBHOOKS, by_pod, *by_namespace)
         return build_report(cluster(*PROTECTED, webhooks=webhooks)).notes
 
     name = "namespaces.closed.gate.usher.dev"
-    (old_chart,), (unlabeled,) = notes(), notes(Webhook(name, FAIL_CLOSED))
+    (unlabeled,) = notes(Webhook(name, FAIL_CLOSED))
     warning = "if every eviction in its namespace may fail while Usher is down"
-    assert old_chart.remedy.startswith(f"{warning}, upgrade Usher's chart")
     assert unlabeled.remedy == f"{warning}, label its namespace usher.dev/fail-closed=true"
     assert unlabeled.subjects == (JOB,)
     assert notes(Webhook(name)) == ()

@@ -55,12 +55,12 @@ def test_drain_names_a_lasting_server_error_and_keeps_retrying(capsys):
     assert sum(each.method == "POST" for each in cluster.seen) < 50
 
 
-@pytest.mark.parametrize("is_old", [False, True])
-def test_only_an_old_gate_gets_a_dry_run_that_looks_real_to_webhooks(is_old):
-    cluster = ScriptedCluster(Fault(EVICT, GATE, applies=lambda each: is_old and bool(each.query)))
+def test_dry_run_that_the_gate_denies_is_repeated_and_never_looks_real_to_webhooks():
+    cluster = ScriptedCluster(Fault(EVICT, GATE, MOMENT))
     assert cluster.drain() == 0
-    calls = [each for each in cluster.seen if each.method == "POST" and not each.query]
-    assert [each.body["deleteOptions"]["dryRun"] for each in calls] == ([["All"]] if is_old else [])
+    calls = [each for each in cluster.seen if each.method == "POST"]
+    assert len(calls) > 1
+    assert all(each.query for each in calls)
 
 
 @pytest.mark.parametrize("code", [429, 500, 503])

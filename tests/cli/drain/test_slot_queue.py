@@ -1,4 +1,4 @@
-"""``usher drain`` gets its slots from the leader, unless that is too old to grant them."""
+"""``usher drain`` gets its slots from the leader, unless that does not answer."""
 
 from datetime import timedelta
 from types import SimpleNamespace
