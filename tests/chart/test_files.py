@@ -284,6 +284,6 @@ _BY_POSITION: Final = re.compile(
 """Reading or passing a list of arguments. The list of usher.merged is one value: the maps."""
 
 
-def test_only_the_aliases_of_released_helpers_take_arguments_by_position() -> None:
+def test_no_helper_takes_arguments_by_position() -> None:
     found = [each.name for each in _TEMPLATES if _BY_POSITION.search(each.read_text("utf-8"))]
-    assert found == ["_aliases.tpl"]
+    assert found == []

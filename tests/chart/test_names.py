@@ -75,18 +75,17 @@ spec:
     assert extra["containers"][0]["image"] == own["containers"][0]["image"]
 
 
-def test_extra_objects_can_call_the_released_helpers_for_names_and_labels():
+def test_extra_objects_can_call_the_helpers_for_names_and_labels():
     manifest = """
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "usher.fullname" . }}-extra
   labels:
-    {{- include "usher.selectorLabels" (list . (dict "suffix" "-certs")) | nindent 4 }}
+    {{- include "usher.workloadSelector" (dict "root" . "suffix" "-certs") | nindent 4 }}
 data:
-  workload: {{ include "usher.serviceAccountName" (list . (dict "suffix" "-certs")) }}
-  component: {{ include "usher.accountOf" (list . "controller") }}
-  user: {{ include "usher.user" (list . "backup") }}
+  workload: {{ include "usher.workloadAccount" (dict "root" . "suffix" "-certs") }}
+  component: {{ include "usher.componentAccount" (dict "root" . "part" "controller") }}
 """
     chart = render({"topology": "separate", "extraObjects": [manifest]})
     extra = chart.one("ConfigMap", "usher-extra")
@@ -97,5 +96,4 @@ data:
     assert extra["data"] == {
         "workload": "usher-certs",
         "component": "usher-controller",
-        "user": "system:serviceaccount:usher-system:backup",
     }
