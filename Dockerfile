@@ -75,7 +75,7 @@ USER 0
 RUN ["/usr/bin/python3.13", "-B", "-m", "compileall", "-q", "-f", \
      "--invalidation-mode", "unchecked-hash", "/usr/lib/python3.13"]
 
-ARG VERSION=0.15.0
+ARG VERSION=0.16.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="usher" \
       org.opencontainers.image.description="Graceful, coordinated pod eviction for any Kubernetes cluster, and its enforcement." \

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,7 +20,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - authorization.k8s.io
@@ -320,7 +320,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - admissionregistration.k8s.io
@@ -354,7 +354,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -384,7 +384,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - ''
@@ -580,7 +580,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - ''
@@ -749,7 +749,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -775,7 +775,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - usher.dev
@@ -799,7 +799,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -824,7 +824,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -853,7 +853,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -871,7 +871,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -890,7 +890,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -975,7 +975,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -100,7 +100,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -153,7 +153,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -203,7 +203,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -251,7 +251,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -321,7 +321,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -371,7 +371,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -421,7 +421,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -511,7 +511,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -554,7 +554,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -604,7 +604,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -635,7 +635,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -649,7 +649,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 spec:
   policyName: usher-gate
   validationActions:
@@ -666,7 +666,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.15.0
+    app.kubernetes.io/version: 0.16.0
 spec:
   policyName: usher-holds
   validationActions:
