@@ -68,7 +68,6 @@ nav:
       - Deviations from Kubernetes: deviations.md
       - Performance: performance.md
       - Changelog: changelog.md
-      - Upgrade from older releases: older-releases.md
   - Development:
       - Architecture: architecture.md
       - Promises: promises.md

@@ -10,10 +10,7 @@ from tests.examples.shell import ROOT
 _RESTARTS = re.compile(
     r"\[restarts? the pods?\]\((docs/)?(concepts\.md)?#changing-a-pod-template\)"
 )
-_PAGES = [
-    ROOT / "README.md",
-    *sorted(each for each in ROOT.glob("docs/*.md") if each.name != "older-releases.md"),
-]
+_PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))]
 _GUIDES = [each for each in _PAGES if each.name != "concepts.md"]
 
 

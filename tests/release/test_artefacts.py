@@ -81,7 +81,8 @@ def test_packaged_chart_lists_its_image_crds_and_changes(folder: Path, tmp_path:
     }
     kinds = {"added", "changed", "deprecated", "removed", "fixed", "security"}
     assert {each["kind"] for each in told["changes"]} <= kinds
-    assert len(told["changes"]) > 10
+    lines = (folder / "RELEASE_NOTES.md").read_text(encoding="utf-8").splitlines()
+    assert len(told["changes"]) == sum(line.startswith("- ") for line in lines) > 0
 
 
 def test_checksums_are_signed(

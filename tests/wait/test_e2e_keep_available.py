@@ -311,10 +311,9 @@ def test_namespace_saved_after_a_drain_is_restored_as_the_manual_says(bed, tmp_p
         assert errors.keys() == {"evictions.lifecycle.k8s.io", "evictionrequests.lifecycle.k8s.io"}
 
 
-def run_step(cluster, words):
-    """Run the upgrade or rollback step of 0.6.0 that has these words."""
-    release = Answer("older-releases.md", "[0.6.0] - 2026-12-27")
-    (command,) = (block for block in release.blocks("sh") if words in block)
+def check_crds(cluster):
+    """Run the manual's command that fails while a CRD is too old."""
+    (command,) = Answer("upgrade-and-uninstall.md", "Check the CRDs").blocks("sh")
     plane = cluster.plane
     path = f"{plane.binary('kubectl').parent}:{os.environ['PATH']}"
     environment = {"PATH": path, "KUBECONFIG": str(plane.kubeconfig()), "HOME": str(plane.folder)}
@@ -323,22 +322,16 @@ def run_step(cluster, words):
     )
 
 
-def test_manual_finds_the_policies_before_a_rollback_and_an_old_crd_before_an_upgrade(cluster):
-    shop, kubectl = Shop(cluster), cluster.plane.kubectl
+def test_manual_finds_an_old_crd_that_drops_keep_available(cluster):
+    shop = Shop(cluster)
     example = str(ROOT / "examples/policies/keep-available.yaml")
-    apply(shop, policy_for(shop, {"atMost": "1h"}))
-    kubectl("apply", "-f", example, check=True)
-    listed = run_step(cluster, "?(@.spec.wait.keepAvailable)").stdout
-    assert "ClusterResponderPolicy  keep-available\n" in listed
-    assert shop.namespace not in listed
-    assert run_step(cluster, "kubectl explain").returncode == 0
+    cluster.plane.kubectl("apply", "-f", example, check=True)
+    assert check_crds(cluster).returncode == 0
 
     with tarfile.open(CHART_760A0B45) as chart:
         old = chart.extractfile(f"usher/files/crds/{CLUSTER_POLICIES}.yaml").read()
     path = f"/apis/apiextensions.k8s.io/v1/customresourcedefinitions/{CLUSTER_POLICIES}"
     shop.call("PUT", path, shop.call("GET", path).body | {"spec": yaml.safe_load(old)["spec"]})
-    eventually(
-        lambda: run_step(cluster, "kubectl explain").returncode, "the step finds the old CRD"
-    )
+    eventually(lambda: check_crds(cluster).returncode, "the step finds the old CRD")
     stored = f"/apis/{POLICY_API_VERSION}/clusterresponderpolicies/keep-available"
     eventually(lambda: shop.call("GET", stored).body["spec"]["wait"] == {"atMost": "10m"}, "pruned")

@@ -14,7 +14,6 @@ from tools.release.sources import ROOT
 PLATFORMS: Final = ("linux/amd64", "linux/arm64")
 _REGISTRY: Final = re.compile(r'^(image:\n(?:  .*\n)*?  registry: )""$', re.MULTILINE)
 _LOCAL_LINK: Final = re.compile(r"\[([^\]]+)\]\((?:\.\./)+[^)]*\)")
-_ROW: Final = re.compile(r"^\| (.*?) \| (.*) \|$", re.MULTILINE)
 _ENTRY: Final = re.compile(r"^- (.*(?:\n  .*)*)", re.MULTILINE)
 
 
@@ -66,10 +65,6 @@ def _changes(notes: str) -> Iterator[dict[str, str]]:
     for section in re.split(r"^### ", notes, flags=re.MULTILINE)[1:]:
         kind, _, entries = section.partition("\n")
         if kind.startswith(("Upgrade from", "Roll back to")):
-            continue
-        if kind in ("Changed exit codes", "Changed results"):
-            for area, change in _ROW.findall(entries)[1:]:  # the first row has the headings
-                yield {"kind": "changed", "description": f"{area}: {change}"}
             continue
         for entry in _ENTRY.findall(entries):
             yield {"kind": kind.strip().lower(), "description": " ".join(entry.split())}
