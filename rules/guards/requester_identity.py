@@ -5,8 +5,8 @@ This is the verb ``request`` on ``evictionrequesters.lifecycle.k8s.io``, for the
 references and finalizers. Controllers, the garbage collector and the namespace controller may
 delete requests and change their owners and finalizers. Controllers may also update a request
 annotated ``usher.dev/slots``. Once a request is being deleted, any user with update permission may
-remove its finalizers. Writing a hold of Usher 0.3 on the gate's request sets a pod's clock, and
-needs the permission in all namespaces.
+remove its finalizers. Writing ``usher.dev/wait-*`` or ``usher.dev/probe-*`` annotations on the
+gate's request sets a pod's clock, and needs the permission in all namespaces.
 
 Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
 withdrawing its request, adding a missing owner or setting a past deadline.
