@@ -53,6 +53,7 @@ class HeldEvictionCall(NamedTuple):
     time: datetime
     background: DeleteOptions | None = None
     """The call's options, if it uses the descheduler's background protocol."""
+    is_for_then_evict: bool = False
 
 
 class RequestWrite(Enum):
@@ -71,7 +72,7 @@ def plan_write(call: EvictionCall, findings: Findings) -> RequestWrite | None:
     is_evictor = call.caller is CallerKind.EVICTOR
     if findings.awaits_responders and not (is_waiting or is_evictor):
         is_new = own is None or not own.is_active_or_queued
-        is_due = own is not None and _is_due(call, _held_call(call, findings), own)
+        is_due = own is not None and should_record_call(_held_call(call, findings), own)
         return RequestWrite.REQUEST if is_new or is_due else None
     if own is None or not own.is_active_or_queued:
         return None
@@ -79,7 +80,7 @@ def plan_write(call: EvictionCall, findings: Findings) -> RequestWrite | None:
     has_surged = progress.eviction and SURGE_RESPONDER in started_responders(progress.eviction)
     if is_waiting and not has_surged:
         return RequestWrite.YIELD
-    is_due = not is_evictor and _is_due(call, HeldEvictionCall(call.user.name, call.now), own)
+    is_due = not is_evictor and should_record_call(_noted_call(call), own)
     return RequestWrite.NOTE if is_due else None
 
 
@@ -99,14 +100,6 @@ def planned_change(call: EvictionCall, findings: Findings) -> RequestChange | No
     return RequestChange(action, call.user.name, call.namespace, name, GATE_REQUESTER, pod)
 
 
-def _is_due(call: EvictionCall, held: HeldEvictionCall, own: GateEvictionRequest) -> bool:
-    """A call for ``--then-evict`` counts by itself, because its user may also run a drain."""
-    recorded = own.callers.get(THEN_EVICT_CALL_ANNOTATION)
-    if call.is_for_then_evict and not is_recent(_RECORD_INTERVAL, recorded, call.now):
-        return True
-    return should_record_call(held, own)
-
-
 def build_write(
     kind: RequestWrite,
     call: EvictionCall,
@@ -120,22 +113,23 @@ def build_write(
     document, patch = build_request_and_patch(
         call.namespace,
         findings.pod(call.name),
-        _held_call(call, findings) if is_request else HeldEvictionCall(call.user.name, call.now),
+        _held_call(call, findings) if is_request else _noted_call(call),
         own,
         cordoned_node=cordoned_node,
         use_slots=use_slots or not is_request,
     )
-    if call.is_for_then_evict:
-        for written in (document, patch):
-            written["metadata"]["annotations"][THEN_EVICT_CALL_ANNOTATION] = format_time(call.now)
     if own is not None and not own.is_active_or_queued and (own.wait_reason or own.wait_start):
         patch["metadata"]["annotations"] |= dict.fromkeys(HOLD_ANNOTATIONS)  # left by Usher 0.3
     return document, withdrawal_patch() if kind is RequestWrite.YIELD else patch
 
 
+def _noted_call(call: EvictionCall) -> HeldEvictionCall:
+    return HeldEvictionCall(call.user.name, call.now, is_for_then_evict=call.is_for_then_evict)
+
+
 def _held_call(call: EvictionCall, findings: Findings) -> HeldEvictionCall:
     is_background = call.is_from_descheduler and findings.target and findings.target.is_evict_only
-    return HeldEvictionCall(call.user.name, call.now, call.options if is_background else None)
+    return _noted_call(call)._replace(background=call.options if is_background else None)
 
 
 def request_document(
@@ -203,6 +197,8 @@ def _annotation_changes(
         if not is_recent(RETRY_WINDOW, called, call.time)
     }
     changes[call_time_annotation(call.user)] = time
+    if call.is_for_then_evict:
+        changes[THEN_EVICT_CALL_ANNOTATION] = time
     if own is None or not own.is_active_or_queued:
         changes |= dict.fromkeys((CORDONED_NODE_ANNOTATION, AUTOSCALER_ANNOTATION))
         changes[QUEUED_ANNOTATION] = time
@@ -219,6 +215,9 @@ def _annotation_changes(
 def should_record_call(call: HeldEvictionCall, own: GateEvictionRequest) -> bool:
     """Whether a retried eviction call is worth a write to the pod's open EvictionRequest."""
     if own.has_offer or (call.background is not None and not own.is_background):
+        return True
+    then_evict_time = own.callers.get(THEN_EVICT_CALL_ANNOTATION)
+    if call.is_for_then_evict and not is_recent(_RECORD_INTERVAL, then_evict_time, call.time):
         return True
     if own.blocker and own.call_time == own.queued_time:
         return not is_recent(_FIRST_RETRY, own.last_eviction_call_time(call.user), call.time)
