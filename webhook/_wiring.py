@@ -6,7 +6,6 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from cluster._admission.facts import CachingStateFinder, ClusterStateFinder, OfflineStateFinder
 from cluster._admission.lookups import LookupClient
-from cluster.clock import now
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
 from rules.evaluate import Policy
@@ -33,11 +32,12 @@ class Wiring(NamedTuple):
 def wire(
     settings: WebhookSettings,
     policy: Policy,
+    *,
     metrics: WebhookMetrics,
     limiter: ConnectionLimiter,
     cluster: LookupClient | None,
-    clock: Callable[[], datetime] = now,
-    recorder: Recorder | None = None,
+    clock: Callable[[], datetime],
+    recorder: Recorder | None,
 ) -> Wiring:
     """Build the handlers. They use ``clock`` only without a cluster."""
     finder: ClusterStateFinder = OfflineStateFinder()
@@ -50,6 +50,14 @@ def wire(
         jobs = [events.run, finder.watch_policies]
     gate = create_gate(settings, policy, cluster, finder, metrics)
     handlers = ReviewHandlers(
-        settings, policy, metrics, clock, finder, limiter, gate, recorder, record_event=record_event
+        settings=settings,
+        policy=policy,
+        metrics=metrics,
+        clock=clock,
+        finder=finder,
+        limiter=limiter,
+        gate=gate,
+        recorder=recorder,
+        record_event=record_event,
     )
     return Wiring(handlers, gate, [*jobs, gate.run])

@@ -45,7 +45,7 @@ class ConnectionAcceptor:
         self,
         bounds: ConnectionLimiter,
         protocol: Callable[[], asyncio.Protocol],
-        context: ssl.SSLContext | None = None,
+        context: ssl.SSLContext | None,
     ) -> None:
         """Handle each connection with a new ``protocol()``, over TLS if there is a ``context``."""
         self._limiter = bounds

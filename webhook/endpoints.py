@@ -38,7 +38,7 @@ Work: TypeAlias = Callable[[], Awaitable[None]]
 class _Preparation(Protocol):
     """The lookups and writes that depend on the answers to a review's questions."""
 
-    def __call__(self, end_lookups: Callable[[], None] = ..., /) -> Awaitable[None]:
+    def __call__(self, end_lookups: Callable[[], None], /) -> Awaitable[None]:
         """Call ``end_lookups`` before waiting for a write, so that no lookup queues behind it."""
 
 
@@ -90,7 +90,7 @@ class MutatingEndpoint:
     """The /mutate endpoint. It never denies a request that it has read."""
 
     def __init__(
-        self, policy: MutationPolicy, metrics: WebhookMetrics, keeper: ResponderKeeper | None = None
+        self, policy: MutationPolicy, metrics: WebhookMetrics, keeper: ResponderKeeper
     ) -> None:
         self._policy = policy
         self._metrics = metrics
@@ -125,7 +125,7 @@ class MutatingEndpoint:
         if reapplication.build_patch(NO_FACTS).made:
             return PendingReview({}, restore)
         # A ServiceAccount's write must not depend on a lookup.
-        if self._keeper and (kept := self._keeper.keep(review)):
+        if kept := self._keeper.keep(review):
             return PendingReview(
                 {}, lambda _: self._decide(review, kept.patch, began, [kept.warning])
             )

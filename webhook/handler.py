@@ -51,19 +51,20 @@ _MAX_DETAIL: Final = 300
 class ReviewHandlers:
     """The HTTP handlers of /validate, /mutate and /gate."""
 
-    def __init__(  # noqa: PLR0913 - the released arguments cannot be grouped
+    def __init__(  # noqa: PLR0913 - collaborators, passed by name
         self,
+        *,
         settings: WebhookSettings,
         policy: Policy,
         metrics: WebhookMetrics,
         clock: Callable[[], datetime],
         finder: ClusterStateFinder,
-        bounds: ConnectionLimiter,
+        limiter: ConnectionLimiter,
         gate: Gate | DisabledGate,
-        recorder: Recorder | None = None,
-        *,
-        record_event: Record | None = None,
+        recorder: Recorder | None,
+        record_event: Record | None,
     ) -> None:
+        """``recorder`` is None without ``--record``, and ``record_event`` without a cluster."""
         self._timeout = settings.timeout
         self._max_body = settings.max_body
         self._is_audit_only = policy.audit_only
@@ -81,9 +82,9 @@ class ReviewHandlers:
         }
         self._clock = clock
         self._finder = finder
-        self._limiter = bounds
-        self._gate_queue = LookupQueue(bounds.shed_request)
-        self._retry_queue = LookupQueue(bounds.shed_request)
+        self._limiter = limiter
+        self._gate_queue = LookupQueue(limiter.shed_request)
+        self._retry_queue = LookupQueue(limiter.shed_request)
         """For the retries of held pods, which last for hours and must not delay other pods."""
         self._metrics = metrics
         self._recorder = recorder

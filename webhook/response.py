@@ -87,9 +87,7 @@ def _is_probe(review: Review) -> bool:
     return review.dry_run and review.name == PROBE and review.resource == POLICIES.name
 
 
-def encode_mutation(
-    review: Review, revision: MutationResult, warnings: Sequence[str] = ()
-) -> bytes:
+def encode_mutation(review: Review, revision: MutationResult, warnings: Sequence[str]) -> bytes:
     """Encode the AdmissionReview response of /mutate, with its JSON patch if there is one."""
     response: dict[str, Any] = {"uid": review.uid, "allowed": True}
     if revision.steps:  # API servers require both fields, or neither

@@ -202,11 +202,11 @@ def _without_large_metadata(document: Document) -> Document:
 
 @asynccontextmanager
 async def open_lookup_client(
-    kubeconfig: Kubeconfig | None, common_labels: Mapping[str, str] | None = None
+    kubeconfig: Kubeconfig | None, common_labels: Mapping[str, str]
 ) -> AsyncIterator[LookupClient]:
     """Connect with ``kubeconfig``, or with the in-cluster configuration if it is None.
 
     Raises ConfigurationError if the configuration is unusable.
     """
-    async with OwnObjectsClient(kubeconfig, "usher-webhook", common_labels or {}) as cluster:
+    async with OwnObjectsClient(kubeconfig, "usher-webhook", common_labels) as cluster:
         yield LookupClient(cluster)

@@ -14,13 +14,11 @@ from cluster.resources import NODES, PODS, POLICIES
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, review
+from tests.builders.webhook import wire_webhook
 from tests.fakes import gate_cluster as instant
 from tests.fakes import virtual_time
 from webhook import handler
-from webhook._wiring import wire
 from webhook.gate.decision import GateMode
-from webhook.limits import ConnectionLimiter
-from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
 
 LEASES = (Key("default", "usher-controller"), Key("usher-system", "usher-controller"))
@@ -83,8 +81,7 @@ class Replica:
             leases=LEASES,
             wait_probes=True,
         )
-        limiter, lookups = ConnectionLimiter(settings), LookupClient(world)
-        self._handlers, self.gate, _ = wire(settings, Policy(), WebhookMetrics(), limiter, lookups)
+        self._handlers, self.gate, _ = wire_webhook(settings, Policy(), LookupClient(world))
 
     async def evict(self, pod):
         """Call both of the chart's webhooks. Return the denial's message, or "" if both admit."""

@@ -16,15 +16,13 @@ from rules.evaluate import Policy
 from tests.builders import served_objects
 from tests.builders.reviews import review
 from tests.builders.served_objects import NAMESPACE
+from tests.builders.webhook import wire_webhook
 from tests.fakes.api_server import Link, World
 from tests.fakes.gate_cluster import FAILOVER, merged
 from tests.fakes.lagging_watch import GATE, delayed
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
-from webhook._wiring import wire
 from webhook.gate.decision import GateMode
 from webhook.handler import GATE_PATH
-from webhook.limits import ConnectionLimiter
-from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
 
 BUDGETS, POLICIES, HOLDS = "poddisruptionbudgets", "responderpolicies", "evictionholds"
@@ -262,8 +260,7 @@ class Replica:
             certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,), **options
         )
         policy = Policy(controllers=frozenset({controller}))
-        limiter = ConnectionLimiter(settings)
-        handlers, self.gate, _ = wire(settings, policy, WebhookMetrics(), limiter, lookups)
+        handlers, self.gate, _ = wire_webhook(settings, policy, lookups)
         routes = handlers.application().router.routes()
         self._handle = next(each.handler for each in routes if each.resource.canonical == GATE_PATH)
 

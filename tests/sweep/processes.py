@@ -32,16 +32,14 @@ from controller.metrics import Metrics
 from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement
+from tests.builders.webhook import wire_webhook
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import instant
 from tests.fakes.stateful_set_cluster import LEASE
 from tests.gate.model.usher import SURGE_STATE
 from tests.sweep.session import ADDRESS, FixedConfiguration, Session
 from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
-from webhook._wiring import wire
 from webhook.gate.decision import GateMode
-from webhook.limits import ConnectionLimiter
-from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
 
 PACKAGES = ("cli", "cluster", "controller", "webhook", "usher_responder")
@@ -75,9 +73,8 @@ async def run_webhook(admission, ready, gate_mode=GateMode.HOLD):
     """Answer reviews from the first readiness on. A fault is too short to fail enough probes."""
     settings = WebhookSettings(certificate=Path(), key=Path(), gate=gate_mode, leases=(LEASE,))
     policy = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER}))
-    metrics, limiter = WebhookMetrics(), ConnectionLimiter(settings)
-    async with open_lookup_client(None) as lookups, asyncio.TaskGroup() as group:
-        reviews, gate, jobs = wire(settings, policy, metrics, limiter, lookups)
+    async with open_lookup_client(None, {}) as lookups, asyncio.TaskGroup() as group:
+        reviews, gate, jobs = wire_webhook(settings, policy, lookups)
         for job in jobs:
             group.create_task(job())
         while gate.not_ready_reason():  # noqa: ASYNC110 - a readiness probe polls

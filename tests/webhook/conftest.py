@@ -10,10 +10,8 @@ from aiohttp import web
 from cli._terminal import logs
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
+from tests.builders.webhook import wire_webhook
 from tests.webhook.running import JSON, Answer, Running, running
-from webhook._wiring import wire
-from webhook.limits import ConnectionLimiter
-from webhook.metrics import WebhookMetrics
 from webhook.settings import WebhookSettings
 
 
@@ -27,8 +25,7 @@ async def client(aiohttp_client):
         return await handler(request)
 
     settings = WebhookSettings(certificate=Path(), key=Path())
-    limiter = ConnectionLimiter(settings)
-    wiring = wire(settings, Policy(), WebhookMetrics(), limiter, None, lambda: NOW)
+    wiring = wire_webhook(settings, Policy(), None, lambda: NOW)
     app = wiring.handlers.application()
     app.middlewares.append(whole_body)
     return await aiohttp_client(app)

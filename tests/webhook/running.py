@@ -209,7 +209,9 @@ def running(
     )
     certificate = ServingCertificate(settings)
     sockets, health = listen(settings.bind, 0), listen(settings.health_bind, 0)
-    server = Server(settings, policy, certificate, clock, lambda: nullcontext(cluster))
+    server = Server(
+        settings, policy, certificate, connect=lambda: nullcontext(cluster), clock=clock
+    )
     told: list[Callable[[], None]] = []
     begun = threading.Event()
 

@@ -5,6 +5,7 @@ import json
 import socket
 import ssl
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from datetime import timedelta
 from pathlib import Path
 
@@ -199,7 +200,9 @@ def test_emptied_key_pair_is_rejected_only_if_it_stays_empty(authority, tmp_path
     monkeypatch.setattr("cluster._process.grace.monotonic", lambda: seconds)
     write_pair(tmp_path, issued(authority))
     settings = WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
-    server = Server(settings, Policy(), ServingCertificate(settings), today)
+    server = Server(
+        settings, Policy(), ServingCertificate(settings), connect=nullcontext, clock=today
+    )
     for empty_seconds, rejections in ((15, 0), (15, 0), (30, 1)):
         write_pair(tmp_path, PemKeyPair(b"", b""))
         for _ in range(empty_seconds):

@@ -35,7 +35,7 @@ class GateAuthenticator:
         gate: Gate | DisabledGate,
         settings: WebhookSettings,
         metrics: WebhookMetrics,
-        policy: Policy = Policy(),
+        policy: Policy,
     ) -> None:
         self._gate = gate
         self._policy = policy

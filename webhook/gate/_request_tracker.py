@@ -46,7 +46,7 @@ class RequestTracker:
         metrics.longest_hold.set_function(self._oldest_age_seconds)
 
     def start(
-        self, namespace: str, pod: PodReference, text: str, responders: Sequence[str] = ()
+        self, namespace: str, pod: PodReference, text: str, responders: Sequence[str]
     ) -> None:
         """Emit EvictionHeld and track ``pod``, whose EvictionRequest this replica just wrote."""
         request = self._requests.setdefault(PodId(namespace, pod.uid), _TrackedRequest(self._now()))

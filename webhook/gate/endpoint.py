@@ -287,7 +287,7 @@ class _PodLookup:
         return None
 
     async def _read_cluster(
-        self, cached: PodToEvict | None, end_lookups: Callable[[], None] = lambda: None
+        self, cached: PodToEvict | None, end_lookups: Callable[[], None]
     ) -> None:
         await self._decide(cached, end_lookups)
         outcome = self.outcome

@@ -20,6 +20,6 @@ def test_final_outcome_counts_before_the_eviction_watch_has_caught_up(outcome, h
     own = GateEvictionRequest(POD, stands=True, call_time=NOW, **outcome)
     progress, registry = gate_progress(None, own, is_complete=False), CollectorRegistry()
     tracker = RequestTracker(lambda *_: progress, GateMetrics(registry), lambda *_: 0, lambda: NOW)
-    tracker.start("default", POD, "held")
+    tracker.start("default", POD, "held", ())
     tracker.update("default", POD)
     assert registry.get_sample_value("usher_webhook_gate_held_pods") == held

@@ -165,8 +165,8 @@ def build_request_and_patch(
     call: HeldEvictionCall,
     own: GateEvictionRequest | None,
     *,
-    cordoned_node: str = "",
-    use_slots: bool = True,
+    cordoned_node: str,
+    use_slots: bool,
 ) -> tuple[dict[str, Any], dict[str, Any]]:
     """Build an EvictionRequest that records ``call``, and a merge patch in case it exists.
 
@@ -231,6 +231,6 @@ def has_recent_call(own: GateEvictionRequest, now: datetime, user: str | None = 
     return is_recent(interval, own.last_eviction_call_time(user), now)
 
 
-def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str | None = None) -> bool:
-    """Whether the last eviction call is recent enough to assume that the pod was not replaced."""
+def can_skip_pod_lookup(own: GateEvictionRequest, now: datetime, user: str) -> bool:
+    """Whether the user's last call is recent enough to assume that the pod was not replaced."""
     return is_recent(_POD_CHECK_INTERVAL, own.last_eviction_call_time(user), now)

@@ -132,28 +132,27 @@ async def write(
     document: dict[str, Any],
     learn: Callable[[Encoded], None],
     places: asyncio.Semaphore,
-    patch: dict[str, Any] | None = None,
+    patch: dict[str, Any],
     *,
-    exists: bool = False,
+    exists: bool,
 ) -> None:
-    """Create an EvictionRequest, or if it exists, patch it with ``patch`` or else ``document``.
+    """Create an EvictionRequest, or if it exists, apply the merge ``patch``.
 
     Each attempt takes one of ``places``, and transient failures are retried. Raises WriteError.
     """
     metadata = document["metadata"]
     key = Key(metadata["namespace"], metadata["name"])
-    changes = patch or document
 
     async def create_or_patch() -> Encoded:
         if exists:
-            return await cluster.merge(EVICTION_REQUESTS, key, changes)
+            return await cluster.merge(EVICTION_REQUESTS, key, patch)
         with suppress(Conflict):
             return await cluster.create(EVICTION_REQUESTS, key.namespace, document)
         # These fields are immutable, so the patch fails on another's request with the same name.
         identity = {name: document["spec"][name] for name in ("requester", "target")}
-        spec = changes.get("spec", {}) | identity
+        spec = patch.get("spec", {}) | identity
         try:
-            return await cluster.merge(EVICTION_REQUESTS, key, changes | {"spec": spec})
+            return await cluster.merge(EVICTION_REQUESTS, key, patch | {"spec": spec})
         except Rejected as failure:
             raise WriteError(
                 f"EvictionRequest {key.name} exists, and the gate cannot update it; delete it if "
