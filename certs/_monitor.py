@@ -13,9 +13,8 @@ from typing import Final, TypeVar
 
 import structlog
 
-from certs._shared_reads import SharedBundleClient
 from certs.agent import describe_failure
-from certs.injection import ConfigurationRef
+from certs.injection import CaBundleClient, ConfigurationRef
 from certs.metrics import AgentMetrics
 from cluster._installation.registration.client import RegistrationClient, find_namespace
 from cluster._installation.registration.faults import (
@@ -55,8 +54,9 @@ class RegistrationMonitor:
         client: RegistrationClient,
         targets: Sequence[ConfigurationRef],
         names: Sequence[str],
+        *,
         metrics: AgentMetrics,
-        bundles: SharedBundleClient | None = None,
+        bundles: CaBundleClient,
     ) -> None:
         """Watch ``targets``, which must call one of ``names``. The agent reads with ``bundles``."""
         self._bundles = bundles
@@ -109,7 +109,7 @@ class RegistrationMonitor:
 
     async def _read_configurations(self) -> dict[ConfigurationKey, Document]:
         """Use the agent's reads to look for a fault, but confirm one only with fresh reads."""
-        shared = self._bundles.last_read if self._bundles else None
+        shared = self._bundles.last_read
         if shared is not None and not self._sightings:
             return {ConfigurationKey(*each.target): each.document for each in shared}
         documents = {}

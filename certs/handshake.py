@@ -37,7 +37,7 @@ class PresentedCertificate:
 
 
 async def fetch_certificate(
-    address: Address, trusted: bytes = b"", name: str = ""
+    address: Address, trusted: bytes, name: str = ""
 ) -> PresentedCertificate:
     """Fetch the certificate that ``address`` presents. Raises OSError.
 

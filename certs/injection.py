@@ -57,9 +57,16 @@ class CaBundleClient:
         """Manage the caBundles of ``targets``. ``cluster`` may be None if there are no targets."""
         self._cluster = cluster
         self._targets = tuple(targets)
+        self.last_read: list[WebhookConfiguration] | None = None
+        """For the registration monitor. None during a read, and after one has failed."""
 
     async def read(self) -> list[WebhookConfiguration]:
         """Fetch the webhook configurations, skipping missing ones. Raises ClusterFailure."""
+        self.last_read = None
+        self.last_read = await self._fetch()
+        return self.last_read
+
+    async def _fetch(self) -> list[WebhookConfiguration]:
         found: list[WebhookConfiguration] = []
         if self._cluster is None:
             return found
@@ -74,7 +81,7 @@ class CaBundleClient:
         self,
         read: WebhookConfiguration,
         authorities: Sequence[x509.Certificate],
-        gate_secret: str = "",
+        gate_secret: str,
     ) -> None:
         """Set every caBundle of a webhook configuration to ``authorities``.
 

@@ -32,7 +32,7 @@ class InspectionReport:
         self._bundles: list[dict[str, Any]] = []
         self.problems: list[str] = []
 
-    def add_store(self, holdings: StoreContents, names: Sequence[str] = ()) -> None:
+    def add_store(self, holdings: StoreContents, names: Sequence[str]) -> None:
         """Report a store's certificates. The serving certificate must cover ``names``."""
         self.problems += holdings.flaws
         self.problems += _chain_problems(holdings)
@@ -45,9 +45,7 @@ class InspectionReport:
             self._add_certificate(holdings.serving.leaf, "serving certificate")
             self._check_alt_names(holdings.serving.leaf, names)
 
-    def add_served_certificate(
-        self, shown: PresentedCertificate, names: Sequence[str] = ()
-    ) -> None:
+    def add_served_certificate(self, shown: PresentedCertificate, names: Sequence[str]) -> None:
         self._add_certificate(shown.leaf, "served certificate")
         self._check_alt_names(shown.leaf, names)
         if shown.problem:

@@ -79,7 +79,7 @@ def decide(
     *,
     names: Sequence[str],
     agreed_for: timedelta | None,
-    lives: Lifetimes = DEFAULT_LIVES,
+    lives: Lifetimes,
 ) -> RenewalDecision:
     """Choose the next renewal step.
 
@@ -111,7 +111,7 @@ def apply_step(
     now: datetime,
     *,
     names: Sequence[str],
-    lives: Lifetimes = DEFAULT_LIVES,
+    lives: Lifetimes,
     trusted: Iterable[x509.Certificate] = (),
 ) -> StoreContents:
     """Return the store's contents after ``step``, generating keys as needed.

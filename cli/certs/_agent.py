@@ -11,9 +11,9 @@ from typing import Any, Final
 import structlog
 
 from certs._monitor import RegistrationMonitor
-from certs._shared_reads import SharedBundleClient
 from certs._watches import Watches
 from certs.agent import Agent, AgentSettings
+from certs.injection import CaBundleClient
 from certs.store import DirectoryStore
 from cli.certs._location import StoreLocation
 from cluster._installation.registration.client import RegistrationClient
@@ -48,7 +48,7 @@ class AgentProcess:
             agent = Agent(opened.store, opened.bundles, self.settings, opened.wall, output=output)
             await _run_until_signal(self._run_with_health_server(agent, opened.bundles))
 
-    async def _run_with_health_server(self, agent: Agent, bundles: SharedBundleClient) -> None:
+    async def _run_with_health_server(self, agent: Agent, bundles: CaBundleClient) -> None:
         if self.health_port is None:
             await self._run_with_monitor(agent, bundles)
             return
@@ -63,7 +63,7 @@ class AgentProcess:
             _log.info("serving health checks", health=addresses)
             await self._run_with_monitor(agent, bundles)
 
-    async def _run_with_monitor(self, agent: Agent, bundles: SharedBundleClient) -> None:
+    async def _run_with_monitor(self, agent: Agent, bundles: CaBundleClient) -> None:
         secret, targets = self.location.secret, self.location.targets
         if secret is None and not targets:
             await agent.run()
@@ -71,7 +71,9 @@ class AgentProcess:
         async with self.connect() as client, asyncio.TaskGroup() as tasks:
             if targets:
                 names = self.settings.names
-                monitor = RegistrationMonitor(client, targets, names, agent.metrics, bundles)
+                monitor = RegistrationMonitor(
+                    client, targets, names, metrics=agent.metrics, bundles=bundles
+                )
                 tasks.create_task(monitor.run())
             watches = None  # a directory has to be polled
             if secret is not None:

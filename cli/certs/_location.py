@@ -6,8 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 
-from certs._shared_reads import SharedBundleClient
-from certs.injection import ConfigurationRef
+from certs.injection import CaBundleClient, ConfigurationRef
 from certs.store import CertificateStore, DirectoryStore, SecretStore
 from cluster import clock
 from cluster.client import Cluster
@@ -29,7 +28,7 @@ class StoreLocation:
         """Open the certificate Secret or directory, connecting to the cluster only if needed."""
         if self.secret is None and not self.targets:
             yield OpenCertificateStore(
-                _directory_store(self.directory), SharedBundleClient(None, ()), clock.now
+                _directory_store(self.directory), CaBundleClient(None, ()), clock.now
             )
             return
         async with self.cluster() as cluster:
@@ -37,7 +36,7 @@ class StoreLocation:
             # API servers verify the certificates, so use their clock.
             yield OpenCertificateStore(
                 secret or _directory_store(self.directory),
-                SharedBundleClient(cluster, self.targets),
+                CaBundleClient(cluster, self.targets),
                 lambda: clock.now() - cluster.clock_ahead,
             )
 
@@ -45,7 +44,7 @@ class StoreLocation:
 @dataclass(frozen=True, slots=True)
 class OpenCertificateStore:
     store: CertificateStore
-    bundles: SharedBundleClient
+    bundles: CaBundleClient
     wall: Callable[[], datetime]
     """Returns the current time for validity checks."""
 

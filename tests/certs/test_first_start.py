@@ -3,7 +3,7 @@
 import pytest
 
 from certs.contents import StoreContents, encode
-from certs.renewal import RenewalStep, apply_step
+from certs.renewal import DEFAULT_LIVES, RenewalStep, apply_step
 from certs.store import DirectoryStore
 from cluster.clock import now
 from tests.certs.programs import HOST, Program
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 def write(folder, *steps):
     contents = StoreContents()
     for step in steps:
-        contents = apply_step(step, contents, now(), names=["localhost"])
+        contents = apply_step(step, contents, now(), names=["localhost"], lives=DEFAULT_LIVES)
     DirectoryStore(folder).put(encode(contents))
 
 

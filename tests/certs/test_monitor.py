@@ -8,12 +8,20 @@ import pytest
 from structlog.testing import capture_logs
 
 from certs._monitor import RegistrationMonitor
-from certs.injection import ConfigurationRef
+from certs.injection import CaBundleClient, ConfigurationRef
 from cluster._installation.registration.faults import NO_ANSWER
 from cluster._installation.registration.probe import GateAnswer, Probe
 from cluster._installation.registration.webhooks import KINDS, START_WEBHOOK
 from cluster.client import Page
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
+
+TARGET = ConfigurationRef(next(iter(KINDS)), "usher-gate")
+
+
+def new_monitor(client, metrics):
+    """The agent has read nothing yet, so the monitor reads the configuration itself."""
+    bundles = CaBundleClient(client, [TARGET])
+    return RegistrationMonitor(client, [TARGET], (), metrics=metrics, bundles=bundles)
 
 
 class UnreachableGate:
@@ -43,9 +51,8 @@ class UnreachableGate:
 )
 async def test_only_an_answer_of_the_gate_ends_its_fault(result, causes):
     client, reports = UnreachableGate(), []
-    target = ConfigurationRef(next(iter(KINDS)), "usher-gate")
     metrics = SimpleNamespace(record_faults=reports.append)
-    monitor = RegistrationMonitor(client, [target], (), metrics)
+    monitor = new_monitor(client, metrics)
     for _ in range(4):
         await monitor.check()
     assert reports[-1] == {NO_ANSWER.cause}
@@ -57,8 +64,7 @@ async def test_only_an_answer_of_the_gate_ends_its_fault(result, causes):
 
 async def test_repair_is_logged_although_it_passes_through_another_fault():
     client = UnreachableGate()
-    target = ConfigurationRef(next(iter(KINDS)), "usher-gate")
-    monitor = RegistrationMonitor(client, [target], (), Mock())
+    monitor = new_monitor(client, Mock())
     with capture_logs() as logs:
         with patch.object(client, "get", side_effect=NotFound("no")):
             for _ in range(4):
@@ -73,9 +79,11 @@ async def test_repair_is_logged_although_it_passes_through_another_fault():
 async def test_fault_in_the_agents_reads_is_confirmed_only_by_fresh_reads():
     client, reports = UnreachableGate(), []
     client.result = Probe.ANSWERED
-    target = ConfigurationRef(next(iter(KINDS)), "usher-gate")
     metrics = SimpleNamespace(record_faults=reports.append)
-    monitor = RegistrationMonitor(client, [target], (), metrics, SimpleNamespace(last_read=[]))
+    bundles = CaBundleClient(client, [TARGET])
+    with patch.object(client, "get", side_effect=NotFound("no")):
+        await bundles.read()
+    monitor = RegistrationMonitor(client, [TARGET], (), metrics=metrics, bundles=bundles)
     with patch.object(client, "get", wraps=client.get) as get:
         for _ in range(8):
             await monitor.check()

@@ -11,7 +11,16 @@ from cryptography import x509
 
 from certs.contents import CA_KEY, CERTIFICATE, KEY, StoreContents, decode, encode, issued_at
 from certs.issue import AUTHORITY_LIFETIME, CLOCK_SLACK, LEAF_LIFETIME
-from certs.renewal import RENEW_AT, WAIT, Lifetimes, RenewalStep, apply_step, decide, renewal_time
+from certs.renewal import (
+    DEFAULT_LIVES,
+    RENEW_AT,
+    WAIT,
+    Lifetimes,
+    RenewalStep,
+    apply_step,
+    decide,
+    renewal_time,
+)
 from tests.fakes.certificate_cluster import NAMES, START
 
 _LONG: Final = timedelta(days=1)
@@ -24,7 +33,7 @@ def _at(days: float) -> datetime:
 
 def _take(holdings: StoreContents, now: datetime, *steps: RenewalStep) -> StoreContents:
     for step in steps:
-        holdings = apply_step(step, holdings, now, names=NAMES)
+        holdings = apply_step(step, holdings, now, names=NAMES, lives=DEFAULT_LIVES)
     return holdings
 
 
@@ -142,6 +151,7 @@ def test_next_renewal_step_matches_the_table(case: _Case) -> None:
         case.now,
         names=case.names,
         agreed_for=case.agreed_for,
+        lives=DEFAULT_LIVES,
     )
     assert decision.step is case.step
     assert case.reason in decision.reason
@@ -175,7 +185,12 @@ def test_expired_ca_is_replaced() -> None:
 def test_cas_in_the_bundles_stay_trusted_when_the_store_is_lost() -> None:
     trusted = [*_FRESH.authorities, *_FRESH.authorities, _foreign()]
     holdings = apply_step(
-        RenewalStep.ADD_AUTHORITY, StoreContents(), START, names=NAMES, trusted=trusted
+        RenewalStep.ADD_AUTHORITY,
+        StoreContents(),
+        START,
+        names=NAMES,
+        trusted=trusted,
+        lives=DEFAULT_LIVES,
     )
     assert holdings.authorities[1:] == _FRESH.authorities
 
@@ -212,6 +227,9 @@ def test_broken_file_is_reported_by_name(name: str, content: bytes) -> None:
 
 @pytest.mark.parametrize("name", ["fd00::1", "FD00::1", "fd00:0:0:0::01", "fe80::1%eth0"])
 def test_any_spelling_of_an_ip_address_is_issued_once(name):
-    assert decide(_FRESH, START, names=[name], agreed_for=_LONG).step is RenewalStep.ISSUE_LEAF
-    issued = apply_step(RenewalStep.ISSUE_LEAF, _FRESH, START, names=[name])
-    assert decide(issued, START, names=[name], agreed_for=_LONG).is_up_to_date
+    assert (
+        decide(_FRESH, START, names=[name], agreed_for=_LONG, lives=DEFAULT_LIVES).step
+        is RenewalStep.ISSUE_LEAF
+    )
+    issued = apply_step(RenewalStep.ISSUE_LEAF, _FRESH, START, names=[name], lives=DEFAULT_LIVES)
+    assert decide(issued, START, names=[name], agreed_for=_LONG, lives=DEFAULT_LIVES).is_up_to_date

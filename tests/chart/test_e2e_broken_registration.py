@@ -9,7 +9,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from certs._monitor import _CONFIRMATIONS, RegistrationMonitor
-from certs.injection import ConfigurationRef
+from certs.injection import CaBundleClient, ConfigurationRef
 from certs.metrics import AgentMetrics
 from cluster._connection.kubeconfig import Impersonation, find_kubeconfig
 from cluster._installation.registration.client import RegistrationClient
@@ -69,7 +69,8 @@ def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMES
 
     async def check():
         async with RegistrationClient(kubeconfig, "usher-certs") as client:
-            monitor = RegistrationMonitor(client, _TARGETS, [f"usher.{NAMESPACE}.svc"], metrics)
+            names, bundles = [f"usher.{NAMESPACE}.svc"], CaBundleClient(client, _TARGETS)
+            monitor = RegistrationMonitor(client, _TARGETS, names, metrics=metrics, bundles=bundles)
             for _ in range(checks):
                 await monitor.check()
 

@@ -7,10 +7,9 @@ from datetime import timedelta
 from cryptography import x509
 
 from certs._monitor import RegistrationMonitor
-from certs._shared_reads import SharedBundleClient
 from certs._watches import Watches
 from certs.agent import Agent, AgentSettings
-from certs.injection import ConfigurationRef
+from certs.injection import CaBundleClient, ConfigurationRef
 from certs.renewal import Lifetimes
 from certs.store import SecretStore
 from cluster._installation.registration.client import RegistrationClient
@@ -82,9 +81,11 @@ async def _run_agent(output):
     now = asyncio.get_running_loop().time
     settings = AgentSettings(_NAMES, Lifetimes(wait=_PROPAGATION))
     async with RegistrationClient(None, CERTS) as cluster, asyncio.TaskGroup() as group:
-        store, bundles = SecretStore(cluster, _SECRET), SharedBundleClient(cluster, _WEBHOOKS)
+        store, bundles = SecretStore(cluster, _SECRET), CaBundleClient(cluster, _WEBHOOKS)
         agent = Agent(store, bundles, settings, lambda: instant(now()), output=output, steady=now)
-        monitor = RegistrationMonitor(cluster, list(_WEBHOOKS), _NAMES, agent.metrics, bundles)
+        monitor = RegistrationMonitor(
+            cluster, list(_WEBHOOKS), _NAMES, metrics=agent.metrics, bundles=bundles
+        )
         watches = Watches(cluster, _WEBHOOKS, _SECRET)
         group.create_task(agent.run(watches))
         group.create_task(watches.run())
