@@ -24,11 +24,11 @@ class FileError(ValueError):
         super().__init__("\n".join(map(printable, errors)))
 
 
-def read_file(path: Path, limit: int = MAX_BYTES) -> bytes:
-    """Read a file or pipe. Raises FileError if that fails or it exceeds ``limit`` bytes."""
+def read_file(path: Path) -> bytes:
+    """Read a file or pipe. Raises FileError if that fails or it exceeds MAX_BYTES."""
     try:
         with path.open("rb") as file:
-            return read_stream(file, limit)
+            return read_stream(file)
     except OSError as error:
         raise FileError(f"{path}: {error.strerror}") from None
 

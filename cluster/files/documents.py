@@ -266,9 +266,7 @@ def _helm_templates_by_line(text: str) -> Mapping[int, str]:
     return found
 
 
-def _read_yaml(
-    text: str, *, nulls: bool, as_text: bool = False
-) -> Iterator[Document | UnreadableDocument]:
+def _read_yaml(text: str, *, nulls: bool, as_text: bool) -> Iterator[Document | UnreadableDocument]:
     forbidden = _not_yaml.search(text)
     if forbidden is not None:
         # libyaml reads ahead and would refuse the documents before it, too.

@@ -47,14 +47,12 @@ class FileModel(BaseModel):
         return value
 
 
-def load_model(
-    model: type[ModelT], name: str, data: bytes, *, as_text: bool = False, lenient: bool = False
-) -> ModelT:
+def load_model(model: type[ModelT], name: str, data: bytes, *, lenient: bool = False) -> ModelT:
     """Parse and validate the content of the file ``name``. Raises FileError with all errors.
 
-    ``as_text`` passes every scalar as a string. ``lenient`` tolerates YAML tags and duplicate keys.
+    ``lenient`` tolerates YAML tags and duplicate keys.
     """
-    document = read_document(name, data, as_text=as_text)
+    document = read_document(name, data)
     try:
         result = model.model_validate(document.value)
     except ValidationError as error:

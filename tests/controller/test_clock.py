@@ -90,7 +90,13 @@ async def test_leadership_expires_by_the_monotonic_clock(
     monkeypatch.setattr(clock, "now", lambda: wall)
     monkeypatch.setattr(lease_module, "monotonic", lambda: steady)
     elector = ControllerElector(
-        _Leases(), Key("kube-system", "usher"), "me", ElectionTimings(), lambda _: None
+        _Leases(),
+        Key("kube-system", "usher"),
+        "me",
+        ElectionTimings(),
+        lambda _: None,
+        annotations=dict,
+        settings={},
     )
     await elector.acquire()
     wall += jump

@@ -1,7 +1,6 @@
 """Leader election, with a fake clock."""
 
 import asyncio
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta, timezone
 from email.utils import format_datetime
 from typing import Any
@@ -10,7 +9,13 @@ import pytest
 
 from cluster._connection.server_time import ServerTime
 from cluster._leases import leader_election as lease_module
-from cluster._leases.controller_lease import PAUSED, ControllerElector, Pause, with_annotation
+from cluster._leases.controller_lease import (
+    PAUSED,
+    RATE_LIMITS_ANNOTATION,
+    ControllerElector,
+    Pause,
+    with_annotation,
+)
 from cluster._leases.leader_election import (
     ElectionTimings,
     LeaseObservation,
@@ -134,9 +139,18 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def elector(
-    leases: Leases, name: str, told: list[bool], budgets: Callable[[], str | None] = lambda: None
+    leases: Leases, name: str, told: list[bool], budgets: str | None = None
 ) -> ControllerElector:
-    return ControllerElector(leases, KEY, name, ElectionTimings(), told.append, budgets)  # type: ignore[arg-type]
+    state = {} if budgets is None else {RATE_LIMITS_ANNOTATION: budgets}
+    return ControllerElector(
+        leases,  # type: ignore[arg-type]
+        KEY,
+        name,
+        ElectionTimings(),
+        told.append,
+        annotations=lambda: state,
+        settings={},
+    )
 
 
 async def test_a_leader_that_can_not_renew_stops_before_others_may_start(clock: Clock) -> None:
@@ -194,7 +208,7 @@ async def test_conflict_with_an_unrelated_lease_edit_keeps_leadership(clock: Clo
 
 async def test_pause_annotation_pauses_and_resumes_the_leader(clock: Clock) -> None:
     leases, told = Leases(), []
-    first = elector(leases, "first", told, lambda: "spent")
+    first = elector(leases, "first", told, "spent")
     await first.acquire()
     assert first.pause is None
     for reason in ("", None, "why not", None):
@@ -232,7 +246,7 @@ def without_annotations(leases: Leases) -> dict[str, Any]:
 
 async def test_zone_state_is_saved_in_the_lease_for_the_next_leader(clock: Clock) -> None:
     leases, told = Leases(), []
-    first = elector(leases, "first", told, lambda: "spent")
+    first = elector(leases, "first", told, "spent")
     await first.acquire()
     assert first.inherited == ""
     await first.keep()
@@ -245,7 +259,7 @@ async def test_zone_state_is_saved_in_the_lease_for_the_next_leader(clock: Clock
 
 async def test_zone_state_is_saved_when_the_lease_is_released(clock: Clock) -> None:
     leases, told = Leases(), []
-    first = elector(leases, "first", told, lambda: "saved up")
+    first = elector(leases, "first", told, "saved up")
     await first.acquire()
     await first.release()
     second = elector(leases, "second", told)
@@ -255,7 +269,7 @@ async def test_zone_state_is_saved_when_the_lease_is_released(clock: Clock) -> N
 
 async def test_saving_state_raises_if_the_lease_cannot_be_updated(clock: Clock) -> None:
     leases, told = Leases(), []
-    first = elector(leases, "first", told, lambda: "spent")
+    first = elector(leases, "first", told, "spent")
     await first.acquire()
     leases.failure = Unreachable("no answer")
     with pytest.raises(ClusterFailure, match="cannot update the Lease"):
@@ -356,7 +370,7 @@ async def test_hanging_renewal_does_not_lose_leadership() -> None:
         return await replace(*args)
 
     told: list[bool] = []
-    leader = ControllerElector(leases, KEY, "me", terms, told.append)  # type: ignore[arg-type]
+    leader = ControllerElector(leases, KEY, "me", terms, told.append, annotations=dict, settings={})
     await leader.acquire()
     leases.replace = replace_some  # type: ignore[method-assign]
     renewed = leases.replaced

@@ -18,7 +18,15 @@ async def pauses_after(loss, seed, *, is_resumed):
     """Return the reasons that leaders went by after the loss, and then that of the stored Lease."""
     world, reasons = World(random.Random(seed)), set()
     electors = [
-        ControllerElector(Link(world, 0), LEASE, name, ElectionTimings(), lambda _: None)
+        ControllerElector(
+            Link(world, 0),
+            LEASE,
+            name,
+            ElectionTimings(),
+            lambda _: None,
+            annotations=dict,
+            settings={},
+        )
         for name in "abc"
     ]
 

@@ -107,7 +107,15 @@ class Replica:
 
 
 async def controller(replica):
-    elector = ControllerElector(replica, KEY, str(id(replica)), ElectionTimings(), lambda _: None)
+    elector = ControllerElector(
+        replica,
+        KEY,
+        str(id(replica)),
+        ElectionTimings(),
+        lambda _: None,
+        annotations=dict,
+        settings={},
+    )
     while True:
         await elector.acquire()
         work = asyncio.create_task(replica.act())
@@ -252,7 +260,9 @@ def test_slow_renewals_leave_room_for_an_equally_slow_pause(seconds):
 def test_release_that_times_out_is_logged():
     async def scene():
         replica = Replica(Server())
-        elector = ControllerElector(replica, KEY, "me", ElectionTimings(), lambda _: None)
+        elector = ControllerElector(
+            replica, KEY, "me", ElectionTimings(), lambda _: None, annotations=dict, settings={}
+        )
         await elector.acquire()
         replica.write = inf
         await elector.release()
