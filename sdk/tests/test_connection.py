@@ -173,7 +173,10 @@ async def test_uses_an_oidc_id_token_and_never_sends_the_refresh_token(server):
 async def test_truncated_watch_event_is_a_retryable_error(server):
     async with (
         connect(server.kubeconfig()) as api,
-        ClusterEvictions(client.CustomObjectsApi(api), "db").follow("a.io/b") as (_, events),
+        ClusterEvictions(client.CustomObjectsApi(api), "db").follow("a.io/b", read=dict) as (
+            _,
+            events,
+        ),
     ):
         with pytest.raises(ClusterError, match="truncated"):
             await anext(events)
@@ -183,7 +186,10 @@ async def test_truncated_watch_event_is_a_retryable_error(server):
 async def test_watch_error_of_any_shape_is_retryable(server, body):
     async with (
         connect(server.kubeconfig()) as api,
-        ClusterEvictions(client.CustomObjectsApi(api), "db").follow("a.io/b") as (_, events),
+        ClusterEvictions(client.CustomObjectsApi(api), "db").follow("a.io/b", read=dict) as (
+            _,
+            events,
+        ),
     ):
         server.answers = [web.json_response(body)]
         with pytest.raises(ClusterError):

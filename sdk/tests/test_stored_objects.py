@@ -308,7 +308,7 @@ async def test_expired_continue_token_starts_the_list_again(server, monkeypatch)
     started, server.expired_tokens = asyncio.Queue(), 2
     async with cluster_evictions() as evictions:
         with pytest.raises(ClusterError, match="too old"):
-            await evictions.follow(NAME).__aenter__()
+            await evictions.follow(NAME, read=dict).__aenter__()
         work = responder(NAME)(lambda turn: started.put(turn.pod.name))
         async with running(respond(work, evictions=evictions)):
             assert {await started.get() for _ in range(3)} == {"db-0", "db-1", "db-2"}
@@ -317,7 +317,7 @@ async def test_expired_continue_token_starts_the_list_again(server, monkeypatch)
 
 async def test_watch_reads_the_longest_event_that_etcd_allows(server):
     server.events = [server.add("large", 3 * 2**19)]
-    async with cluster_evictions() as evictions, evictions.follow(NAME) as (_, events):
+    async with cluster_evictions() as evictions, evictions.follow(NAME, read=dict) as (_, events):
         assert (await anext(events)).eviction == server.events[0]
         await events.aclose()
 

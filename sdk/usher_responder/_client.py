@@ -105,7 +105,7 @@ class ClusterEvictions:
 
     @asynccontextmanager
     async def follow(
-        self, responder: str, *, read: Callable[[Document], Any] = lambda eviction: eviction
+        self, responder: str, *, read: Callable[[Document], Any]
     ) -> AsyncGenerator[Listing, None]:
         """List and watch the Evictions that carry the responder's name as a label.
 

@@ -1,6 +1,6 @@
 """The types that ``evictions`` exports, apart from it so that ``_client`` can import them."""
 
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from time import monotonic
@@ -57,11 +57,11 @@ class Evictions(Protocol):
     async def report(self, eviction: Document, report: Document) -> None:
         """Write ``report`` to ``status.responders``, unless ``eviction`` is out of date."""
 
-    def follow(self, responder: str) -> Any:
+    def follow(self, responder: str, *, read: Callable[[Document], Any]) -> Any:
         """List and watch a responder's Evictions, as an async context manager of a Listing.
 
-        An implementation may also take a function ``read``. It then lists ``read(eviction)`` in
-        place of each Eviction, so that it need not hold all of them in memory at once.
+        The list has ``read(eviction)`` in place of each Eviction, so that an implementation need
+        not hold all of them in memory at once.
         """
 
 

@@ -9,7 +9,6 @@ from usher_responder._interface import (
     Listing,
     MissingError,
     PodReader,
-    ServerTime,
 )
 
 __all__ = [
@@ -21,5 +20,4 @@ __all__ = [
     "Listing",
     "MissingError",
     "PodReader",
-    "ServerTime",
 ]

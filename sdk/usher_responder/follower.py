@@ -1,16 +1,14 @@
 """Watches one responder's Evictions, and starts and cancels its handler and undo hooks."""
 
 import asyncio
-import inspect
 import logging
-from collections.abc import AsyncGenerator, Awaitable, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
 from typing import Final
 
-from usher_responder._interface import Event, UndecidedForbiddenError
+from usher_responder._interface import UndecidedForbiddenError
 from usher_responder._summary import (
     DELETED,
     Summary,
@@ -131,13 +129,14 @@ class ResponderRunner:
     async def _list_and_watch(self) -> None:
         # A turn that ends while the list is under way may rightly be listed as active.
         over = {uid for uid, job in self._jobs.items() if job.is_over}
-        async with _follow_summaries(self._evictions, self._responder.name) as (listed, events):
+        read = partial(summarize, responder=self._responder.name)
+        async with self._evictions.follow(self._responder.name, read=read) as (listed, events):
             self.trouble = None
             self._on_listed(listed, over)
             listed.clear()  # the list would live as long as the watch
             async for eviction, is_deleted in events:
                 self._trust_watch()
-                summary = summarize(eviction, self._responder.name)
+                summary = read(eviction)
                 if is_deleted:
                     self._on_deleted(summary.uid)
                 elif isinstance(summary, Unreadable):
@@ -266,20 +265,6 @@ class ResponderRunner:
                 TURNS.labels(name, outcome).inc()
                 is_cut_short = job.end_cause and outcome in ("ended early", "failed")
                 _log.info("%s: %s%s", turn, outcome, f" ({job.end_cause})" if is_cut_short else "")
-
-
-@asynccontextmanager
-async def _follow_summaries(
-    evictions: Evictions, responder: str
-) -> AsyncGenerator[tuple[list[Summary | Unreadable], AsyncGenerator[Event, None]], None]:
-    """List and watch Evictions. If ``evictions`` allows, each is summarized as it arrives."""
-    read = partial(summarize, responder=responder)
-    if "read" in inspect.signature(evictions.follow).parameters:
-        async with evictions.follow(responder, read=read) as listing:  # type: ignore[call-arg]
-            yield listing
-    else:
-        async with evictions.follow(responder) as (listed, events):
-            yield list(map(read, listed)), events
 
 
 async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:

@@ -5,8 +5,6 @@ from collections.abc import Callable
 from usher_responder._generators import refuse_generator_function
 from usher_responder.turn import Work
 
-__all__ = ["Responder", "Work", "responder"]
-
 
 class Responder:
     """A named handler and its undo hooks. Create one with :func:`responder`."""

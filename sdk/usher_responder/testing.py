@@ -12,7 +12,7 @@ If Usher is installed, its admission rules validate every report.
 """
 
 import asyncio
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 from copy import deepcopy
 from dataclasses import dataclass, field
@@ -197,14 +197,16 @@ class FakeEvictions:
         self._publish_change(stored)
 
     @asynccontextmanager
-    async def follow(self, responder: str) -> AsyncGenerator[Listing, None]:
-        """List and watch the responder's Evictions."""
+    async def follow(
+        self, responder: str, *, read: Callable[[Document], Any]
+    ) -> AsyncGenerator[Listing, None]:
+        """List and watch the responder's Evictions. The list has what ``read`` returns for each."""
         await self._simulate_request()
         watch: asyncio.Queue[Event] = asyncio.Queue()
         self._watches.append(watch)
         stored = [each.document for each in self._stored.values() if each.responder == responder]
         try:
-            yield Listing(deepcopy(stored), self._events(watch))
+            yield Listing([read(each) for each in deepcopy(stored)], self._events(watch))
         finally:
             self._watches.remove(watch)
 

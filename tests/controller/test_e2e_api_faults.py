@@ -319,7 +319,7 @@ async def test_surge_counts_a_stall_of_its_own_watch(
     async with Client(find_kubeconfig(proxy.kubeconfig(tmp_path), "", {}), AGENT) as client:
         evictions = SdkEvictionClient(client, lambda: None, failed)
         with pytest.raises(ClusterError, match="past its timeout"):
-            async with evictions.follow(SURGE_RESPONDER) as (_, events):
+            async with evictions.follow(SURGE_RESPONDER, read=dict) as (_, events):
                 await anext(events)
     assert failed.labels(str(EVICTIONS), "Silent")._value.get() == 1
 

@@ -80,7 +80,7 @@ async def _complete(evictions: ClusterEvictions, eviction: Document) -> None:
 
 
 async def _seen(evictions: ClusterEvictions) -> AsyncIterator[Document]:
-    async with evictions.follow(NAME) as (found, events):
+    async with evictions.follow(NAME, read=dict) as (found, events):
         print(WATCHING, flush=True)
         for eviction in found:
             yield eviction
