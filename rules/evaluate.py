@@ -105,7 +105,7 @@ def evaluate(request: Request, policy: Policy = Policy(), facts: Facts = NO_FACT
 class Validation:
     """Validates one request in two steps: list the cluster lookups it needs, then decide."""
 
-    def __init__(self, request: Request, policy: Policy = Policy()) -> None:
+    def __init__(self, request: Request, policy: Policy) -> None:
         self._request = request
         self._policy = policy
         self._user = request.user or User()

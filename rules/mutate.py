@@ -53,9 +53,7 @@ class MutationRun:
     ``document`` is the request's object as parsed JSON.
     """
 
-    def __init__(
-        self, request: Request, document: Document, policy: MutationPolicy = MutationPolicy()
-    ) -> None:
+    def __init__(self, request: Request, document: Document, policy: MutationPolicy) -> None:
         self._request = request
         self._document = document
         self._context = context = MutationContext(request.namespace, policy.mode)

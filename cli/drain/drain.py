@@ -66,7 +66,7 @@ class Drain:
         order: DrainSpec,
         surroundings: PreflightContext,
         *,
-        volumes: DetachWait | None = None,
+        volumes: DetachWait,
     ) -> None:
         self._cluster = cluster
         self._cache = observer
@@ -179,10 +179,13 @@ class Drain:
             await self._queue.keep_after_deadline(progress.standing.waiting)
         if self._cache.pods_failure is not None:  # a pod may have arrived unseen
             return True
-        if self._volumes is not None and await self._volumes.check(progress.standing):
+        if await self._volumes.check(progress.standing):
             show(progress)
-        awaits_volumes = self._volumes is not None and self._volumes.is_waiting
-        return awaits_volumes or not progress.standing.is_over or bool(self._unchecked_pods())
+        return (
+            self._volumes.is_waiting
+            or not progress.standing.is_over
+            or bool(self._unchecked_pods())
+        )
 
     def _unchecked_pods(self) -> list[DrainedPod]:
         """Return the new pods whose node has yet to be read."""
@@ -194,7 +197,7 @@ class Drain:
         unchecked = self._unchecked_pods()
         for name in {pod.spec.node_name for pod in unchecked}:
             pods = [pod for pod in unchecked if pod.spec.node_name == name]
-            is_drained = self._volumes is not None and name not in self._volumes.unconfirmed
+            is_drained = name not in self._volumes.unconfirmed
             with self._retrying(f"node/{name}"):  # the pods stay unchecked
                 node = await read_node(self._cluster, name)
                 refusals = self._arrivals.record_node(name, node, pods, is_drained=is_drained)

@@ -54,12 +54,11 @@ class StatusCache(Generic[PodT]):
         place_of: Callable[[PodT], PodSummary],
         *,
         pod_fields: Sequence[str] = ("",),
-        pod_selector: str = "",
     ) -> None:
         """Create the informers. ``leases`` lists where to look for the controller's Lease.
 
         ``read_pod`` decodes a pod and ``place_of`` summarizes it for display. Each field selector
-        in ``pod_fields`` opens its own watch; the label selector ``pod_selector`` applies to all.
+        in ``pod_fields`` opens its own watch.
         """
         self.cluster = cluster
         self._leases = leases
@@ -79,8 +78,7 @@ class StatusCache(Generic[PodT]):
         )
         group = WatchGroup()
         self._pods = [
-            self._new_informer(PODS, read_pod, fields=fields, selector=pod_selector, group=group)
-            for fields in pod_fields
+            self._new_informer(PODS, read_pod, fields=fields, group=group) for fields in pod_fields
         ]
         self._evictions = self._new_informer(EVICTIONS, partial(decode, Eviction))
         self._requests = self._new_informer(EVICTION_REQUESTS, partial(decode, EvictionRequest))

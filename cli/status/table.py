@@ -19,17 +19,12 @@ from rules._text.times import format_time
 _WARNING: Final = "bold yellow"
 
 
-def render(
-    overview: Overview, most: int | None = None, *, height: int | None = None
-) -> RenderableType:
-    """Render the controller's state and the first ``most`` pods, in at most ``height`` lines."""
+def render(overview: Overview, *, height: int | None = None) -> RenderableType:
+    """Render the controller's state and the pods, in at most ``height`` lines."""
     now = overview.now
-    rows = [
-        eviction_row(e, now, tuple(_eviction_detail_lines(e, now)))
-        for e in overview.evictions[:most]
-    ]
+    rows = [eviction_row(e, now, tuple(_eviction_detail_lines(e, now))) for e in overview.evictions]
     rows += map(_remaining_pod_row, overview.remaining)
-    return PodTable(list(_heading(overview)), rows[:most], height)
+    return PodTable(list(_heading(overview)), rows, height)
 
 
 def _remaining_pod_row(remaining: PodOnCordonedNode) -> PodRow:

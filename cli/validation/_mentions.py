@@ -107,7 +107,7 @@ def split_documents(text: str) -> Iterator[tuple[range, str]]:
         first = end
 
 
-def unparsed_lines(text: str, dropped: Collection[int] = ()) -> Iterator[int]:
+def unparsed_lines(text: str, dropped: Collection[int]) -> Iterator[int]:
     """Yield the lines with mentions in the documents that lose some of them when parsed.
 
     A document with one of the ``dropped`` lines loses them all.

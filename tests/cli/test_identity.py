@@ -12,7 +12,7 @@ from cli.validation.skipped_guards import NEEDS
 from rules._text.times import parse_time
 from rules.catalog import GUARDS
 from rules.decode import KIND_SCHEMAS, decode_object
-from rules.evaluate import Validation
+from rules.evaluate import Policy, Validation
 from rules.facts import Facts, LivePod, Lookup, LookupResult
 from rules.request import Operation, Request, User
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, REQUEST
@@ -256,7 +256,7 @@ def _violations(new: str, old: str | None, **pods: LivePod) -> list[str]:
         namespace="db",
         user=User("root", ("system:masters",)),
     )
-    inquiry = Validation(request)
+    inquiry = Validation(request, Policy())
     answers: dict[Lookup, LookupResult] = {
         question: fact_about(question, pods, lambda _: True)
         for question in inquiry.needed_lookups()

@@ -152,7 +152,7 @@ def test_json_patch_never_modifies_its_input(stored: Any, path: str, value: Any)
 def test_apply_keeps_list_items_of_other_managers() -> None:
     stored = {"status": {"responders": [{"name": "a", "message": "x"}, {"name": "b"}]}}
     statement = {"status": {"responders": [{"name": "b", "message": "y"}, {"name": "c"}]}}
-    applied = apply(stored, statement, schema_of("Eviction"), "me")
+    applied = apply(stored, statement, schema_of("Eviction"), "me", "status")
     assert applied["status"]["responders"] == [
         {"name": "a", "message": "x"},
         {"name": "b", "message": "y"},

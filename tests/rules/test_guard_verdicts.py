@@ -99,7 +99,7 @@ def test_shared_lookup_is_required_if_any_of_its_guards_denies(denying, warning)
 def test_guard_with_only_one_of_its_two_answers_is_reported_as_skipped():
     request = as_request(BY_ID["responder-identity: two entries, one of them another's"])
     facts = Facts({responder_permission("db.acme.io/failover", "default"): True})
-    assert Validation(request).verdict(facts).unanswered == ("responder-identity",)
+    assert Validation(request, Policy()).verdict(facts).unanswered == ("responder-identity",)
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_full_list_may_drop_requesters_only_for_new_ones(added, warnings):
 
 def test_guards_look_up_pods_and_permissions_in_the_namespace_of_the_write():
     for case in CASES:
-        validation = Validation(as_request(case)._replace(namespace="shop"))
+        validation = Validation(as_request(case)._replace(namespace="shop"), Policy())
         for lookup in validation.needed_lookups():
             scoped = lookup.target if isinstance(lookup, EvictPermissionLookup) else lookup
             assert scoped.namespace == "shop", case.id
@@ -162,7 +162,7 @@ def test_only_a_hold_on_the_gates_request_needs_the_permission_in_all_namespaces
     name = gate_request_name(case.object["spec"]["target"]["pod"]["uid"])
     old = change(case.old_object, {"metadata.name": name, "spec.requester": GATE_REQUESTER})
     new = change(old, {f"metadata.annotations[usher.dev/{annotation}]": NOW})
-    validation = Validation(as_request(replace(case, object=new, old_object=old)))
+    validation = Validation(as_request(replace(case, object=new, old_object=old)), Policy())
     assert validation.needed_lookups() == {requester_permission(GATE_REQUESTER, namespace): True}
 
 
@@ -172,7 +172,7 @@ def test_only_a_hold_on_the_gates_request_needs_the_permission_in_all_namespaces
 )
 def test_guard_is_reported_as_skipped_if_it_needs_the_unknown_user(name, skipped):
     request = as_request(BY_ID[f"controller-objects: {name}"])._replace(user=None)
-    assert Validation(request).verdict() == Verdict(unanswered=skipped)
+    assert Validation(request, Policy()).verdict() == Verdict(unanswered=skipped)
 
 
 @pytest.mark.parametrize(

@@ -71,8 +71,8 @@ def test_each_mutation_can_be_turned_off(name: str) -> None:
     off = MutationPolicy(on=frozenset(MUTATIONS) - {name})
     asked, document = mutable_request(name)
     assert (
-        MutationRun(asked, document).needed_lookups()
-        or MutationRun(asked, document).build_patch().steps
+        MutationRun(asked, document, MutationPolicy()).needed_lookups()
+        or MutationRun(asked, document, MutationPolicy()).build_patch().steps
     )
     assert MutationRun(asked, document, off).needed_lookups() == {}
     assert MutationRun(asked, document, off).build_patch().steps == ()
@@ -93,7 +93,7 @@ def mutable_request(name: str) -> tuple[Any, Json]:
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_object_in_an_invalid_namespace_is_not_mutated(name: str, namespace: str) -> None:
     asked, document = mutable_request(name)
-    draft = MutationRun(asked._replace(namespace=namespace), document)
+    draft = MutationRun(asked._replace(namespace=namespace), document, MutationPolicy())
     assert (draft.needed_lookups(), draft.build_patch().steps) == ({}, ())
 
 
@@ -136,21 +136,21 @@ def test_uid_is_not_filled_in_if_the_pod_does_not_exist() -> None:
     ],
 )
 def test_no_lookup_is_needed_if_there_is_no_uid_to_fill_in(document: Json) -> None:
-    draft = MutationRun(request("EvictionRequest", document), document)
+    draft = MutationRun(request("EvictionRequest", document), document, MutationPolicy())
     assert draft.needed_lookups() == {}
     assert draft.build_patch().steps == ()
 
 
 def test_the_uid_of_a_stored_request_stays_as_it_is() -> None:
     document = request_without_uid()
-    draft = MutationRun(request("EvictionRequest", document, REQUEST), document)
+    draft = MutationRun(request("EvictionRequest", document, REQUEST), document, MutationPolicy())
     assert draft.needed_lookups() == {}
     assert draft.build_patch().steps == ()
 
 
 def test_filling_in_a_uid_requires_the_pod_lookup() -> None:
     document = request_without_uid()
-    draft = MutationRun(request("EvictionRequest", document), document)
+    draft = MutationRun(request("EvictionRequest", document), document, MutationPolicy())
     assert draft.needed_lookups() == {PodLookup(NAMESPACE, "web-0"): True}
     assert draft.build_patch().unanswered == ("fill-target-uid",)
 
@@ -204,7 +204,12 @@ def test_unchanged_requester_list_is_not_trimmed() -> None:
 
 def test_requesters_are_trimmed_only_on_status_writes() -> None:
     document = with_requesters(*[WITHDRAWN] * 101)
-    assert MutationRun(request("Eviction", document, EVICTION), document).build_patch().steps == ()
+    assert (
+        MutationRun(request("Eviction", document, EVICTION), document, MutationPolicy())
+        .build_patch()
+        .steps
+        == ()
+    )
 
 
 def test_mutation_note_names_the_dropped_requesters() -> None:
@@ -354,7 +359,7 @@ def test_policy_applies_only_to_the_pods_and_namespaces_it_selects(
 )
 def test_pods_that_cannot_be_evicted_are_left_alone(changes: Json) -> None:
     pod = change(POD, changes)
-    draft = MutationRun(request("Pod", pod), pod)
+    draft = MutationRun(request("Pod", pod), pod, MutationPolicy())
     assert draft.needed_lookups() == {}
     assert draft.build_patch(facts(policy("a", FAILOVER))).steps == ()
 
@@ -396,19 +401,19 @@ ASKED: dict[Lookup, bool] = {
 
 def test_responder_registration_is_skipped_if_any_lookup_is_missing() -> None:
     assert MutationRun(request("Pod", POD), POD, CRD).needed_lookups() == ASKED
-    assert MutationRun(request("Pod", POD), POD).needed_lookups() == {
+    assert MutationRun(request("Pod", POD), POD, MutationPolicy()).needed_lookups() == {
         **ASKED,
         NATIVE_RESPONDERS: True,
     }
     own = change(POD, {"spec.evictionResponders": [DRAIN_ENTRY]})
-    assert MutationRun(request("Pod", own), own).needed_lookups() == {
+    assert MutationRun(request("Pod", own), own, MutationPolicy()).needed_lookups() == {
         **ASKED,
         NATIVE_RESPONDERS: True,
     }
     whole = facts(policy("a", FAILOVER))
     for missing in (*ASKED, NATIVE_RESPONDERS):
         known = Facts({key: answer for key, answer in whole.answers.items() if key != missing})
-        revision = MutationRun(request("Pod", POD), POD).build_patch(known)
+        revision = MutationRun(request("Pod", POD), POD, MutationPolicy()).build_patch(known)
         assert (revision.steps, revision.unanswered) == ((), ("register-responders",))
 
 

@@ -16,7 +16,7 @@ from rules._model_parts.changes import PARTS, changed_fields
 from rules._model_parts.field_validation import Field, fields_of
 from rules.api import ApiType
 from rules.decode import load
-from rules.evaluate import Validation
+from rules.evaluate import Policy, Validation
 from rules.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
@@ -71,7 +71,7 @@ class Look:
 
     def found(self, rule: Rule[Any]) -> list[str]:
         """What the rule asks, and what it says with every answer against the caller."""
-        context = Validation(self.request)._context
+        context = Validation(self.request, Policy())._context
         context.facts = Facts(Answers())
         new, old = self.request.object, self.request.old_object
         asked = rule.asks(new, old=old, context=context) if rule.asks is not None else ()

@@ -140,10 +140,6 @@ class CheckFinding(NamedTuple):
     """What ``usher check`` prints in place of ``text``, so that several workloads share a line."""
 
 
-def _no_result(_pod: DrainedPod, _context: PreflightContext) -> None:
-    return None
-
-
 @dataclass(frozen=True, slots=True)
 class PreflightCheck:
     """What one pod decides. ``usher check`` reports its results as a finding of the same name."""
@@ -151,9 +147,9 @@ class PreflightCheck:
     name: str
     doc: str
     """The text for ``usher explain``: a docstring like a rule's."""
-    effects: tuple[DrainEffect, ...] = ()
+    effects: tuple[DrainEffect, ...]
     """Every effect that ``look`` can report."""
-    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None] = _no_result
+    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None]
     ends_look: bool = False
     """Whether a result skips all later checks. Only these checks run on terminating pods."""
     is_note: bool = False

@@ -69,7 +69,7 @@ class Drain:
         placement: Placement,
         nodes: frozenset[str],
         pods: Sequence[DrainedPod],
-        upgrade: Pool | None = None,
+        upgrade: Pool | None,
     ) -> None:
         """``upgrade`` has the node that a platform adds beforehand."""
         self._placement, self.nodes, self._upgrade = placement, nodes, upgrade

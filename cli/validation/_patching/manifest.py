@@ -23,7 +23,7 @@ def apply_patch(
     stored: StoredObjects,
     type_: PatchType,
     manager: str,
-    subresource: str | None = None,
+    subresource: str,
 ) -> Manifest:
     """Return the stored object with the patch applied. Raises PatchError or NoSingleMatch."""
     changed = stored.find_patch_target(manifest)

@@ -30,16 +30,11 @@ _METADATA: Final = {
 """The merged lists of ``metav1.ObjectMeta``, which CRD schemas do not describe."""
 
 
-def apply(
-    stored: Any, statement: Any, schema: Schema, manager: str, subresource: str | None = None
-) -> Any:
+def apply(stored: Any, statement: Any, schema: Schema, manager: str, subresource: str) -> Any:
     """Return ``stored`` after a server-side apply of ``statement``. Neither may contain nulls.
 
-    ``subresource`` defaults to "status" if the configuration has a status and no spec.
     Raises PatchError.
     """
-    if subresource is None:
-        subresource = "status" if "status" in statement and "spec" not in statement else ""
     own: list[Fields] = []
     others: list[Fields] = []
     for entry in stored.get("metadata", {}).get("managedFields", []):
