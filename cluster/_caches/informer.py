@@ -20,7 +20,7 @@ from cluster._caches.store import (
     decode_metadata,
     parse_resource_version,
 )
-from cluster._caches.watch_check import EtcdUnavailable, WatchGroup, WatchOutdated, watch_connection
+from cluster._caches.watch_check import EtcdUnavailable, WatchGroup, WatchOutdated
 from cluster._process.containment import FailureLog
 from cluster._process.grace import GRACE_SECONDS, GracePeriod
 from cluster._responses.hidden_crds import HIDDEN_CRDS
@@ -132,7 +132,8 @@ class Informer(Generic[ValueT]):
         """List and watch forever, retrying every failure with backoff."""
         while True:
             try:
-                async with watch_connection(self._cluster):
+                # One API server must answer the lists, the checks and the watches.
+                async with self._cluster.own_connection():
                     await self._follow()
             except Gone as failure:
                 self._version = ""

@@ -8,12 +8,11 @@ A program's own replacement for :class:`Cluster` has no connections, and is not 
 """
 
 from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, nullcontext
 from http import HTTPStatus
 from typing import Final
 
 from cluster._caches.store import parse_resource_version
-from cluster._connection.transport import HttpRequest, Transport
+from cluster._connection.transport import HttpRequest
 from cluster._responses.decoding import RequestAttributes, decode
 from cluster.client import PROBE, Cluster
 from cluster.failures import ClusterFailure, ServerFailure, Unreachable, WatchStalled
@@ -63,20 +62,14 @@ class WatchGroup:
             raise
 
 
-def watch_connection(cluster: Cluster) -> AbstractAsyncContextManager[None]:
-    """Keep the current task's lists, checks and watches on one API server."""
-    return cluster.own_connection() if isinstance(cluster, Transport) else nullcontext()
-
-
 async def check_watch(cluster: Cluster, resource: Resource, namespace: str, seen: int) -> None:
     """Check that a watch can resume after the resource version ``seen``.
 
     Raises WatchOutdated if it cannot, and another ClusterFailure if that is unknown.
     """
-    if isinstance(cluster, Transport):
-        current = await _read_current_version(cluster, resource, namespace)
-        if -1 < current < seen:
-            raise WatchOutdated(f"etcd was restored: its revision fell from {seen} to {current}")
+    current = await _read_current_version(cluster, resource, namespace)
+    if -1 < current < seen:
+        raise WatchOutdated(f"etcd was restored: its revision fell from {seen} to {current}")
 
 
 async def _read_current_version(cluster: Cluster, resource: Resource, namespace: str) -> int:

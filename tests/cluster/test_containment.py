@@ -16,13 +16,14 @@ from cluster.resources import PODS
 from controller.metrics import Metrics
 from rules.decode import DecodeError
 from tests.fakes import virtual_time
+from tests.fakes.steady_connection import SteadyConnection
 
 
 def pod(name, version, **fields):
     return {"metadata": {"name": name, "uid": name, "resourceVersion": str(version)}, **fields}
 
 
-class Pods:
+class Pods(SteadyConnection):
     """Lists ``listed``, and then sends ``events``. One that is an exception is raised."""
 
     def __init__(self, listed, events=()):

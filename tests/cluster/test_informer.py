@@ -12,9 +12,10 @@ from cluster.failures import Forbidden, NotFound, TooManyRequests, Unreachable
 from cluster.resources import PODS
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
+from tests.fakes.steady_connection import SteadyConnection
 
 
-class SlowToClose:
+class SlowToClose(SteadyConnection):
     """A cluster whose watches send nothing and take a second to close."""
 
     current = "1"

@@ -23,6 +23,7 @@ from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes import virtual_time
 from tests.fakes.api_store import START
+from tests.fakes.steady_connection import SteadyConnection
 
 _NOW = format_time(START)
 _POD = served_objects.pod("db-0", 1)
@@ -77,7 +78,7 @@ def _encoded(document, version):
     return msgspec.Raw(msgspec.json.encode(document | {"metadata": metadata}))
 
 
-class CrowdedCluster:
+class CrowdedCluster(SteadyConnection):
     """A held pod with the given requests and Evictions. Patches change nothing."""
 
     clock_ahead = timedelta()

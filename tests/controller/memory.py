@@ -26,6 +26,7 @@ from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from rules.api import API_VERSION, EVICTOR
 from tests.builders.served_objects import Document
+from tests.fakes.steady_connection import SteadyConnection
 
 LISTS: Final = 3
 """How often everything is listed."""
@@ -148,7 +149,7 @@ def request(number: int) -> Document:
 _MAKE: Final = {PODS: pod, EVICTIONS: eviction, EVICTION_REQUESTS: request}
 
 
-class Cluster:
+class Cluster(SteadyConnection):
     """A cluster that generates the listed objects, and never changes."""
 
     def __init__(self, pods: int, pairs: int) -> None:

@@ -41,6 +41,7 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
 from rules.decode import DecodeError
+from tests.fakes.steady_connection import SteadyConnection
 from tests.patience import PATIENCE
 
 FORBIDDEN = 'evictions "a" is forbidden: User "u" cannot patch resource "evictions/status"'
@@ -239,7 +240,7 @@ def thing(name: str, version: int, **more: Any) -> dict[str, Any]:
     return {"metadata": metadata, **more}
 
 
-class Script:
+class Script(SteadyConnection):
     """An API server that answers as told: each step is a list, a watch, or a failure."""
 
     def __init__(self, *steps: Any) -> None:

@@ -20,6 +20,7 @@ from controller.eviction._pod_labels import MAX_LABELS
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
+from tests.fakes.steady_connection import SteadyConnection
 
 POD = Key("team", "db")
 LONG_KEY = "a-long-domain.example.com/selected"
@@ -27,7 +28,7 @@ MANY_LABELS = {f"filler-{number}": "x" for number in range(5000)} | {LONG_KEY: "
 SELECTOR = {"matchLabels": {LONG_KEY: "yes"}}
 
 
-class Cluster:
+class Cluster(SteadyConnection):
     """Stores what a test adds. A write of the Lease takes ten iterations of the event loop."""
 
     clock_ahead = timedelta()

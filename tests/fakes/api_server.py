@@ -37,6 +37,7 @@ from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START, Store
+from tests.fakes.steady_connection import SteadyConnection
 
 PODS: Final = "pods"
 _BOOKMARK_SECONDS: Final = 60.0
@@ -267,7 +268,7 @@ class World:
         return self.leases[key]
 
 
-class Link:
+class Link(SteadyConnection):
     """One process's link to the API server. It has the used part of ``cluster.client.Cluster``."""
 
     def __init__(self, world: World, loss: float) -> None:

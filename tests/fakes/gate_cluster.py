@@ -27,6 +27,7 @@ from cluster.resources import (
 from rules._lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from rules.api import RESPONDERS_ANNOTATION
 from tests.builders.reviews import NOW, POD_UID, Json, eviction, review
+from tests.fakes.steady_connection import SteadyConnection
 from tests.webhook.running import Answer, Running, running
 from webhook.gate.decision import GateMode
 
@@ -60,7 +61,7 @@ class Time:
         return self.moment
 
 
-class World:
+class World(SteadyConnection):
     """Stores objects, sends watch events, and records the requests that it gets."""
 
     clock_ahead = timedelta()

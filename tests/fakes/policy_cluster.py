@@ -5,10 +5,11 @@ from dataclasses import dataclass, field
 
 from cluster.client import Page
 from cluster.failures import NotFound
+from tests.fakes.steady_connection import SteadyConnection
 
 
 @dataclass
-class PolicyCluster:
+class PolicyCluster(SteadyConnection):
     policies: dict[str, list] = field(default_factory=dict)
     """By namespace; "" for those of the cluster."""
     labels: dict[str, str] = field(default_factory=dict)

@@ -25,6 +25,7 @@ from controller._add_ons.surge.deployments import DELETION_COST
 from controller._add_ons.surge.model import ReplacementProblem
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.eviction.routing import WorkItem
+from tests.fakes.steady_connection import SteadyConnection
 
 NAMESPACE: Final = "shop"
 STATE_CONFIG_MAP: Final = Key("usher-system", "usher-controller-surge")
@@ -36,7 +37,7 @@ class CrashError(Exception):
     """The process has ended."""
 
 
-class World:
+class World(SteadyConnection):
     """The API server. The test advances its time."""
 
     def __init__(self, **deployments: int) -> None:
