@@ -135,7 +135,7 @@ class Cluster(Transport):
         self,
         resource: Resource,
         version: str,
-        opened: Callable[[], None] = lambda: None,
+        opened: Callable[[], None],
         selector: str = "",
         namespace: str = "",
         fields: str = "",

@@ -9,7 +9,8 @@ from cluster._admission.lookups import LookupClient
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
 from rules.evaluate import Policy
-from webhook.gate.endpoint import DisabledGate, Gate, create_gate
+from webhook.gate.decision import GateMode
+from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.handler import ReviewHandlers
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
@@ -39,8 +40,9 @@ def wire(
     clock: Callable[[], datetime],
     recorder: Recorder | None,
 ) -> Wiring:
-    """Build the handlers. They use ``clock`` only without a cluster."""
+    """Build the handlers. Without a cluster they use ``clock``, and the gate is disabled."""
     finder: ClusterStateFinder = OfflineStateFinder()
+    gate: Gate | DisabledGate = DisabledGate(metrics)
     record_event = None
     jobs: list[Job] = []
     if cluster is not None:
@@ -48,7 +50,8 @@ def wire(
         events = EventRecorder(cluster.cluster, EventLevel.NOTABLE, metrics.events, _COMPONENT)
         record_event = events.record
         jobs = [events.run, finder.watch_policies]
-    gate = create_gate(settings, policy, cluster, finder, metrics)
+        if settings.gate is not GateMode.OFF:
+            gate = Gate(settings, policy, cluster=cluster.cluster, finder=finder, metrics=metrics)
     handlers = ReviewHandlers(
         settings=settings,
         policy=policy,

@@ -115,7 +115,7 @@ def plan_drain(
     order: DrainSpec,
     memory: DrainHistory,
     *,
-    now: datetime = ZERO,
+    now: datetime,
 ) -> DrainState:
     """Group pods into those to evict, wait for or give up on. ``evictions`` is by pod UID."""
     due, waiting, left = [], [], []

@@ -77,7 +77,7 @@ def _tell(stdin: IO[bytes], stdout: IO[bytes]) -> None:
 async def _watch(kubeconfig: Path, stdin: IO[bytes], stdout: IO[bytes]) -> str:
     async with (
         Cluster(find_kubeconfig(kubeconfig, "", {}), "usher-test") as cluster,
-        aclosing(cluster.watch(PODS, "1")) as events,
+        aclosing(cluster.watch(PODS, "1", opened=lambda: None)) as events,
     ):
         try:
             await anext(events)

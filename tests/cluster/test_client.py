@@ -281,7 +281,7 @@ EVENT: Final = b'{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersi
 
 
 async def watched(cluster: Cluster) -> list[str]:
-    async with aclosing(cluster.watch(PODS, "5")) as events:
+    async with aclosing(cluster.watch(PODS, "5", opened=lambda: None)) as events:
         return [decode_metadata(event.object).name async for event in events]
 
 

@@ -177,7 +177,7 @@ async def test_replaced_ca_is_reloaded_without_ending_open_watches(
     trusts(client, server.authority)
     async with (
         Cluster(client.kubeconfig, "usher-test") as cluster,
-        aclosing(cluster.watch(PODS, "1")) as events,
+        aclosing(cluster.watch(PODS, "1", opened=lambda: None)) as events,
     ):
         await anext(events)
         assert await ask(cluster) == "Pod"
@@ -302,7 +302,7 @@ async def test_watch_starts_with_a_reloaded_token(
 
 
 async def first_of(cluster: Cluster) -> AsyncIterator[Any]:
-    async with aclosing(cluster.watch(PODS, "1")) as events:
+    async with aclosing(cluster.watch(PODS, "1", opened=lambda: None)) as events:
         yield await anext(events)
 
 

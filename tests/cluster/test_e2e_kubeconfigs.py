@@ -263,7 +263,7 @@ async def test_watch_streams_through_a_socks_proxy(socks):
     async with (
         asyncio.timeout(120),
         connect(find_kubeconfig(None, "", os.environ), "usher-test") as cluster,
-        aclosing(cluster.watch(NAMESPACES, "0")) as events,
+        aclosing(cluster.watch(NAMESPACES, "0", opened=lambda: None)) as events,
     ):
         await anext(events)
         await cluster.create(NAMESPACES, "", {"metadata": {"name": "behind-socks"}})

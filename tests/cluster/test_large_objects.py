@@ -94,7 +94,7 @@ async def test_ordinary_objects_need_no_extra_request(connect):
 
 
 async def watched_names(cluster):
-    async with aclosing(cluster.watch(PODS, "1")) as events:
+    async with aclosing(cluster.watch(PODS, "1", opened=lambda: None)) as events:
         return [decode_metadata(event.object).name async for event in events]
 
 

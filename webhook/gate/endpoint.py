@@ -8,8 +8,7 @@ from typing import Final, NamedTuple
 
 import structlog
 
-from cluster._admission.facts import CachingStateFinder, ClusterStateFinder
-from cluster._admission.lookups import LookupClient
+from cluster._admission.facts import CachingStateFinder
 from cluster._caches.policy_cache import PolicyCache
 from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
 from cluster._drain.hold.nodes import NodeReader
@@ -120,8 +119,9 @@ class Gate:
         self,
         settings: WebhookSettings,
         policy: Policy,
+        *,
         cluster: Cluster,
-        finder: ClusterStateFinder,
+        finder: CachingStateFinder,
         metrics: WebhookMetrics,
     ) -> None:
         self._settings = settings
@@ -134,8 +134,7 @@ class Gate:
         )
         self._cache = cache = GateCache(cluster, own.reading_failures, self._on_eviction_change)
         self._policies = PolicyCache(cluster, own.reading_failures)
-        if isinstance(finder, CachingStateFinder):  # so that /mutate needs no watches of its own
-            finder.use_policy_cache(self._policies)
+        finder.use_policy_cache(self._policies)  # so that /mutate needs no watches of its own
         self._tracker = RequestTracker(cache.progress, own, recorder.record, self._now)
         self._pdbs = SharedPdbs(cluster, own.reading_failures, cache, settings.mode)
         nodes = NodeReader(cluster, settings.reclaim_taints)
@@ -310,16 +309,3 @@ class _PodLookup:
         if not is_write_late:  # a late write goes on in the background
             self.outcome = self._conclude(self._gatherer.after_failure(self._call, failure))
         return True
-
-
-def create_gate(
-    settings: WebhookSettings,
-    policy: Policy,
-    facts: LookupClient | None,
-    finder: ClusterStateFinder,
-    metrics: WebhookMetrics,
-) -> Gate | DisabledGate:
-    """Return the gate that ``settings`` ask for. Without a cluster it is disabled."""
-    if facts is None or settings.gate is GateMode.OFF:
-        return DisabledGate(metrics)
-    return Gate(settings, policy, facts.cluster, finder, metrics)
