@@ -4,11 +4,11 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from controller._add_ons.surge._pdbs import PdbMargin
 from controller._add_ons.surge.model import (
     Autoscaler,
     Deployment,
     FailureReason,
+    PdbMargin,
     PodToReplace,
     ReplacementProblem,
     Replica,
@@ -17,6 +17,7 @@ from controller._add_ons.surge.model import (
     SetMinReplicas,
     SetReplicas,
     Surge,
+    SurgeInputs,
     SurgePlan,
 )
 from controller._add_ons.surge.plan import plan
@@ -86,38 +87,35 @@ class World:
         }
 
     def look(self) -> SurgePlan:
+        pods = [
+            pod._replace(is_held=name in self.held, is_evictable=name in self.evictable)
+            for name, pod in self.pods.items()
+        ]
         deployment = Deployment(
             replicas=self.replicas,
             max_surge=self.max_surge,
-            pods=tuple(self.pods.values()),
+            pods=pods,
             rollout=self.rollout,
             obstacle=self.obstacle,
             trouble=self.trouble,
             autoscaler=self.autoscaler,
             spreads=self.spreads,
+            margins=self._margins(),
+            replica_sets=len({name.rpartition("-")[0] for name in self.pods}),
             **self.facts,
         )
         turns = [
             PodToReplace(name, since, **self.turn_facts.get(name, {}))
             for name, since in self.turns.items()
         ]
-        margins = []
-        if self.pdb:
-            desired, others = self.pdb
-            ready = {name for name, pod in self.pods.items() if pod.is_ready}
-            margins = [PdbMargin("shop", ready | {f"other-{n}" for n in range(others)}, desired)]
-        held = self.held & self.pods.keys()
-        return plan(
-            self.surge,
-            deployment,
-            turns,
-            self.now,
-            PATIENCE,
-            held=held,
-            margins=margins,
-            evictable=self.evictable,
-            replica_sets=len({name.rpartition("-")[0] for name in self.pods}),
-        )
+        return plan(SurgeInputs(self.surge, deployment, turns, self.now, PATIENCE))
+
+    def _margins(self) -> list[PdbMargin]:
+        if not self.pdb:
+            return []
+        desired, others = self.pdb
+        ready = {name for name, pod in self.pods.items() if pod.is_ready}
+        return [PdbMargin("shop", ready | {f"other-{n}" for n in range(others)}, desired)]
 
     def step(self) -> SurgePlan:
         """Plan, and carry the next write out."""

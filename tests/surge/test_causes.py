@@ -121,13 +121,6 @@ def test_surge_is_tried_again_despite_an_earlier_timeout_for_lack_of_room():
     assert set(world.pods) == {"web-2"}
 
 
-def test_surge_gives_up_at_once_if_the_replacement_is_rejected_permanently():
-    world = World(1, facts={"is_trouble_final": True})
-    world.trouble = QUOTA
-    world.ask("web-1")
-    assert converge(world).given_up == {"web-1": QUOTA}
-
-
 @pytest.mark.parametrize("last_failure", [None, QUOTA])
 @pytest.mark.parametrize(
     "error",

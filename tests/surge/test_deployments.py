@@ -13,7 +13,7 @@ from controller._add_ons.surge.deployments import (
     surge_blocker,
     unsupported_owner_problem,
 )
-from controller._add_ons.surge.model import FailureReason
+from controller._add_ons.surge.model import FailureReason, Replica
 from rules.api import OwnerReference
 from rules.decode import decode_model
 from rules.policies import LabelSelector
@@ -44,7 +44,7 @@ def pod(*conditions: dict[str, Any], **status: Any) -> ReplicaPod:
 @pytest.mark.parametrize(("seconds", "is_available"), [(0, True), (30, True), (31, False)])
 def test_pod_is_available_after_min_ready_seconds(seconds: int, *, is_available: bool) -> None:
     found = summarize_deployment(deployment(minReadySeconds=seconds), [pod(READY)], None, NOW)
-    assert found.pods[0] == ("1", "web-1", CREATED, is_available, "7", None)
+    assert found.pods[0] == Replica("1", "web-1", CREATED, is_available, "7", None)
 
 
 @pytest.mark.parametrize("time", ["2031-01-01T00:00:00Z", "9999-12-31T23:59:59-01:00"])

@@ -16,6 +16,7 @@ from controller._add_ons.surge.model import (
     FailureReason,
     PodToReplace,
     ReplicaOverride,
+    SurgeInputs,
 )
 from controller._add_ons.surge.plan import plan
 from tests.fakes.keda_cluster import HPA, WEB, KedaWorld, ManagedWorld, managed
@@ -107,7 +108,8 @@ def test_raised_minimum_that_a_user_sets_after_the_scale_down_is_kept():
     surge = replace(planner.surge, scaled_object="web", min_replica_count=lowered)
     for minimum in (1, 2):
         scaled = ScaledObject("web", "", minimum, 3, owns_autoscaler=True)
-        surge = plan(surge, deployment, turns, START, PATIENCE, scaled_object=scaled).write.surge
+        deployment = deployment._replace(scaled_object=scaled)
+        surge = plan(SurgeInputs(surge, deployment, turns, START, PATIENCE)).write.surge
     assert surge.min_replica_count == ReplicaOverride.from_replicas(2)
 
 

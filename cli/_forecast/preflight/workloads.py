@@ -21,7 +21,7 @@ from controller._add_ons.surge.deployments import (
     ReplicaPod,
     summarize_deployment,
 )
-from controller._add_ons.surge.model import Deployment, PodToReplace
+from controller._add_ons.surge.model import Deployment, PodToReplace, SurgeInputs
 from controller._add_ons.surge.plan import plan
 from rules._drain.disruption.surge import (
     DEFAULT_SURGE_TIMEOUT,
@@ -157,7 +157,7 @@ def _why_surge_gives_up(facts: SurgeFacts, deployment: Deployment, now: datetime
         return obstacle.message
     uid = next(pod.uid for pod in deployment.pods if pod.is_ready)
     turn = PodToReplace(uid, since=now - DEFAULT_SURGE_TIMEOUT)
-    planned = plan(None, deployment, [turn], now, DEFAULT_SURGE_TIMEOUT)
+    planned = plan(SurgeInputs(None, deployment, [turn], now, DEFAULT_SURGE_TIMEOUT))
     problem = planned.given_up.get(uid) or deployment.trouble
     return problem.message if problem else ""
 

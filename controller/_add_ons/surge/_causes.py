@@ -216,7 +216,7 @@ def find_failures(
     if _wants_several(surge):
         failures += _unschedulable_pods(staying, is_repeat=repeats is FailureReason.UNSCHEDULABLE)
     if limited and (trouble := deployment.trouble) and reports_denial(trouble.message):
-        if deployment.is_trouble_final or repeats is FailureReason.NOT_CREATED:
+        if repeats is FailureReason.NOT_CREATED:
             failures += [trouble] * missing
         elif min(ages.values()) >= _TERMINATION_TIME:
             failures += [trouble] * missing

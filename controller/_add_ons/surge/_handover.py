@@ -36,9 +36,7 @@ def has_error(pod: Replica) -> bool:
     return pod.trouble not in (None, STARTING)
 
 
-def leave_to_eviction(
-    surge: Surge, deployment: Deployment, refusals: Mapping[str, ReplacementProblem], now: datetime
-) -> Surge:
+def leave_to_eviction(surge: Surge, deployment: Deployment, now: datetime) -> Surge:
     """Suspend the removal of the refused pods, as far as their replacements are available.
 
     A scale-down that has been written stays. Otherwise the eviction would make the ReplicaSet
@@ -48,6 +46,7 @@ def leave_to_eviction(
     if surge.has_available_replacements(deployment):
         replaced |= surge.pod_uids(ReplacementPhase.ADDING)
     is_written = deployment.replicas <= surge.replicas.wanted
+    refusals = deployment.refusals
 
     def updated(each: Replacement) -> Replacement:
         if each.pod not in replaced or each.pod not in refusals:
@@ -61,10 +60,10 @@ def leave_to_eviction(
 
 
 def pods_that_may_keep_replicas(
-    surge: Surge, turns: Sequence[PodToReplace], evictable: Collection[str]
+    surge: Surge, deployment: Deployment, turns: Sequence[PodToReplace]
 ) -> set[str]:
     """Return the pods that are still to be evicted, and that an extra replica does not delay."""
-    pods = {*evictable, *(turn.pod for turn in turns if turn.keeps_turn)}
+    pods = deployment.evictable_pods | {turn.pod for turn in turns if turn.keeps_turn}
     held = {turn.pod for turn in turns if turn.hold}
     # The scale-down for another pod would delete a held pod that is unready.
     return pods - held if len(surge.replacements) > 1 else pods | held

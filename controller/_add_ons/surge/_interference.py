@@ -99,7 +99,9 @@ class Interference:
                 FailureReason.AUTOSCALER, "; ".join(filter(None, causes))
             )
         return deployment._replace(
-            interference=self.problem, may_raise_minimum=not self.autoscaler_problem
+            scaled_object=scaled_object,
+            interference=self.problem,
+            may_raise_minimum=not self.autoscaler_problem,
         )
 
 

@@ -5,19 +5,11 @@ Source: ``getExpectedPodCount`` in Kubernetes' pkg/controller/disruption/disrupt
 """
 
 from collections.abc import Iterable
-from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from controller._add_ons.surge.model import Deployment
+from controller._add_ons.surge.model import Deployment, PdbMargin
 from rules._drain.disruption.pdbs import DisruptionBudget
-
-
-class PdbMargin(NamedTuple):
-    name: str
-    healthy: set[str]
-    """The UIDs of its ready pods that are not about to go."""
-    desired: int
 
 
 def violated_pdb(margins: Iterable[PdbMargin], removed: set[str]) -> str:

@@ -9,11 +9,17 @@ from cluster._pod_id import PodId
 from cluster.client import Cluster
 from cluster.key import Key
 from controller._add_ons.surge._original_replicas import replicas_without_surge
-from controller._add_ons.surge._pdbs import PdbMargin, without_surge
+from controller._add_ons.surge._pdbs import without_surge
 from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge._turn import WaitingTurn
 from controller._add_ons.surge.deployments import ReplicaPod
-from controller._add_ons.surge.model import PodToReplace, ReplacementPhase, Replica, Surge
+from controller._add_ons.surge.model import (
+    PdbMargin,
+    PodToReplace,
+    ReplacementPhase,
+    Replica,
+    Surge,
+)
 from controller._add_ons.surge.reader import ObservedDeployment, Reader
 from controller._add_ons.surge.store import SurgeStore
 from controller.eviction.routing import WorkItem

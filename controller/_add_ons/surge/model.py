@@ -6,14 +6,14 @@ earlier release must still read the replica count to restore.
 """
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple, TypeAlias
 
 from msgspec.structs import replace
 
 from controller._add_ons.surge._field_owners import FieldOwner
-from controller._add_ons.surge._keda import SetMinReplicaCount
+from controller._add_ons.surge._keda import ScaledObject, SetMinReplicaCount
 from rules.api import ApiType, Time
 
 FIRST_TO_GO: Final = "-2147483648"
@@ -188,6 +188,8 @@ class Surge(ApiType):
 class Autoscaler(NamedTuple):
     minimum: int
     maximum: int
+    minimum_owners: tuple[FieldOwner, ...] = ()
+    """The field managers of ``minReplicas``, apart from Usher."""
 
 
 class Replica(NamedTuple):
@@ -201,6 +203,12 @@ class Replica(NamedTuple):
     cost: str | None = None
     trouble: ReplacementProblem | None = None
     """Why the pod is not ready, or None if it is."""
+    is_held: bool = False
+    """Whether it is a replacement that a policy holds, so that a scale-down must spare it."""
+    is_evictable: bool = False
+    """Whether its eviction is expected, so that it keeps its replacement after its turn."""
+    refusal: ReplacementProblem | None = None
+    """Why surge cannot remove the pod itself."""
 
     @property
     def is_ready(self) -> bool:
@@ -224,6 +232,13 @@ class TopologySpread(NamedTuple):
     """Whether some of the Deployment's pods have no node yet."""
 
 
+class PdbMargin(NamedTuple):
+    name: str
+    healthy: set[str]
+    """The UIDs of its ready pods that are not about to go."""
+    desired: int
+
+
 class Deployment(NamedTuple):
     """A Deployment's replica count, pods, rollout state and HPA limits, for planning a surge."""
 
@@ -238,9 +253,12 @@ class Deployment(NamedTuple):
     trouble: ReplacementProblem | None = None
     """Why the ReplicaSet cannot create pods."""
     autoscaler: Autoscaler | None = None
+    scaled_object: ScaledObject | None = None
     spreads: Sequence[TopologySpread] = ()
-    is_trouble_final: bool = False
-    """Whether to give up at once if ``trouble`` is a denial. Usher itself does not set this."""
+    margins: Sequence[PdbMargin] = ()
+    """The PDBs that a scale-down must respect."""
+    replica_sets: int = 1
+    """The number of ReplicaSets that have pods."""
     is_unobserved: bool = False
     """Whether the Deployment's status is older than its spec, so that ``rollout`` is a guess."""
     exclusive_claim: str = ""
@@ -256,6 +274,19 @@ class Deployment(NamedTuple):
     @property
     def is_rolling_out(self) -> bool:
         return bool(self.rollout) and not self.is_unobserved
+
+    @property
+    def held_pods(self) -> set[str]:
+        return {pod.uid for pod in self.pods if pod.is_held}
+
+    @property
+    def evictable_pods(self) -> set[str]:
+        return {pod.uid for pod in self.pods if pod.is_evictable}
+
+    @property
+    def refusals(self) -> dict[str, ReplacementProblem]:
+        """By UID, why surge cannot remove a pod itself."""
+        return {pod.uid: pod.refusal for pod in self.pods if pod.refusal}
 
 
 class PodToReplace(NamedTuple):
@@ -276,6 +307,19 @@ class PodToReplace(NamedTuple):
     def keeps_turn(self) -> bool:
         """Whether a handover would gain nothing. After one, a withdrawal can end an outage."""
         return bool(self.refusing_pdb) and not self.is_out_of_service
+
+
+class SurgeInputs(NamedTuple):
+    """Everything that decides the next write for one Deployment."""
+
+    surge: Surge | None
+    """The Deployment's stored state."""
+    deployment: Deployment
+    turns: Sequence[PodToReplace]
+    """The requested pods, oldest first."""
+    now: datetime
+    timeout: timedelta
+    """How long a replacement may take to become available."""
 
 
 class SaveSurgeState(NamedTuple):

@@ -12,7 +12,6 @@ deletion cost selects a ready pod only while all other pods are ready too.
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
-from types import MappingProxyType
 from typing import Final
 
 from msgspec.structs import replace
@@ -31,7 +30,7 @@ from controller._add_ons.surge._handover import (
     pods_that_may_keep_replicas,
 )
 from controller._add_ons.surge._keda import ScaledObject, SetMinReplicaCount, hpa_min_replicas
-from controller._add_ons.surge._pdbs import PdbMargin, resolve_count, violated_pdb
+from controller._add_ons.surge._pdbs import resolve_count, violated_pdb
 from controller._add_ons.surge._recount import keep_pod_for_recount, without_recount_pod
 from controller._add_ons.surge.model import (
     FIRST_TO_GO,
@@ -48,6 +47,7 @@ from controller._add_ons.surge.model import (
     SetMinReplicas,
     SetReplicas,
     Surge,
+    SurgeInputs,
     SurgePlan,
     Write,
 )
@@ -63,38 +63,20 @@ _DELETION_TIME: Final = timedelta(seconds=10)
 _ARGO_CD_MANAGER: Final = "argocd-controller"
 
 
-def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fields
-    surge: Surge | None,
-    deployment: Deployment,
-    turns: Sequence[PodToReplace],
-    now: datetime,
-    patience: timedelta,
-    *,
-    held: Collection[str] = (),
-    margins: Sequence[PdbMargin] = (),
-    scaled_object: ScaledObject | None = None,
-    evictable: Collection[str] = (),
-    refusals: Mapping[str, ReplacementProblem] = MappingProxyType({}),
-    min_replicas_owners: Collection[FieldOwner] = (),
-    replica_sets: int = 1,
-) -> SurgePlan:
-    """Plan the next write for ``deployment``, whose stored state is ``surge``.
-
-    ``turns`` are the requested pods, oldest first. ``patience`` is how long a replacement may take
-    to become available. A scale-down spares the ``held`` pods and respects the PDBs' ``margins``.
-    The eviction of an ``evictable`` pod is expected, so it keeps its replacement after its turn.
-    ``refusals`` say, by UID, why surge cannot remove a pod itself. ``min_replicas_owners`` are the
-    field managers of the autoscaler's ``minReplicas``, apart from Usher. ``replica_sets`` is the
-    number of ReplicaSets that have pods.
-    """
+def plan(inputs: SurgeInputs) -> SurgePlan:
+    """Plan the next write for a Deployment, and the status of its requested pods."""
+    surge, deployment, turns, now, timeout = inputs
     if surge is None and not turns:
         return SurgePlan(None)
-    before = _adopt_live_replica_counts(surge, deployment, min_replicas_owners)
-    if scaled_object:
+    before = _adopt_live_replica_counts(surge, deployment)
+    if scaled_object := deployment.scaled_object:
         before = _adopt_live_min_replica_count(before, scaled_object)
     if surge:
         before = _keep_replicas_for_new_minimum(surge, before, deployment)
-    awaited = before.pods_left_to_eviction & {*evictable, *(turn.pod for turn in turns)}
+    awaited = before.pods_left_to_eviction & {
+        *deployment.evictable_pods,
+        *(turn.pod for turn in turns),
+    }
     removable = {pod.uid for pod in deployment.pods} - awaited
     active = _active_turns(before, deployment, [turn for turn in turns if turn.pod in removable])
     requested = [turn.pod for turn in active]
@@ -102,29 +84,29 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
         without_recount_pod(before), deployment, {*requested, *awaited}
     )
     after = _drop_failures_to_retry(after, active, now)
-    stuck_rollout = find_stuck_rollout(after, deployment, active, now, patience)
+    stuck_rollout = find_stuck_rollout(after, deployment, active, now, timeout)
     obstacles = find_obstacles(after, deployment, active, stuck_rollout, now)
     after, obstacles = _start_replacements(after, deployment, requested, obstacles, now)
     after = _apply_holds(after, deployment, active, now)
-    failures = find_failures(after, deployment, active, now, patience)
+    failures = find_failures(after, deployment, active, now, timeout)
     after = _give_up(after, failures.causes, now)
-    keepers = pods_that_may_keep_replicas(before, turns, evictable)
+    keepers = pods_that_may_keep_replicas(before, deployment, turns)
     after = keep_starting_replacements(
         before, after, deployment, keepers, obstacles | failures.causes, now
     )
-    after = _mark_surplus_pods(before, after, deployment, held, now)
-    after = _keep_needed_surplus(after, deployment, held, margins, now)
-    after = leave_to_eviction(after, deployment, refusals, now)
-    after, blocked = _mark_replaced_pods_for_removal(after, deployment, margins)
-    after = _set_replica_counts(after, deployment, requested, held, replica_sets)
+    after = _mark_surplus_pods(before, after, deployment, now)
+    after = _keep_needed_surplus(after, deployment, now)
+    after = leave_to_eviction(after, deployment, now)
+    after, blocked = _mark_replaced_pods_for_removal(after, deployment)
+    after = _set_replica_counts(after, deployment, requested)
     if scaled_object:
         after = _set_min_replica_count(after, deployment, scaled_object)
-    after = _finish_scale_down(after, deployment, scaled_object)
+    after = _finish_scale_down(after, deployment)
     causes = obstacles | _stored_causes(after, deployment, requested)
     leaving = {t.pod: causes[t.pod] for t in active if t.pod in causes and not t.keeps_turn}
-    leaving |= _unremovable_pods(after, turns, refusals)
+    leaving |= _unremovable_pods(after, deployment, turns)
     stored, recount_pod = keep_pod_for_recount(before, after, deployment, now)
-    write = next(_pending_writes(surge, stored, deployment, scaled_object, recount_pod), None)
+    write = next(_pending_writes(surge, stored, deployment, recount_pod), None)
     failure, last = failures.costly or (stuck_rollout if active else None), deployment.last_failure
     is_known = failure and last and failure.reason is last.reason
     return SurgePlan(
@@ -140,14 +122,12 @@ def plan(  # noqa: PLR0913 - its input tuples are released, and cannot gain fiel
     )
 
 
-def _adopt_live_replica_counts(
-    surge: Surge | None, deployment: Deployment, min_replicas_owners: Collection[FieldOwner]
-) -> Surge:
+def _adopt_live_replica_counts(surge: Surge | None, deployment: Deployment) -> Surge:
     """Update the replica counts to restore and, between surges, the set of original pods."""
     surge = surge or Surge(ReplicaOverride.from_replicas(deployment.replicas))
     minimum = surge.minimum
     if autoscaler := deployment.autoscaler:
-        minimum = _adopt_live_minimum(minimum, autoscaler.minimum, min_replicas_owners)
+        minimum = _adopt_live_minimum(minimum, autoscaler.minimum, autoscaler.minimum_owners)
     replicas = surge.replicas.adopt_live_replicas(deployment.replicas)
     is_idle = not surge.marked_pods and replicas.users == deployment.replicas
     baseline = OriginalPods.from_pods(deployment.pods) if is_idle else surge.baseline
@@ -312,9 +292,7 @@ def _give_up(surge: Surge, causes: Mapping[str, ReplacementProblem], now: dateti
     return replace(surge, replacements=tuple(map(updated, surge.replacements)))
 
 
-def _mark_surplus_pods(
-    before: Surge, after: Surge, deployment: Deployment, held: Collection[str], now: datetime
-) -> Surge:
+def _mark_surplus_pods(before: Surge, after: Surge, deployment: Deployment, now: datetime) -> Surge:
     """Mark the new pods that are no longer needed, so that the scale-down deletes those.
 
     Left alone, a ReplicaSet would start with the most crowded node, often the drained one.
@@ -332,7 +310,7 @@ def _mark_surplus_pods(
         key=lambda pod: (bool(pod.scheduling_error), has_error(pod), pod.created, pod.uid),
         reverse=True,
     )
-    candidates.sort(key=lambda pod: (pod.is_ready, pod.uid in held))
+    candidates.sort(key=lambda pod: (pod.is_ready, pod.is_held))
     stored = {each.pod: each for each in before.replacements}
     surplus = {}
     for pod in candidates[:count]:
@@ -353,17 +331,14 @@ def _surplus_kept_by_rollout(surge: Surge, deployment: Deployment, now: datetime
     return {each.pod for each in surplus if now - each.since >= _DELETION_TIME}
 
 
-def _keep_needed_surplus(
-    surge: Surge,
-    deployment: Deployment,
-    held: Collection[str],
-    margins: Sequence[PdbMargin],
-    now: datetime,
-) -> Surge:
+def _keep_needed_surplus(surge: Surge, deployment: Deployment, now: datetime) -> Surge:
     """Hold the surplus pods that a policy or a PDB needs, unless their replicas are gone."""
     surplus = surge.pod_uids(ReplacementPhase.SURPLUS)
-    needed = surplus.intersection(held)
-    if violated_pdb(margins, (surplus - needed) | surge.pod_uids(ReplacementPhase.LEAVING)):
+    held = deployment.held_pods
+    needed = surplus & held
+    if violated_pdb(
+        deployment.margins, (surplus - needed) | surge.pod_uids(ReplacementPhase.LEAVING)
+    ):
         needed |= surplus & {pod.uid for pod in deployment.pods if pod.is_ready}
     room = deployment.replicas - surge.replicas.users - len(surge.pod_uids(ReplacementPhase.ADDING))
     kept = sorted(needed, key=lambda uid: (uid not in held, uid))[: max(room, 0)]
@@ -377,7 +352,7 @@ def _keep_needed_surplus(
 
 
 def _mark_replaced_pods_for_removal(
-    surge: Surge, deployment: Deployment, margins: Sequence[PdbMargin]
+    surge: Surge, deployment: Deployment
 ) -> tuple[Surge, dict[str, str]]:
     """Move the pods being replaced to Leaving once all others are available and the PDBs allow it.
 
@@ -389,7 +364,7 @@ def _mark_replaced_pods_for_removal(
     written = surge.pod_uids(leaving) if is_written else set()
     if surge.has_available_replacements(deployment):
         surge = _change_replacement_phase(surge, adding, leaving)
-    if not (pdb := violated_pdb(margins, surge.departing_pods)):
+    if not (pdb := violated_pdb(deployment.margins, surge.departing_pods)):
         return surge, {}
     # The ready pods have the same deletion cost, so either all of them go or none.
     blocked = (surge.pod_uids(leaving) - written) & {p.uid for p in deployment.pods if p.is_ready}
@@ -398,19 +373,13 @@ def _mark_replaced_pods_for_removal(
     return replace(surge, replacements=tuple(updated)), dict.fromkeys(blocked, message)
 
 
-def _set_replica_counts(
-    surge: Surge,
-    deployment: Deployment,
-    requested: Collection[str],
-    held: Collection[str],
-    replica_sets: int,
-) -> Surge:
+def _set_replica_counts(surge: Surge, deployment: Deployment, requested: Collection[str]) -> Surge:
     """Derive the Deployment's ``replicas`` and the autoscaler's ``minReplicas``."""
     needed = _needed_replicas(surge, deployment)
-    if _may_delete_last_ready_pod(surge, deployment, replica_sets):
+    if _may_delete_last_ready_pod(surge, deployment):
         safe = deployment.replicas
     else:
-        safe = _min_safe_replicas(surge, deployment, requested, held)
+        safe = _min_safe_replicas(surge, deployment, requested)
     wanted = max(needed, min(deployment.replicas, safe))
     minimum = surge.minimum
     if minimum and deployment.autoscaler:
@@ -431,16 +400,14 @@ def _set_min_replica_count(
     return replace(surge, min_replica_count=count.with_pending_scale(scaled_object.minimum, wanted))
 
 
-def _finish_scale_down(
-    surge: Surge, deployment: Deployment, scaled_object: ScaledObject | None
-) -> Surge:
+def _finish_scale_down(surge: Surge, deployment: Deployment) -> Surge:
     """Forget the raised counts once the extra pods are gone.
 
     The state can outlast a scale-down by minutes. An autoscaler or a user that then returns to a
     raised count must not look like a write that surge has yet to make.
     """
     has_extra_pods = len(deployment.pods) > deployment.replicas
-    if has_extra_pods or any(_scaling_writes(surge, deployment, scaled_object)):
+    if has_extra_pods or any(_scaling_writes(surge, deployment)):
         return surge
 
     def finished(count: ReplicaOverride) -> ReplicaOverride:
@@ -471,12 +438,10 @@ def _needed_minimum(surge: Surge, deployment: Deployment) -> int:
     return _needed_replicas(surge, deployment) if is_needed else 0
 
 
-def _min_safe_replicas(
-    surge: Surge, deployment: Deployment, requested: Collection[str], held: Collection[str]
-) -> int:
+def _min_safe_replicas(surge: Surge, deployment: Deployment, requested: Collection[str]) -> int:
     """Return the lowest replica count that deletes no unready pod that is original or held."""
     unready = [pod for pod in deployment.pods if not pod.is_ready]
-    if any(pod.uid in held for pod in unready):
+    if any(pod.is_held for pod in unready):
         return len(deployment.pods) - sum(pod.uid in surge.departing_pods for pod in unready)
     if all(surge.is_new_pod(pod) or pod.uid in requested for pod in unready):
         return 0
@@ -484,7 +449,7 @@ def _min_safe_replicas(
     return len(deployment.pods) - sum(pod.uid in marked for pod in unready)
 
 
-def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment, replica_sets: int) -> bool:
+def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment) -> bool:
     """A scale-down shrinks a rollout's largest ReplicaSet, or the oldest of equal ones.
 
     So if repeated rollouts have left each with one pod, the deletion costs decide nothing.
@@ -492,7 +457,7 @@ def _may_delete_last_ready_pod(surge: Surge, deployment: Deployment, replica_set
     pods = deployment.pods
     staying = [pod for pod in pods if pod.is_ready and pod.uid not in surge.departing_pods]
     is_original = len(staying) == 1 and not surge.is_new_pod(staying[0])
-    return is_original and deployment.replicas < len(pods) == replica_sets
+    return is_original and deployment.replicas < len(pods) == deployment.replica_sets
 
 
 def _stored_causes(
@@ -507,12 +472,12 @@ def _stored_causes(
 
 
 def _unremovable_pods(
-    surge: Surge, turns: Sequence[PodToReplace], refusals: Mapping[str, ReplacementProblem]
+    surge: Surge, deployment: Deployment, turns: Sequence[PodToReplace]
 ) -> dict[str, ReplacementProblem]:
     """Return the pods to hand over whatever their PDBs say, because trying again gains nothing."""
     left, surplus = surge.pods_left_to_eviction, surge.pod_uids(ReplacementPhase.SURPLUS)
     causes = {e.pod: e.trouble for e in surge.replacements if e.trouble and e.pod in left}
-    causes |= {uid: cause for uid, cause in refusals.items() if uid in surplus}
+    causes |= {uid: cause for uid, cause in deployment.refusals.items() if uid in surplus}
     return {turn.pod: causes[turn.pod] for turn in turns if turn.pod in causes}
 
 
@@ -524,11 +489,7 @@ def _is_removing_surplus(surge: Surge, deployment: Deployment, now: datetime) ->
 
 
 def _pending_writes(
-    before: Surge | None,
-    after: Surge,
-    deployment: Deployment,
-    scaled_object: ScaledObject | None,
-    recount_pod: str | None,
+    before: Surge | None, after: Surge, deployment: Deployment, recount_pod: str | None
 ) -> Iterator[Write]:
     pods = {pod.uid: pod for pod in deployment.pods}
     marked = after.marked_pods | {recount_pod}
@@ -536,7 +497,7 @@ def _pending_writes(
         pod = pods.get(each.pod)
         if pod and pod.uid not in marked and each.cost != pod.cost in (FIRST_TO_GO, _LAST_TO_GO):
             yield SetDeletionCost(pod.uid, pod.name, each.cost)
-    scaling = list(_scaling_writes(after, deployment, scaled_object))
+    scaling = list(_scaling_writes(after, deployment))
     if not after.replacements and not scaling and deployment.replicas == after.replicas.users:
         if before is not None:
             yield SaveSurgeState(None)
@@ -551,14 +512,12 @@ def _pending_writes(
     yield from scaling
 
 
-def _scaling_writes(
-    surge: Surge, deployment: Deployment, scaled_object: ScaledObject | None
-) -> Iterator[Write]:
+def _scaling_writes(surge: Surge, deployment: Deployment) -> Iterator[Write]:
     """Yield the scaling writes from the top down, so that no controller reverts the next one.
 
     Surge also writes an HPA that KEDA owns, so that it need not wait for KEDA to do the same.
     """
-    count = surge.min_replica_count
+    scaled_object, count = deployment.scaled_object, surge.min_replica_count
     if scaled_object and count and scaled_object.minimum != count.wanted:
         yield SetMinReplicaCount(scaled_object.name, scaled_object.version, count.wanted)
     autoscaler, minimum = deployment.autoscaler, surge.minimum

@@ -25,7 +25,7 @@ from controller._add_ons.claims import ClaimReader
 from controller._add_ons.surge import model
 from controller._add_ons.surge._claims import doubtful_claims
 from controller._add_ons.surge._original_replicas import replicas_without_surge
-from controller._add_ons.surge._pdbs import PdbMargin, desired_healthy
+from controller._add_ons.surge._pdbs import desired_healthy
 from controller._add_ons.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
@@ -180,7 +180,7 @@ class Reader:
 
     async def read_margins(
         self, observed: ObservedDeployment, surges: Callable[[str], model.Surge | None]
-    ) -> AsyncIterator[PdbMargin]:
+    ) -> AsyncIterator[model.PdbMargin]:
         """Count the pods of the Deployment's PDBs, whose status lags and includes all surges."""
         own = [pod.for_pdb_check() for pod in observed.pods.values()]
         for pdb in observed.pdbs:
@@ -190,7 +190,7 @@ class Reader:
                 expected = 0 if is_absolute else await self._expected_pods(pdb, pods, surges)
                 ready = (pod.metadata for pod in pods if pod.is_active and pod.is_ready)
                 healthy = {pod.uid for pod in ready if pod.name not in pdb.status.disrupted_pods}
-                yield PdbMargin(pdb.metadata.name, healthy, desired_healthy(pdb, expected))
+                yield model.PdbMargin(pdb.metadata.name, healthy, desired_healthy(pdb, expected))
 
     async def _expected_pods(
         self,

@@ -5,7 +5,7 @@ requeued when a turn starts or ends and when one of its pods or PDBs changes.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final, TypeAlias
@@ -54,6 +54,7 @@ from controller._add_ons.surge.model import (
     SaveSurgeState,
     SetReplicas,
     Surge,
+    SurgeInputs,
     SurgePlan,
 )
 from controller._add_ons.surge.plan import plan
@@ -467,34 +468,21 @@ class SurgeReconciler:
             turns = [turn for turn in turns if not await self._leave_to_turns(item, turn)]
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         replicas = await self._protection.read_replicas(surge, observed)
-        deployment = (
-            self._scaler.interference[item]
-            .observe(observed, owner.scaled_object)
-            ._replace(
-                pods=replicas,
-                obstacle=observed.deployment.obstacle or owner.obstacle or stuck,
-                last_failure=self._store.last_failure(item.target, observed.revision),
-            )
-        )
+        deployment = self._scaler.interference[item].observe(observed, owner.scaled_object)
         now = self._cluster.time.now()
         # No await until the departures are noted, or two Deployments could use the same margin.
         taken = {uid for uid, other in self._departing.items() if other != item}
-        margins = [each._replace(healthy=each.healthy - taken) for each in margins]
         active = self._turns_of(observed)
-        return plan(
-            surge,
-            deployment,
-            turns,
-            now,
-            self._timeout(),
-            held=held,
-            margins=margins,
-            scaled_object=owner.scaled_object,
-            evictable=set(self._awaited.find(surge, observed, active, now) if surge else ()),
-            refusals={each.pod: each.refusal for each in waiters if each.refusal},
-            min_replicas_owners=_min_replicas_owners(observed),
+        evictable = set(self._awaited.find(surge, observed, active, now) if surge else ())
+        deployment = deployment._replace(
+            pods=_with_removal_facts(replicas, held, evictable, waiters),
+            obstacle=observed.deployment.obstacle or owner.obstacle or stuck,
+            autoscaler=_autoscaler_with_owners(observed),
+            margins=[each._replace(healthy=each.healthy - taken) for each in margins],
             replica_sets=len({controller_of(pod.metadata).uid for pod in observed.pods.values()}),
+            last_failure=self._store.last_failure(item.target, observed.revision),
         )
+        return plan(SurgeInputs(surge, deployment, turns, now, self._timeout()))
 
     async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
         """Store a failure, report progress in the pods' Evictions, and hand pods over."""
@@ -618,6 +606,30 @@ def _lacks_pod(observed: ObservedDeployment) -> bool:
 def _has_pod_to_remove(surge: Surge | None, observed: ObservedDeployment) -> bool:
     replicas = observed.deployment.replicas
     return len(observed.pods) > min(surge.replicas.users if surge else replicas, replicas)
+
+
+def _with_removal_facts(
+    pods: Iterable[model.Replica],
+    held: Collection[str],
+    evictable: Collection[str],
+    waiters: Iterable[WaitingTurn],
+) -> list[model.Replica]:
+    """Note on each pod whether a policy holds it, and who may remove it."""
+    refusals = {each.pod: each.refusal for each in waiters}
+    return [
+        pod._replace(
+            is_held=pod.uid in held,
+            is_evictable=pod.uid in evictable,
+            refusal=refusals.get(pod.uid),
+        )
+        for pod in pods
+    ]
+
+
+def _autoscaler_with_owners(observed: ObservedDeployment) -> model.Autoscaler | None:
+    if (autoscaler := observed.deployment.autoscaler) is None:
+        return None
+    return autoscaler._replace(minimum_owners=_min_replicas_owners(observed))
 
 
 def _min_replicas_owners(observed: ObservedDeployment) -> tuple[FieldOwner, ...]:
