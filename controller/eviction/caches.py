@@ -103,22 +103,11 @@ class PodCacheEntry(NamedTuple):
     health: PodHealth = PodHealth()
 
 
-class _UidIndex(Index[PodCacheEntry]):
-    """Finds pods by ``(namespace, uid)``, without storing that pair for each of them."""
-
-    def __init__(self) -> None:
-        super().__init__(attrgetter("uid"))
-
-    def find(self, value: Any) -> Sequence[Entry[PodCacheEntry]]:
-        namespace, uid = value
-        return [entry for entry in super().find(uid) if entry.key.namespace == namespace]
-
-
 class InformerCaches:
     """The indexed caches of pods, PDBs, Evictions and EvictionRequests."""
 
     def __init__(self) -> None:
-        self.pods: Store[PodCacheEntry] = Store(uid=_UidIndex())
+        self.pods: Store[PodCacheEntry] = Store(uid=Index(attrgetter("key.namespace", "uid")))
         self.evictions: Store[Eviction] = Store(
             target=Index(_target_pod_key, _eviction_sort_key),
             stem=Index(_pod_name_prefix, _highest_counter_first),
