@@ -9,11 +9,16 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from cluster._caches.store import Change, Entry
 from cluster.key import Key
-from controller._add_ons.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
+from controller._add_ons.node_health.index import (
+    NodeHealthIndex,
+    read_node,
+    with_node_and_tolerations,
+)
 from controller._add_ons.node_health.metrics import ZoneCollector
 from controller._add_ons.node_health.planning.plan import REQUESTER, plan_node_health, request_name
 from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node, Zone
-from controller.eviction.caches import PodCacheEntry, read_request, unpack_pod
+from controller.eviction.caches import PodCacheEntry, read_pod, read_request, unpack_pod
+from rules._rule_parts.mutation import ApiMode
 from tests.builders import served_objects
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot
 from tests.builders.served_objects import NAMESPACE, Document, uid
@@ -131,7 +136,7 @@ def test_cached_node_keeps_only_zone_health_and_failure_time() -> None:
 def test_cached_pod_keeps_the_fields_for_evictions_and_node_health() -> None:
     document = served_objects.pod("p", 1)
     document["spec"]["nodeName"] = "n"
-    known = read_pod_on_node(document)
+    known = with_node_and_tolerations(read_pod(document), document, ApiMode.AUTO)
     assert known.place is not None
     assert (known.place.node, known.place.unreachable) == ("n", AT_ONCE)
     assert unpack_pod(known.kept).metadata.name == "p"

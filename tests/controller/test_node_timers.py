@@ -6,7 +6,11 @@ import pytest
 
 from cluster._caches.store import Entry, Store
 from cluster.key import Key
-from controller._add_ons.node_health.index import NodeHealthIndex, read_node, read_pod_on_node
+from controller._add_ons.node_health.index import (
+    NodeHealthIndex,
+    read_node,
+    with_node_and_tolerations,
+)
 from controller._add_ons.node_health.planning.plan import (
     REQUESTER,
     EvictionTiming,
@@ -14,6 +18,8 @@ from controller._add_ons.node_health.planning.plan import (
 )
 from controller._add_ons.node_health.planning.simulation import with_full_token_buckets
 from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Zone
+from controller.eviction.caches import read_pod
+from rules._rule_parts.mutation import ApiMode
 from rules._text.times import format_time
 from tests.builders.node_health import AT_ONCE, SECOND, START, nodes
 
@@ -67,7 +73,8 @@ class Watcher:
         if scheduled is not None:
             bound = {"type": "PodScheduled", "status": "True", "lastTransitionTime": at(scheduled)}
             document["status"] = {"conditions": [bound]}
-        entry = Entry(Key("shop", "p"), "u", next(self._versions), read_pod_on_node(document))
+        cached = with_node_and_tolerations(read_pod(document), document, ApiMode.AUTO)
+        entry = Entry(Key("shop", "p"), "u", next(self._versions), cached)
         for change in self._pods.put(entry):
             self._index.follow_pod_timer(change, self._now)
             self._index.update_pod(change)

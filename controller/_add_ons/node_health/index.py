@@ -23,7 +23,7 @@ from controller._add_ons.node_health.planning.pods import (
 from controller._add_ons.node_health.planning.timers import PodOnNode, updated_timer
 from controller._add_ons.node_health.planning.token_bucket import ZoneBucket
 from controller._add_ons.node_health.planning.zones import Node, NodeObject, Zone
-from controller.eviction.caches import PodCacheEntry, read_pod
+from controller.eviction.caches import PodCacheEntry
 from controller.eviction.planning.events import object_reference
 from rules._rule_parts.mutation import ApiMode
 from rules.api import EvictionRequest
@@ -152,11 +152,6 @@ def as_node_health_request(
     if pod is None or spec.requester != requester or entry.key.name != request_name(pod.uid):
         return None
     return NodeHealthRequest.from_request(entry.value)
-
-
-def read_pod_on_node(document: Encoded, mode: ApiMode = ApiMode.AUTO) -> PodCacheEntry:
-    """Decode a pod's cache entry, including its node and tolerations. Raises DecodeError."""
-    return with_node_and_tolerations(read_pod(document, mode), document, mode)
 
 
 def with_node_and_tolerations(
