@@ -5,7 +5,7 @@ a field in :class:`controller.settings.Settings`, and list it in ``create_enable
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property, partial
 from types import MappingProxyType
 from typing import Any
@@ -51,8 +51,8 @@ class AddOnContext:
     enqueue: Callable[[WorkItem, float], None]
     """Queue an item after a delay in seconds. Does nothing on a standby, nor during a pause
     unless it is :attr:`AddOn.work_while_paused`."""
-    wait_settings: WaitSettings = field(default_factory=WaitSettings)
-    is_standing_down: Callable[[], bool] = lambda: False
+    wait_settings: WaitSettings
+    is_standing_down: Callable[[], bool]
     """Whether Kubernetes' own controller reconciles Evictions."""
 
     @cached_property

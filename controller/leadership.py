@@ -19,7 +19,7 @@ class LeaderLifecycle:
     """Runs the controller's work while this replica is the leader and is not paused."""
 
     def __init__(
-        self, lead: LeaderRole, work: _Work, paused: Gauge, work_while_paused: _Work | None = None
+        self, lead: LeaderRole, work: _Work, paused: Gauge, *, work_while_paused: _Work
     ) -> None:
         """Set up ``work`` to start on each election win or resume, and stop on a loss or pause."""
         self._work_while_paused = work_while_paused
@@ -54,8 +54,7 @@ class LeaderLifecycle:
         _log.warning("paused: reconciliation and evictions are stopped", reason=pause.reason)
         self._paused.set(1)
         try:
-            work = [self._work_while_paused()] if self._work_while_paused else []
-            await _run_until_first_done(self._leader.until(paused=False), *work)
+            await _run_until_first_done(self._leader.until(paused=False), self._work_while_paused())
         finally:
             self._paused.set(0)
         self.resumed = monotonic()

@@ -35,11 +35,12 @@ class StateCollector(Collector):
     def __init__(
         self,
         view: InformerCaches,
+        *,
         queue: Callable[[], tuple[int, int]],
         heard: Callable[[], dict[str, float]],
         now: Callable[[], datetime],
         leads: Callable[[], bool],
-        hold_of: Callable[[str, str], EvictionHold | None] = lambda *_: None,
+        hold_of: Callable[[str, str], EvictionHold | None],
     ) -> None:
         """Create a collector that reads the informer caches and the work queue at each scrape.
 

@@ -74,7 +74,8 @@ class WorkerLoop:
         queue: WorkQueue[WorkItem],
         handlers: Mapping[str, Handler],
         metrics: Metrics,
-        on_result: Callable[[WorkItem, ClusterFailure | None], None] = lambda *_: None,
+        *,
+        on_result: Callable[[WorkItem, ClusterFailure | None], None],
     ) -> None:
         """Dispatch items to ``handlers`` by ``WorkItem.work``, dropping those without a handler.
 

@@ -79,13 +79,13 @@ class Evictor:
         view: InformerCaches,
         writer: Writer,
         verifier: AssumptionVerifier,
+        *,
         metrics: Metrics,
         record: Record,
         now: Callable[[], datetime],
-        termination_cause: Callable[[Key], Awaitable[str]] | None = None,
-        goes_last: Callable[[str, str], bool] | None = None,
-        *,
-        uncached: UncachedCheck | None = None,
+        termination_cause: Callable[[Key], Awaitable[str]],
+        goes_last: Callable[[str, str], bool],
+        uncached: UncachedCheck,
     ) -> None:
         """Create an evictor that sends Events to ``record``. ``now`` is the API server's time.
 
@@ -168,15 +168,14 @@ class Evictor:
         self, eviction: Eviction, pod: Key, requests: Iterable[EvictionRequest]
     ) -> str:
         pdbs = pdbs_in_namespace(self._cache, pod.namespace)
-        reason = reason_to_defer(self._cache, eviction, pod, pdbs)
-        if reason or self._uncached is None:
+        if reason := reason_to_defer(self._cache, eviction, pod, pdbs):
             return reason
         return await self._uncached.reason_to_defer(eviction, pod, requests)
 
     def _follow_last_place(self, uid: str, namespace: str, pod: PodReference) -> None:
         """End the backoff of a pod that went last, because others are down until it has left."""
         seen, attempts = self._seen[uid], self._attempts[uid]
-        goes_last = self._goes_last is not None and self._goes_last(namespace, pod.uid)
+        goes_last = self._goes_last(namespace, pod.uid)
         if seen.goes_last and not goes_last and attempts.answer is AttemptResult.NOT_YET:
             self._attempts[uid] = replace(attempts, count=0, last_time=None)
         seen.goes_last = goes_last
@@ -215,7 +214,7 @@ class Evictor:
     async def _stuck_termination_cause(self, namespace: str, target: ResolvedTarget) -> str:
         """Return why the pod has outlived its grace period, or "" if it has not."""
         end = target.pod.metadata.deletion_timestamp if target.pod else None
-        if end is None or self._now() < end + TERMINATION_MARGIN or not self._termination_cause:
+        if end is None or self._now() < end + TERMINATION_MARGIN:
             return ""
         return await self._termination_cause(Key(namespace, target.reference.name))
 

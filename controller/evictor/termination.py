@@ -12,12 +12,12 @@ from rules.decode import DecodeError
 _NODE_SECONDS: Final = 4.0
 
 
-async def termination_cause(cluster: Cluster, key: Key, nodes: NodeReader | None = None) -> str:
+async def termination_cause(cluster: Cluster, key: Key, nodes: NodeReader) -> str:
     """Return why the pod is stuck terminating, or "" if it is gone or cannot be read."""
     try:
         pod = await cluster.get(PODS, key, is_cache_enough=True)
         node = pod["spec"].get("nodeName", "")
-        causes = await _node_problems(nodes or NodeReader(cluster), node) if node else []
+        causes = await _node_problems(nodes, node) if node else []
     except (ClusterFailure, DecodeError):
         return ""  # the evictor's heartbeat must not depend on this diagnosis
     if finalizers := pod["metadata"].get("finalizers"):

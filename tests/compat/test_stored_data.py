@@ -126,10 +126,12 @@ def test_gate_request_is_kept_until_it_is_abandoned():
     (document,) = stored("8649b1b", "EvictionRequest", "gate-")
     request = decode_backup_object(document)
     created = request.metadata.creation_timestamp
-    waiting = plan_gate_request(request, created + timedelta(minutes=2), IDLE_TIMEOUT)
+    waiting = plan_gate_request(
+        request, created + timedelta(minutes=2), IDLE_TIMEOUT, node_state=None
+    )
     assert (waiting.cause, waiting.node) == (None, "a")
     assert (
-        plan_gate_request(request, created + IDLE_TIMEOUT, IDLE_TIMEOUT).cause
+        plan_gate_request(request, created + IDLE_TIMEOUT, IDLE_TIMEOUT, node_state=None).cause
         is WithdrawalCause.SILENCE
     )
 

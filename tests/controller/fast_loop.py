@@ -12,14 +12,11 @@ from controller.eviction.caches import InformerCaches, read_eviction, read_pod, 
 from controller.eviction.loop import Handler, WorkerLoop
 from controller.eviction.plan import EVICTOR as EVICTOR_WORK
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS
-from controller.eviction.reconciler import Reconciler
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.eviction.verification import AssumptionVerifier
-from controller.eviction.writer import Writer
-from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
+from tests.builders.controller_parts import add_on_context, build_evictor, build_reconciler, ignore
 from tests.fakes.failing_api_server import Model
 from tests.patience import PATIENCE
 
@@ -50,7 +47,6 @@ class Controller:
         }
         cluster: Any = model
         self.metrics = metrics = Metrics()
-        writer = Writer(cluster, metrics, learn, lambda: True)
         self.events: list[str] = []
 
         def record(event: Event, _: Iterable[ObjectReference]) -> None:
@@ -59,14 +55,13 @@ class Controller:
         def now() -> datetime:
             return model.store.now
 
-        self.writer = writer
+        core = add_on_context(cluster, view=view, learn=learn, record=record, metrics=metrics)
+        self.writer = core.writer
         verifier = AssumptionVerifier(cluster, view, learn, lambda: None)
-        reconciler = Reconciler(
-            view, writer, verifier, extras=PlanningOptions, record=record, metrics=metrics, now=now
-        )
+        reconciler = build_reconciler(core, verifier, now)
         handlers: dict[str, Handler] = dict.fromkeys(ReconcileKind, reconciler.run)
-        handlers[EVICTOR_WORK] = Evictor(view, writer, verifier, metrics, record, now).run
-        self.loop = WorkerLoop(self._queue, handlers, metrics)
+        handlers[EVICTOR_WORK] = build_evictor(core, verifier, now).run
+        self.loop = WorkerLoop(self._queue, handlers, metrics, on_result=ignore)
 
     def _learn_eviction(self, document: Mapping[str, Any]) -> None:
         self._notify(

@@ -317,7 +317,7 @@ async def test_surge_counts_a_stall_of_its_own_watch(
     monkeypatch.setattr(watch_module, "_WATCH_TIMEOUT_SECONDS", 0.1)
     failed = Metrics().reading_failures
     async with Client(find_kubeconfig(proxy.kubeconfig(tmp_path), "", {}), AGENT) as client:
-        evictions = SdkEvictionClient(client, lambda: None, failed)
+        evictions = SdkEvictionClient(client, lambda: None, failures=failed)
         with pytest.raises(ClusterError, match="past its timeout"):
             async with evictions.follow(SURGE_RESPONDER, read=dict) as (_, events):
                 await anext(events)

@@ -1,9 +1,12 @@
 """How the evictor handles the API server's responses to its eviction calls."""
 
 from collections.abc import Iterable
+from contextlib import nullcontext
 from datetime import datetime, timedelta
+from types import SimpleNamespace
 from typing import Any, Final
 
+import msgspec
 import pytest
 from msgspec.structs import replace
 from structlog.testing import capture_logs
@@ -23,6 +26,7 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
+from cluster.resources import EVICTION_REQUESTS, Resource
 from controller.eviction.caches import (
     InformerCaches,
     decode_pdb,
@@ -33,12 +37,12 @@ from controller.eviction.caches import (
 from controller.eviction.plan import EVICTOR
 from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.routing import ChangeRouter, WorkItem
-from controller.evictor.evictor import Evictor
 from controller.metrics import Metrics
 from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
 from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
+from tests.builders.controller_parts import add_on_context, build_evictor
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.controller.evictor_scene import KEY, Scene
 from tests.fakes.api_store import START
@@ -59,6 +63,8 @@ KINDS: Final = "imperative_eviction_responder_controller_failed_evictions_total"
 
 class FakeWriter:
     """A fake writer that records reports, and answers eviction calls from a script."""
+
+    write_as_leader = staticmethod(nullcontext)
 
     def __init__(self, *answers: ClusterFailure | None) -> None:
         self.answers = list(answers)
@@ -97,9 +103,16 @@ class Trial:
             any_store.put(build_cache_entry(document, read(document)))
         self.hands: Any = FakeWriter(*answers)
         self.events: list[str] = []
-        self.evictor = Evictor(
-            self.view, self.hands, self.hands, self.metrics, self._record, lambda: self.now
+        cluster = SimpleNamespace(get=self._get, time=SimpleNamespace(now=lambda: self.now))
+        core = add_on_context(
+            cluster, view=self.view, writer=self.hands, record=self._record, metrics=self.metrics
         )
+        self.evictor = build_evictor(core, self.hands, cluster.time.now)
+
+    async def _get(self, resource: Resource, key: Key) -> Document:
+        """Confirm a cached request."""
+        assert resource is EVICTION_REQUESTS
+        return msgspec.to_builtins(self.view.requests.get(key).value)
 
     def watch(self) -> None:
         """Deliver the last report to the cache."""

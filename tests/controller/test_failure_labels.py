@@ -12,6 +12,7 @@ from controller.eviction.loop import WorkerLoop
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
+from tests.builders.controller_parts import ignore
 
 
 @pytest.mark.parametrize(
@@ -43,7 +44,9 @@ async def test_stale_cache_failure_keeps_the_metric_label_of_earlier_releases():
 
     queue.add(WorkItem("eviction", Key("shop", "web-0"), "1"))
     async with asyncio.TaskGroup() as tasks:
-        loop = tasks.create_task(WorkerLoop(queue, {"eviction": fail}, metrics).run(1))
+        loop = tasks.create_task(
+            WorkerLoop(queue, {"eviction": fail}, metrics, on_result=ignore).run(1)
+        )
         await failed.wait()
         loop.cancel()
 

@@ -41,6 +41,7 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
 from rules.decode import DecodeError
+from tests.builders.controller_parts import ignore
 from tests.fakes.steady_connection import SteadyConnection
 from tests.patience import PATIENCE
 
@@ -218,7 +219,7 @@ async def test_stale_cache_is_a_warning_only_after_eight_seconds_of_retries() ->
     async def handle(_: WorkItem) -> None:
         raise StaleCacheError("the API server contradicts it")
 
-    loop = WorkerLoop(WorkQueue(), {EVICTOR: handle}, Metrics())
+    loop = WorkerLoop(WorkQueue(), {EVICTOR: handle}, Metrics(), on_result=ignore)
     with structlog.testing.capture_logs() as logs:
         for _ in range(5):
             await loop._process_item(WorkItem(EVICTOR, Key("default", "a"), ""))

@@ -2,6 +2,7 @@
 
 import asyncio
 from argparse import Namespace
+from contextlib import nullcontext
 from datetime import timedelta
 from typing import Any, Final
 
@@ -23,7 +24,6 @@ from controller._add_ons.gate_requests.reconciler import GateReconciler
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
-from controller.metrics import Metrics
 from rules._drain.hold.drain import describe_withdrawal
 from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
@@ -35,6 +35,7 @@ from rules._text.times import format_time
 from rules.api import EvictionRequest, PodReference
 from rules.decode import decode_model
 from tests.builders import served_objects
+from tests.builders.controller_parts import add_on_context
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 from webhook.gate._recording.request_plan import request_document
@@ -61,7 +62,7 @@ def request_called_ago(
 
 
 def plan_request(request: EvictionRequest) -> GateRequestPlan:
-    return plan_gate_request(request, START, IDLE_TIMEOUT)
+    return plan_gate_request(request, START, IDLE_TIMEOUT, node_state=None)
 
 
 def test_request_is_withdrawn_after_the_idle_timeout() -> None:
@@ -125,6 +126,8 @@ def test_foreign_withdrawn_and_finished_requests_are_ignored(request_: EvictionR
 class FakeCluster:
     """The cluster's current state, and a cache that may be older."""
 
+    write_as_leader = staticmethod(nullcontext)
+
     def __init__(self) -> None:
         self.time = Namespace(is_settled=True, now=lambda: START)
         self.read: list[str] = []
@@ -142,10 +145,8 @@ class FakeCluster:
         return WorkItem(GATE_REQUEST, Key(NAMESPACE, name), POD["metadata"]["uid"])
 
     def reconciler(self) -> GateReconciler:
-        me: Any = self
-        return GateReconciler(
-            IDLE_TIMEOUT, me, self.view, me, lambda _: None, lambda *_: None, Metrics(), self.delay
-        )
+        core = add_on_context(self, view=self.view, writer=self, enqueue=self.delay)
+        return GateReconciler(IDLE_TIMEOUT, core)
 
     def delay(self, item: WorkItem, seconds: float) -> None:
         self.delays[item] = seconds
@@ -249,7 +250,7 @@ def test_uncordon_by_cluster_autoscaler_does_not_withdraw_the_request() -> None:
 
 def test_request_never_expires_if_it_is_a_background_request_or_the_idle_timeout_is_zero() -> None:
     request = request_called_ago(IDLE_TIMEOUT)
-    assert plan_gate_request(request, START, timedelta()) == GateRequestPlan()
+    assert plan_gate_request(request, START, timedelta(), node_state=None) == GateRequestPlan()
     request.metadata.annotations[BACKGROUND_ANNOTATION] = "true"
     assert plan_request(request) == GateRequestPlan()
 

@@ -33,6 +33,7 @@ from rules import api
 from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
 from rules._text.times import format_time
 from tests.builders import served_objects
+from tests.builders.controller_parts import ignore
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
 from tests.patience import PATIENCE
@@ -194,7 +195,9 @@ async def test_flood_of_requests_blocks_neither_event_loop_nor_other_work() -> N
         queue.add(WorkItem(EVICTOR, Key("slow", str(number)), str(number)))
     honest = WorkItem(ReconcileKind.REQUEST, Key("honest", "drain"), "other")
     queue.add(honest)
-    loop = WorkerLoop(queue, {ReconcileKind.REQUEST: handle, EVICTOR: hang}, Metrics())  # type: ignore[dict-item]
+    loop = WorkerLoop(
+        queue, {ReconcileKind.REQUEST: handle, EVICTOR: hang}, Metrics(), on_result=ignore
+    )  # type: ignore[dict-item]
     tasks = [asyncio.create_task(loop.run(10)), asyncio.create_task(live())]
     async with asyncio.timeout(PATIENCE):
         await all_handled.wait()

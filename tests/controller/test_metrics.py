@@ -32,6 +32,7 @@ from rules._text.times import format_time
 from rules.api import EVICTOR, Eviction
 from rules.policies import WAIT_RESPONDER
 from tests.builders import served_objects
+from tests.builders.controller_parts import ignore
 from tests.builders.served_objects import Document, target_of
 from tests.fakes.api_store import START, Store
 from tests.fakes.extended_controller import Extended
@@ -169,7 +170,7 @@ def test_finished_eviction_is_counted_once() -> None:
 
 def test_reason_labels_cover_every_outcome() -> None:
     outcomes = [each for each in vars(conditions).values() if isinstance(each, conditions.Outcome)]
-    made = [conditions.invalid_target_outcome("…"), conditions.timeout_outcome(MINUTE)]
+    made = [conditions.invalid_target_outcome("…"), conditions.timeout_outcome(MINUTE, asked=None)]
     found = {
         finding.reason
         for outcome in (*outcomes, *made)
@@ -220,9 +221,14 @@ def _eviction(number: int, namespace: str, age: timedelta) -> Document:
     return document
 
 
-def _collector(view: InformerCaches, *, leads: Callable[[], bool], **more) -> CollectorRegistry:
+def _collector(
+    view: InformerCaches, *, leads: Callable[[], bool], hold_of=lambda *_: None
+) -> CollectorRegistry:
     registry = CollectorRegistry()
-    registry.register(StateCollector(view, lambda: (3, 4), dict, lambda: START, leads, **more))
+    collector = StateCollector(
+        view, queue=lambda: (3, 4), heard=dict, now=lambda: START, leads=leads, hold_of=hold_of
+    )
+    registry.register(collector)
     return registry
 
 
@@ -350,7 +356,9 @@ async def test_error_in_a_terminating_namespace_is_not_counted_as_a_failure(
         raise Forbidden("no", "create evictions", is_terminating=is_terminating)
 
     queue.add(RoutedItem(ReconcileKind.REQUEST, Key("shop", "drain"), served_objects.uid(1)))
-    task = asyncio.create_task(WorkerLoop(queue, {ReconcileKind.REQUEST: fail}, metrics).run(1))
+    task = asyncio.create_task(
+        WorkerLoop(queue, {ReconcileKind.REQUEST: fail}, metrics, on_result=ignore).run(1)
+    )
     async with asyncio.timeout(PATIENCE):
         await done.wait()
     await asyncio.sleep(0)

@@ -6,7 +6,7 @@ from typing import Final, TypeVar
 
 import pytest
 
-from controller._add_ons.node_health.planning.plan import plan_node_health
+from controller._add_ons.node_health.planning.plan import TIMING, plan_node_health
 from controller._add_ons.node_health.planning.pods import NodePod, PodObject
 from controller._add_ons.node_health.planning.simulation import (
     NodeChange,
@@ -79,14 +79,16 @@ def cluster(*zones: tuple[int, int]) -> list[Node]:
 
 def state_and_rate(*zones: tuple[int, int]) -> tuple[ZoneState, float]:
     """The state and the rate of the zone a."""
-    status = assess_zones(cluster(*zones)).zones[A]
+    status = assess_zones(cluster(*zones), DEFAULTS).zones[A]
     return status.state, status.rate
 
 
 def simulate_nodes(
     listed: Iterable[Node], *happenings: NodeChange, until: timedelta = HOUR
 ) -> SimulationResult:
-    return simulate(snapshot(listed), happenings, START, until)
+    return simulate(
+        snapshot(listed), happenings, START, until, DEFAULTS, TIMING, watch=lambda _: None
+    )
 
 
 def seconds(found: SimulationResult, zone: Zone = A) -> list[float]:
@@ -139,7 +141,7 @@ def test_a_node_is_unhealthy_while_its_ready_condition_is_unknown_or_false(
 
 @sentence(THE_FRACTION)
 def test_unhealthy_fraction_counts_currently_unhealthy_nodes_per_zone() -> None:
-    status = assess_zones(cluster((20, 5), (40, 1)))
+    status = assess_zones(cluster((20, 5), (40, 1)), DEFAULTS)
     assert [zone.unhealthy_fraction for zone in status.zones.values()] == [0.25, 0.025]
     one_after_another = [
         NodeChange(START + 600 * number * SECOND, (f"a-{node:03}",), health)
@@ -244,7 +246,7 @@ def test_a_zone_that_is_cut_off_does_not_slow_down_the_others() -> None:
 @pytest.mark.parametrize("zone", [A, Zone(), Zone("eu-1")], ids=["one", "no-labels", "no-zone"])
 def test_single_zone_cluster_uses_the_unhealthy_fraction_of_the_cluster(zone: Zone) -> None:
     status = {
-        (total, unhealthy): assess_zones(nodes(zone, total, unhealthy)).zones[zone]
+        (total, unhealthy): assess_zones(nodes(zone, total, unhealthy), DEFAULTS).zones[zone]
         for total, unhealthy in ((100, 54), (100, 55), (50, 28), (100, 100))
     }
     assert [(each.state, each.rate) for each in status.values()] == [
@@ -274,14 +276,14 @@ def test_a_zone_without_a_healthy_node_is_evicted_at_the_normal_rate(
 @sentence("the corner case: no zone has a healthy node")
 @pytest.mark.parametrize("zones", [[(20, 20), (5, 5)], [(100, 100)], [(1, 1)], [(60, 60)] * 3])
 def test_the_cluster_is_down_when_no_zone_has_a_healthy_node(zones: list[tuple[int, int]]) -> None:
-    status = assess_zones(cluster(*zones))
+    status = assess_zones(cluster(*zones), DEFAULTS)
     assert status.is_down
     assert {(zone.state, zone.rate) for zone in status.zones.values()} == {(FULL, 0)}
 
 
 @sentence("the corner case: no zone has a healthy node")
 def test_cluster_is_not_down_while_one_node_is_healthy() -> None:
-    assert not assess_zones(cluster((20, 20), (5, 4))).is_down
+    assert not assess_zones(cluster((20, 20), (5, 4)), DEFAULTS).is_down
 
 
 @sentence("then it is the connection, and nothing is evicted")
@@ -336,7 +338,9 @@ def test_pods_leave_an_unreachable_node_unless_they_tolerate_that(
         "spec": {"nodeName": "a-000", "tolerations": tolerations},
     }
     only = NodePod.from_pod(decode_model(PodObject, document))
-    found = simulate(snapshot(nodes(A, 9, 1), [only]), [], START, HOUR)
+    found = simulate(
+        snapshot(nodes(A, 9, 1), [only]), [], START, HOUR, DEFAULTS, TIMING, watch=lambda _: None
+    )
     assert seconds(found) == ([] if wanted is None else [wanted])
 
 
@@ -359,7 +363,7 @@ SCHEDULER: Final = "and so keeps the scheduler away"
 def test_node_health_writes_only_eviction_requests() -> None:
     """Taints, and with them the scheduler, stay with the node controller."""
     listed = [pod("a-000", number) for number in range(3)]
-    plan = plan_node_health(snapshot(nodes(A, 9, 1), listed), START)
+    plan = plan_node_health(snapshot(nodes(A, 9, 1), listed), START, DEFAULTS, TIMING)
     made = writes(plan)
     assert {write.resource for write in made} == {EVICTION_REQUESTS}
     assert {write.apply["kind"] for write in made} == {"EvictionRequest"}

@@ -9,12 +9,13 @@ import pytest
 from cluster.key import Key
 from controller._add_ons.node_health.planning.plan import (
     REQUESTER,
+    TIMING,
     NodeHealthPlan,
     plan_node_health,
 )
 from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
 from controller._add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
-from controller._add_ons.node_health.planning.zones import Health, Node
+from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Node
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
 from rules.api import EvictionRequest
@@ -47,42 +48,56 @@ def requested_pods(plan: NodeHealthPlan) -> list[str]:
 
 def test_at_most_one_node_is_evicted_every_10_seconds() -> None:
     seen = snapshot(nodes(A, 20, 3))
-    first = plan_node_health(seen, START)
+    first = plan_node_health(seen, START, DEFAULTS, TIMING)
     assert requested_pods(first) == ["a-000-pod-0"]
     assert first.queues[A] == (WaitingNode(START, "a-001"), WaitingNode(START, "a-002"))
     assert first.requeue_after == 10 * SECOND
     seen = replace(
         seen, budgets=first.budgets, requests={"uid-of-a-000-pod-0": request(pod("a-000"))}
     )
-    assert requested_pods(plan_node_health(seen, START + 9 * SECOND)) == []
-    assert requested_pods(plan_node_health(seen, START + 10 * SECOND)) == ["a-001-pod-0"]
+    assert requested_pods(plan_node_health(seen, START + 9 * SECOND, DEFAULTS, TIMING)) == []
+    assert requested_pods(plan_node_health(seen, START + 10 * SECOND, DEFAULTS, TIMING)) == [
+        "a-001-pod-0"
+    ]
 
 
 def test_all_pods_of_a_node_are_requested_together() -> None:
     pods = [pod("a-000", number) for number in range(30)]
-    assert len(requested_pods(plan_node_health(snapshot(nodes(A, 9, 1), pods), START))) == 30
+    assert (
+        len(
+            requested_pods(
+                plan_node_health(snapshot(nodes(A, 9, 1), pods), START, DEFAULTS, TIMING)
+            )
+        )
+        == 30
+    )
 
 
 def test_each_zone_evicts_one_node_at_a_time() -> None:
     seen = snapshot([*nodes(A, 20, 2), *nodes(B, 20, 2), *nodes(C, 20)])
-    assert requested_pods(plan_node_health(seen, START)) == ["a-000-pod-0", "b-000-pod-0"]
+    assert requested_pods(plan_node_health(seen, START, DEFAULTS, TIMING)) == [
+        "a-000-pod-0",
+        "b-000-pod-0",
+    ]
 
 
 def test_requests_are_withdrawn_while_all_zones_are_down() -> None:
     seen = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 3)], requests=[request(pod("a-000"))])
-    plan = plan_node_health(seen, START)
+    plan = plan_node_health(seen, START, DEFAULTS, TIMING)
     assert (requested_pods(plan), plan.requeue_after) == ([], None)
     assert plan.withdrawals == tuple(seen.requests.values())
 
 
 def test_nodes_that_stay_down_are_evicted_10_seconds_after_a_total_outage_ends() -> None:
     down = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 3)])
-    plan = plan_node_health(down, START)
+    plan = plan_node_health(down, START, DEFAULTS, TIMING)
     back = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 2)], budgets=plan.budgets)
-    plan = plan_node_health(back, START + MINUTE)
+    plan = plan_node_health(back, START + MINUTE, DEFAULTS, TIMING)
     assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
     back = replace(back, budgets=plan.budgets)
-    assert requested_pods(plan_node_health(back, START + MINUTE + 10 * SECOND)) == ["a-000-pod-0"]
+    assert requested_pods(
+        plan_node_health(back, START + MINUTE + 10 * SECOND, DEFAULTS, TIMING)
+    ) == ["a-000-pod-0"]
 
 
 def test_pods_are_evicted_unless_they_tolerate_the_taint() -> None:
@@ -93,11 +108,11 @@ def test_pods_are_evicted_unless_they_tolerate_the_taint() -> None:
         NodePod(Key("default", "p3"), "u3", "a-000", not_ready=AT_ONCE, unreachable=None),
     ]
     seen = snapshot(nodes(A, 9, 1), pods)
-    plan = plan_node_health(seen, START)
+    plan = plan_node_health(seen, START, DEFAULTS, TIMING)
     assert (requested_pods(plan), plan.requeue_after) == ([], MINUTE)
-    plan = plan_node_health(seen, START + MINUTE)
+    plan = plan_node_health(seen, START + MINUTE, DEFAULTS, TIMING)
     assert (requested_pods(plan), plan.requeue_after) == (["a-000-pod-2"], 4 * MINUTE)
-    plan = plan_node_health(seen, START + 5 * MINUTE)
+    plan = plan_node_health(seen, START + 5 * MINUTE, DEFAULTS, TIMING)
     assert requested_pods(plan) == ["a-000-pod-1", "a-000-pod-2"]
 
 
@@ -107,7 +122,9 @@ def test_failed_node_is_queued_by_the_time_its_first_pod_is_due_for_eviction() -
         pod("a-000", 1, 20 * SECOND),
         pod("a-001", 0, 40 * SECOND),
     ]
-    plan = plan_node_health(snapshot(nodes(A, 9, 2), pods, budgets={}), START + MINUTE)
+    plan = plan_node_health(
+        snapshot(nodes(A, 9, 2), pods, budgets={}), START + MINUTE, DEFAULTS, TIMING
+    )
     assert plan.queues[A] == (
         WaitingNode(START + 20 * SECOND, "a-000"),
         WaitingNode(START + 40 * SECOND, "a-001"),
@@ -116,7 +133,7 @@ def test_failed_node_is_queued_by_the_time_its_first_pod_is_due_for_eviction() -
 
 def test_node_with_unknown_failure_time_is_not_evicted() -> None:
     seen = snapshot([Node("a", A, Health.UNREACHABLE), *nodes(A, 9)])
-    assert requested_pods(plan_node_health(seen, START)) == []
+    assert requested_pods(plan_node_health(seen, START, DEFAULTS, TIMING)) == []
 
 
 # --- tolerations and pods, as the API serves them -----------------------------------------------
@@ -217,7 +234,7 @@ def test_request_is_kept_withdrawn_or_deleted_by_its_state_and_node_health(
     state: dict[str, bool], unhealthy: int, wanted: str
 ) -> None:
     own = request(POD, **state)
-    plan = plan_node_health(snapshot(nodes(A, 9, unhealthy), [POD], [own]), START)
+    plan = plan_node_health(snapshot(nodes(A, 9, unhealthy), [POD], [own]), START, DEFAULTS, TIMING)
     assert requested_pods(plan) == []
     assert plan.withdrawals == ((own,) if wanted == "withdraw" else ())
     assert plan.deletions == ((own.key,) if wanted == "delete" else ())
@@ -225,17 +242,19 @@ def test_request_is_kept_withdrawn_or_deleted_by_its_state_and_node_health(
 
 def test_a_request_for_a_pod_that_is_gone_is_deleted() -> None:
     own = request(POD)
-    assert plan_node_health(snapshot(nodes(A, 9, 1), [], [own]), START).deletions == (own.key,)
+    assert plan_node_health(
+        snapshot(nodes(A, 9, 1), [], [own]), START, DEFAULTS, TIMING
+    ).deletions == (own.key,)
 
 
 def test_request_is_kept_when_its_node_is_deleted() -> None:
     lost = pod("gone")
-    plan = plan_node_health(snapshot(nodes(A, 9), [lost], [request(lost)]), START)
+    plan = plan_node_health(snapshot(nodes(A, 9), [lost], [request(lost)]), START, DEFAULTS, TIMING)
     assert (plan.withdrawals, plan.deletions) == ((), ())
 
 
 def test_request_is_kept_while_no_nodes_are_known() -> None:
-    plan = plan_node_health(snapshot([], [POD], [request(POD)]), START)
+    plan = plan_node_health(snapshot([], [POD], [request(POD)]), START, DEFAULTS, TIMING)
     assert (plan.withdrawals, plan.deletions, plan.requeue_after) == ((), (), None)
 
 
@@ -279,7 +298,7 @@ def test_every_write_is_admitted_by_our_own_rules() -> None:
     )
     known = decode_model(Snapshot, {"evictionRequests": [stored]})
     own = NodeHealthRequest.from_request(known.eviction_requests[0])
-    plan = plan_node_health(snapshot(nodes(A, 9, 1), [new, old], [own]), START)
+    plan = plan_node_health(snapshot(nodes(A, 9, 1), [new, old], [own]), START, DEFAULTS, TIMING)
     withdrawal, creation = writes(plan, "a.io/b")
     for write in (withdrawal, creation):
         assert not evaluate(to_admission_request(write, known, START)).denied
@@ -293,7 +312,7 @@ def test_every_write_is_admitted_by_our_own_rules() -> None:
 
 
 def test_requester_defaults_to_the_node_health_controller() -> None:
-    (write,) = writes(plan_node_health(snapshot(nodes(A, 9, 1)), START))
+    (write,) = writes(plan_node_health(snapshot(nodes(A, 9, 1)), START, DEFAULTS, TIMING))
     assert write.apply["spec"]["requester"] == "node-health.usher.dev/controller"
 
 
@@ -301,7 +320,7 @@ def test_node_with_refused_requests_does_not_block_other_nodes() -> None:
     """The first node's requests are never created. The second node still gets its turn."""
     seen, now, turns = snapshot(nodes(A, 9, 2)), START, []
     for _ in range(4):
-        plan = plan_node_health(seen, now)
+        plan = plan_node_health(seen, now, DEFAULTS, TIMING)
         turns += [turn.node.name for turn in plan.turns]
         seen, now = replace(seen, budgets=plan.budgets), now + 10 * SECOND
     assert turns == ["a-000", "a-001", "a-000", "a-001"]
@@ -311,16 +330,18 @@ def test_node_keeps_its_queue_position_when_it_changes_zone() -> None:
     late = nodes(B, 9, 2, since=START + MINUTE)
     (early,) = nodes(A, 1, 1)
     moved = replace(early, zone=B)
-    plan = plan_node_health(snapshot([moved, *late]), START + 2 * MINUTE)
+    plan = plan_node_health(snapshot([moved, *late]), START + 2 * MINUTE, DEFAULTS, TIMING)
     assert requested_pods(plan) == ["a-000-pod-0"]
     assert [item.node for item in plan.queues[B]] == ["b-000", "b-001"]
 
 
 def test_first_failed_node_of_a_new_zone_waits_for_the_rate_limit() -> None:
-    plan = plan_node_health(snapshot([*nodes(A, 9), *nodes(B, 9, 1)], budgets={}), START)
+    plan = plan_node_health(
+        snapshot([*nodes(A, 9), *nodes(B, 9, 1)], budgets={}), START, DEFAULTS, TIMING
+    )
     assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
 
 
 def test_rate_limit_state_of_a_zone_without_nodes_is_dropped() -> None:
     seen = snapshot(nodes(A, 9), budgets={B: ZoneBucket(START)})
-    assert set(plan_node_health(seen, START).budgets) == {A}
+    assert set(plan_node_health(seen, START, DEFAULTS, TIMING).budgets) == {A}

@@ -15,8 +15,13 @@ from controller._add_ons.node_health.index import (
     with_node_and_tolerations,
 )
 from controller._add_ons.node_health.metrics import ZoneCollector
-from controller._add_ons.node_health.planning.plan import REQUESTER, plan_node_health, request_name
-from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node, Zone
+from controller._add_ons.node_health.planning.plan import (
+    REQUESTER,
+    TIMING,
+    plan_node_health,
+    request_name,
+)
+from controller._add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node, Zone
 from controller.eviction.caches import PodCacheEntry, read_pod, read_request, unpack_pod
 from rules._rule_parts.mutation import ApiMode
 from tests.builders import served_objects
@@ -154,7 +159,9 @@ def shown(collector: ZoneCollector) -> list[str]:
 
 
 def test_zone_metrics_reflect_the_last_plan() -> None:
-    plan = plan_node_health(snapshot([*nodes(A, 20, 12), *nodes(Zone(), 20)]), START)
+    plan = plan_node_health(
+        snapshot([*nodes(A, 20, 12), *nodes(Zone(), 20)]), START, DEFAULTS, TIMING
+    )
     lines = shown(ZoneCollector(lambda: plan, lambda: START))
     labels = '{region="eu-1",zone="a"}'
     for name, value in {
@@ -178,7 +185,7 @@ def test_standby_exports_no_zone_metrics() -> None:
 @pytest.mark.parametrize("zones", [[A], [A, B]])
 def test_total_outage_sets_the_cluster_down_metric(zones: list[Zone]) -> None:
     listed = [node for zone in zones for node in nodes(zone, 3, 3)]
-    plan = plan_node_health(snapshot(listed), START)
+    plan = plan_node_health(snapshot(listed), START, DEFAULTS, TIMING)
     assert "cluster_down 1.0" in shown(ZoneCollector(lambda: plan, lambda: START))
 
 
@@ -276,5 +283,5 @@ def test_terminating_copy_does_not_keep_the_request_of_a_deleted_pod(step: int) 
     for entry in [original, copy][::step]:
         view.update_request(Change(None, entry))
     view.update_pod(Change(pod_entry(POD), None))
-    plan = plan_node_health(view.snapshot(view.requests(), {}, AT_ONCE), START)
+    plan = plan_node_health(view.snapshot(view.requests(), {}, AT_ONCE), START, DEFAULTS, TIMING)
     assert plan.deletions == (original.key,)

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from controller._add_ons.node_health.planning.outage import Outage
 from controller._add_ons.node_health.planning.plan import (
+    TIMING,
     NodeHealthPlan,
     NodeHealthSnapshot,
     plan_node_health,
@@ -28,7 +29,13 @@ from controller._add_ons.node_health.planning.token_bucket import (
     lease_state_json,
     to_lease_state,
 )
-from controller._add_ons.node_health.planning.zones import Health, Node, Zone, ZoneRateLimits
+from controller._add_ons.node_health.planning.zones import (
+    DEFAULTS,
+    Health,
+    Node,
+    Zone,
+    ZoneRateLimits,
+)
 from rules.decode import decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 
@@ -125,7 +132,7 @@ class World:
         seen = NodeHealthSnapshot(
             self.nodes, self.pods, self.requests, self.budgets, elapsed, self.outage
         )
-        plan = plan_node_health(seen, self.now - self.error, self.limits)
+        plan = plan_node_health(seen, self.now - self.error, self.limits, TIMING)
         self.plans.append((self.now, plan))
         return plan
 
@@ -253,12 +260,12 @@ def test_long_idle_time_allows_no_burst(
     ]
     pods = PodIndex.from_pods(pod(node.name) for node in calm)
     seen = NodeHealthSnapshot({node.name: node for node in calm}, pods)
-    seen = replace(seen, budgets=plan_node_health(seen, START, limits).budgets)
+    seen = replace(seen, budgets=plan_node_health(seen, START, limits, TIMING).budgets)
     now = START + timedelta(seconds=idle)
     seen = replace(seen, nodes={node.name: node for node in failed})
     times, rate = [], 0.0
     for _ in range(60):
-        plan = plan_node_health(seen, now, limits)
+        plan = plan_node_health(seen, now, limits, TIMING)
         rate = plan.status.zones[A].rate
         asked = {each.uid: request(each) for turn in plan.turns for each in turn.pods}
         seen = replace(seen, budgets=plan.budgets, requests={**seen.requests, **asked})
@@ -280,10 +287,10 @@ def test_following_requeue_delays_reaches_the_full_rate(
         PodIndex.from_pods(pod(node.name) for node in listed),
         budgets=budgets,
     )
-    rate = plan_node_health(seen, START, limits).status.zones[A].rate
+    rate = plan_node_health(seen, START, limits, TIMING).status.zones[A].rate
     now, times = START, []
     for _ in range(failing + 2):
-        plan = plan_node_health(seen, now, limits)
+        plan = plan_node_health(seen, now, limits, TIMING)
         asked = {each.uid: request(each) for turn in plan.turns for each in turn.pods}
         seen = replace(seen, budgets=plan.budgets, requests={**seen.requests, **asked})
         times += [now] * len(plan.turns)
@@ -407,7 +414,7 @@ def test_nodes_are_evicted_in_order_of_failure(order: list[int], late: int) -> N
             if number >= late or order.index(int(name[2:])) < late
         }
         seen = NodeHealthSnapshot({**failed, **others}, pods, requests, budgets)
-        plan = plan_node_health(seen, START + (12 + 10 * number) * SECOND)
+        plan = plan_node_health(seen, START + (12 + 10 * number) * SECOND, DEFAULTS, TIMING)
         budgets = plan.budgets
         requests |= {each.uid: request(each) for turn in plan.turns for each in turn.pods}
         turns += [turn.node.name for turn in plan.turns]

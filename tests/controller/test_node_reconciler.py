@@ -22,6 +22,7 @@ from cluster.failures import (
     Unreachable,
 )
 from controller._add_ons.node_health.planning.zones import (
+    DEFAULTS,
     EVICTION_RATE,
     Health,
     ZoneRateLimits,
@@ -529,7 +530,7 @@ def test_invariants_hold_under_random_failures_and_crashes(
         course.calm_down()
         check_rate(world, rate)
         assert not {name for name in world.wanted() if world.nodes[name].is_healthy}
-        rates = assess_zones(world.nodes.values()).zones
+        rates = assess_zones(world.nodes.values(), DEFAULTS).zones
         stay = {pod.node for pod in world.pods.values() if pod.uid not in world.asked()}
         assert not {n for n in stay if not world.nodes[n].is_healthy and rates[NODES[n]].rate > 0}
         world.turn(Health.READY, *NODES)

@@ -9,10 +9,10 @@ import pytest
 
 from cluster.failures import TooManyRequests
 from cluster.key import Key
-from controller._add_ons.node_health.planning.plan import NodeHealthPlan, plan_node_health
+from controller._add_ons.node_health.planning.plan import TIMING, NodeHealthPlan, plan_node_health
 from controller._add_ons.node_health.planning.pods import CompactToleration, NodePod, PodObject
 from controller._add_ons.node_health.planning.simulation import NodeChange, simulate
-from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node
+from controller._add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
 from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from rules.decode import decode_model
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
@@ -36,7 +36,7 @@ def served(*tolerations: dict[str, Any], **more: Any) -> NodePod:
 
 
 def plan(node: Node, only: NodePod, now: datetime = START, **more: Any) -> NodeHealthPlan:
-    return plan_node_health(snapshot([node, *nodes(A, 2)], [only], **more), now)
+    return plan_node_health(snapshot([node, *nodes(A, 2)], [only], **more), now, DEFAULTS, TIMING)
 
 
 def due(node: Node, only: NodePod) -> timedelta | None:
@@ -122,14 +122,14 @@ def test_taint_evictions_are_not_rate_limited() -> None:
     """The user who sets the taints chooses the pace. Zone rates apply only to unhealthy nodes."""
     listed = [tainted(TAINT, of=node) for node in nodes(A, 20, 5)]
     seen = snapshot(listed, budgets={})
-    found = plan_node_health(seen, START)
+    found = plan_node_health(seen, START, DEFAULTS, TIMING)
     assert len(found.tainted) == 20
     assert (found.turns, found.budgets[A].tokens) == ((), 0)
 
 
 def test_tainted_and_unhealthy_node_is_evicted_once() -> None:
     failed = tainted(TAINT, of=nodes(A, 1, 1)[0])
-    found = plan_node_health(snapshot([failed, *nodes(A, 9)[1:]]), START)
+    found = plan_node_health(snapshot([failed, *nodes(A, 9)[1:]]), START, DEFAULTS, TIMING)
     assert [turn.node.name for turn in found.tainted] == ["a-000"]
     assert found.turns == ()
 
@@ -137,7 +137,7 @@ def test_tainted_and_unhealthy_node_is_evicted_once() -> None:
 def test_taint_evictions_are_withdrawn_in_a_total_outage() -> None:
     listed = [tainted(TAINT, of=node) for node in nodes(A, 3, 3)]
     asked = request(pod("a-000"))
-    found = plan_node_health(snapshot(listed, requests=[asked]), START)
+    found = plan_node_health(snapshot(listed, requests=[asked]), START, DEFAULTS, TIMING)
     assert (found.tainted, found.withdrawals) == ((), (asked,))
 
 
@@ -176,7 +176,15 @@ def test_request_of_a_terminating_pod_on_a_tainted_node_is_kept() -> None:
 def test_simulation_includes_tainted_nodes() -> None:
     listed = [tainted(TAINT, of=node) if node.name == "a-003" else node for node in nodes(A, 9)]
     failure = NodeChange(START + 5 * SECOND, ("a-001",), Health.UNREACHABLE)
-    found = simulate(snapshot(listed, budgets={}), [failure], START, timedelta(hours=1))
+    found = simulate(
+        snapshot(listed, budgets={}),
+        [failure],
+        START,
+        timedelta(hours=1),
+        DEFAULTS,
+        TIMING,
+        watch=lambda _: None,
+    )
     assert [each.node for each in found.departures] == ["a-003", "a-001"]
 
 

@@ -84,7 +84,9 @@ class Watcher:
         now = self._now
         while True:
             seen = with_full_token_buckets(self._index.snapshot({}, {}, AT_ONCE), now, DEFAULTS)
-            plan = plan_node_health(seen, now, timing=EvictionTiming(lead * SECOND))
+            plan = plan_node_health(
+                seen, now, timing=EvictionTiming(lead * SECOND), limits=DEFAULTS
+            )
             if plan.turns or plan.tainted:
                 return (now - START) / SECOND
             if plan.requeue_after is None:

@@ -14,7 +14,7 @@ from controller._add_ons.node_health.planning.plan import (
     plan_node_health,
 )
 from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
-from controller._add_ons.node_health.planning.zones import CustomTaint, Health, Node
+from controller._add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
 from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from rules._rule_parts.mutation import ApiMode
 from rules.api import RESPONDERS_ANNOTATION
@@ -33,7 +33,9 @@ def plan(
     pods: list[NodePod], after: timedelta, timing: EvictionTiming, **more: Any
 ) -> NodeHealthPlan:
     listed = more.pop("listed", nodes(A, 9, 1))
-    return plan_node_health(snapshot(listed, pods, **more), START + after, timing=timing)
+    return plan_node_health(
+        snapshot(listed, pods, **more), START + after, timing=timing, limits=DEFAULTS
+    )
 
 
 # --- the lead time ------------------------------------------------------------------------------

@@ -5,7 +5,11 @@ from typing import Any, Final
 
 import pytest
 
-from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
+from controller._add_ons.node_health.planning.plan import (
+    TIMING,
+    NodeHealthSnapshot,
+    plan_node_health,
+)
 from controller._add_ons.node_health.planning.pods import PodIndex
 from controller._add_ons.node_health.planning.simulation import (
     NodeChange,
@@ -31,7 +35,13 @@ def simulate_timeline(
 ) -> SimulationResult:
     timeline = decode_model(Timeline, {"events": list(events)})
     return simulate(
-        snapshot(of), resolve_timeline(timeline, of, START), START, timedelta(seconds=until)
+        snapshot(of),
+        resolve_timeline(timeline, of, START),
+        START,
+        timedelta(seconds=until),
+        DEFAULTS,
+        TIMING,
+        watch=lambda _: None,
     )
 
 
@@ -80,7 +90,9 @@ def test_nodes_still_waiting_at_the_end_are_counted() -> None:
 def test_repeated_failure_event_does_not_restart_the_toleration() -> None:
     patient = [pod("a-000", 0, 90 * SECOND)]
     events = [NodeChange(START + n * SECOND, ("a-000",), Health.UNREACHABLE) for n in (0, 60)]
-    found = simulate(snapshot(CLUSTER, patient), events, START, HOUR)
+    found = simulate(
+        snapshot(CLUSTER, patient), events, START, HOUR, DEFAULTS, TIMING, watch=lambda _: None
+    )
     assert [item.time for item in found.departures] == [START + 90 * SECOND]
 
 
@@ -91,14 +103,25 @@ def test_toleration_starts_when_a_partly_disrupted_zone_recovers():
         NodeChange(START, names[:8], Health.UNREACHABLE),
         NodeChange(START + 600 * SECOND, names[5:], Health.READY),
     ]
-    found = simulate(snapshot(listed, [pod("a-000", 0, 300 * SECOND)]), events, START, HOUR)
+    found = simulate(
+        snapshot(listed, [pod("a-000", 0, 300 * SECOND)]),
+        events,
+        START,
+        HOUR,
+        DEFAULTS,
+        TIMING,
+        watch=lambda _: None,
+    )
     assert [item.time for item in found.departures] == [START + 900 * SECOND]
 
 
 def test_simulation_does_not_overflow_at_the_maximum_time() -> None:
     late = START.max.replace(tzinfo=START.tzinfo) - 5 * SECOND
     seen = with_full_token_buckets(snapshot(nodes(A, 9, 2, since=late)), late, DEFAULTS)
-    assert len(simulate(seen, [], late, 5 * SECOND).departures) == 1
+    assert (
+        len(simulate(seen, [], late, 5 * SECOND, DEFAULTS, TIMING, watch=lambda _: None).departures)
+        == 1
+    )
 
 
 @pytest.mark.parametrize(
@@ -182,6 +205,6 @@ def large(unhealthy: int, *, requested: bool) -> NodeHealthSnapshot:
 def test_large_cluster_plan_has_the_expected_evictions_and_withdrawals(
     unhealthy: int, turns: int, *, requested: bool
 ) -> None:
-    plan = plan_node_health(large(unhealthy, requested=requested), START + HOUR)
+    plan = plan_node_health(large(unhealthy, requested=requested), START + HOUR, DEFAULTS, TIMING)
     assert len(plan.turns) == (0 if requested else turns)
     assert len(plan.withdrawals) == (LARGE_NODES * PODS_PER_NODE if requested and not turns else 0)

@@ -47,7 +47,7 @@ def plan(*pods, requested="", budgets=(), line=NO_LINE):
     state = QueueSnapshot(pods, {name: pod(name) for name in requested}, budgets)
     return {
         u.request.metadata.name: u.action.name
-        for u in plan_queue_updates(state, START, IDLE_TIMEOUT, line=line)
+        for u in plan_queue_updates(state, START, IDLE_TIMEOUT, line=line, surge_obstacles={})
     }
 
 
@@ -191,7 +191,9 @@ def test_unused_slot_is_reassigned_only_to_a_pod_whose_caller_is_still_retrying(
 
 
 def annotation_changes(*pods, patience=IDLE_TIMEOUT):
-    updates = plan_queue_updates(QueueSnapshot(pods, {}, ()), START, patience)
+    updates = plan_queue_updates(
+        QueueSnapshot(pods, {}, ()), START, patience, line=NO_LINE, surge_obstacles={}
+    )
     return [each.annotations for each in updates]
 
 

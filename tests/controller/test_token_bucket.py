@@ -58,7 +58,9 @@ def test_bucket_never_exceeds_the_rate_in_any_window(
         now, earned = now + span, earned + rate_before * span.total_seconds()
         if is_leader_new:
             budget = from_lease_state(
-                decode_model(StoredBuckets, lease_state_json(to_lease_state({A: budget})))
+                decode_model(
+                    StoredBuckets, lease_state_json(to_lease_state({A: budget}, outage=None))
+                )
             )[A]
         budget, rate_before = budget.refill(rate, now), rate
         if budget.has_token:
@@ -126,7 +128,7 @@ def test_stored_tokens_are_rounded_down() -> None:
         B: ZoneBucket(START + 0.3 * SECOND, 0.1234567, 0.1),
         A: ZoneBucket(START, CAPACITY, 0.01),
     }
-    document = lease_state_json(to_lease_state(budgets))
+    document = lease_state_json(to_lease_state(budgets, outage=None))
     assert document == {
         "zones": [
             {

@@ -6,9 +6,13 @@ from typing import Final
 
 import pytest
 
-from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, plan_node_health
+from controller._add_ons.node_health.planning.plan import (
+    TIMING,
+    NodeHealthSnapshot,
+    plan_node_health,
+)
 from controller._add_ons.node_health.planning.pods import PodIndex
-from controller._add_ons.node_health.planning.zones import Health, Node, Zone
+from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Node, Zone
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 
 LONG_AGO: Final = START - 3600 * SECOND
@@ -28,7 +32,7 @@ def turns(*stages: tuple[int, Iterable[Node]]) -> list[tuple[int, str]]:
         known = {node.name: node for node in listed}
         seen = replace(seen, nodes=known, pods=PodIndex.from_pods(pod(name) for name in known))
         for second in range(begin, end):
-            plan = plan_node_health(seen, START + second * SECOND)
+            plan = plan_node_health(seen, START + second * SECOND, DEFAULTS, TIMING)
             requests = {
                 uid: own for uid, own in seen.requests.items() if own not in plan.withdrawals
             }

@@ -39,21 +39,24 @@ def test_zone_rates_and_thresholds_are_configurable() -> None:
 
 
 def test_cluster_without_nodes_is_not_down() -> None:
-    assert assess_zones([]).zones == {}
-    assert not assess_zones([]).is_down
+    assert assess_zones([], DEFAULTS).zones == {}
+    assert not assess_zones([], DEFAULTS).is_down
 
 
 def test_moved_node_counts_in_its_new_zone() -> None:
     listed = [*nodes(A, 2, 1), *nodes(B, 3)]
     moved = [Node(n.name, B, n.health, n.since) if not n.is_healthy else n for n in listed]
-    assert [s.unhealthy for s in assess_zones(listed).zones.values()] == [1, 0]
-    assert [(s.nodes, s.unhealthy) for s in assess_zones(moved).zones.values()] == [(1, 0), (4, 1)]
+    assert [s.unhealthy for s in assess_zones(listed, DEFAULTS).zones.values()] == [1, 0]
+    assert [(s.nodes, s.unhealthy) for s in assess_zones(moved, DEFAULTS).zones.values()] == [
+        (1, 0),
+        (4, 1),
+    ]
 
 
 def test_healthy_node_in_a_new_zone_ends_a_total_outage() -> None:
     failed = nodes(A, 3, 3)
-    assert assess_zones(failed).zones[A].rate == 0
-    assert assess_zones([*failed, *nodes(B, 1)]).zones[A].rate == 0.1
+    assert assess_zones(failed, DEFAULTS).zones[A].rate == 0
+    assert assess_zones([*failed, *nodes(B, 1)], DEFAULTS).zones[A].rate == 0.1
 
 
 # --- nodes that do not count --------------------------------------------------------------------
@@ -64,25 +67,27 @@ def excluded(node: Node) -> Node:
 
 
 def test_healthy_excluded_nodes_do_not_prevent_a_total_outage() -> None:
-    status = assess_zones([*nodes(A, 40, 40), *nodes(B, 40, 40), *map(excluded, nodes(C, 3))])
+    status = assess_zones(
+        [*nodes(A, 40, 40), *nodes(B, 40, 40), *map(excluded, nodes(C, 3))], DEFAULTS
+    )
     assert status.is_down
     assert {zone.rate for zone in status.zones.values()} == {0}
 
 
 def test_excluded_nodes_do_not_count_toward_zone_thresholds() -> None:
-    status = assess_zones([*nodes(A, 20, 11), *map(excluded, nodes(A, 40))]).zones[A]
+    status = assess_zones([*nodes(A, 20, 11), *map(excluded, nodes(A, 40))], DEFAULTS).zones[A]
     assert (status.nodes, status.unhealthy, status.rate) == (20, 11, 0)
 
 
 def test_zone_of_excluded_nodes_has_the_normal_rate() -> None:
-    status = assess_zones([*nodes(A, 3), *map(excluded, nodes(B, 2, 2))]).zones[B]
+    status = assess_zones([*nodes(A, 3), *map(excluded, nodes(B, 2, 2))], DEFAULTS).zones[B]
     assert (status.nodes, status.unhealthy, status.unhealthy_fraction) == (0, 0, 0)
     assert (status.state, status.rate) == (ZoneState.NORMAL, 0.1)
 
 
 def test_all_nodes_count_if_all_are_excluded() -> None:
-    assert assess_zones(map(excluded, nodes(A, 3, 3))).is_down
-    assert not assess_zones(map(excluded, nodes(A, 3, 2))).is_down
+    assert assess_zones(map(excluded, nodes(A, 3, 3)), DEFAULTS).is_down
+    assert not assess_zones(map(excluded, nodes(A, 3, 2)), DEFAULTS).is_down
 
 
 # --- what is read from a node -------------------------------------------------------------------

@@ -20,7 +20,7 @@ def _outcomes() -> list[Outcome]:
     made = [
         conditions.invalid_target_outcome(""),
         conditions.missed_deadline_outcome(now),
-        conditions.timeout_outcome(timedelta(1)),
+        conditions.timeout_outcome(timedelta(1), asked=None),
     ]
     return [*constants, *made]
 

@@ -7,9 +7,6 @@ from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any, Final
 
-from prometheus_client import CollectorRegistry
-
-from cluster._leases.controller_lease import UnelectedLeader
 from cluster.client import Document, Page
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
@@ -17,6 +14,8 @@ from cluster.resources import (
     CLUSTER_POLICIES,
     CONFIG_MAPS,
     DEPLOYMENTS,
+    DISRUPTION_BUDGETS,
+    NODES,
     PODS,
     REPLICA_SETS,
     Resource,
@@ -24,11 +23,15 @@ from cluster.resources import (
 from controller._add_ons.surge.deployments import DELETION_COST
 from controller._add_ons.surge.model import ReplacementProblem
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
+from controller.eviction.caches import decode_pdb
 from controller.eviction.routing import WorkItem
+from tests.builders.controller_parts import add_on_context
 from tests.fakes.steady_connection import SteadyConnection
 
 NAMESPACE: Final = "shop"
 STATE_CONFIG_MAP: Final = Key("usher-system", "usher-controller-surge")
+_NODE: Final = Key("", "node-0")
+"""The node of new pods, which is not being drained."""
 MAX_ROUNDS: Final = 60
 """Far more than any replacement takes."""
 
@@ -57,6 +60,7 @@ class World(SteadyConnection):
         self.made = 0
         self.users = deployments
         self._pods: dict[str, list[str]] = {name: [] for name in deployments}
+        self._store(NODES, _NODE, {"metadata": {}})
         for name, replicas in deployments.items():
             self._deploy(name, replicas)
         self.tick()
@@ -112,6 +116,8 @@ class World(SteadyConnection):
                 if resource is PODS and not pod["status"]["conditions"]:
                     ready = {"type": "Ready", "status": "True", "lastTransitionTime": since}
                     pod["status"]["conditions"] = [ready]
+                    self.version += 1
+                    pod["metadata"]["resourceVersion"] = str(self.version)
 
     def _make_pod(self, name: str) -> None:
         self.made += 1
@@ -120,7 +126,11 @@ class World(SteadyConnection):
         owner = {"kind": "ReplicaSet", "name": f"{name}-rs", "uid": f"{name}-rs"}
         metadata = {"uid": uid, "labels": {"app": name}, "annotations": {}}
         metadata["ownerReferences"] = [owner | {"controller": True}]
-        document = {"metadata": metadata, "status": {"conditions": []}}
+        document = {
+            "metadata": metadata,
+            "spec": {"nodeName": _NODE.name},
+            "status": {"conditions": []},
+        }
         self._store(PODS, Key(NAMESPACE, uid), document)
 
     # --- the client -----------------------------------------------------------------------------
@@ -216,16 +226,37 @@ class Leader:
         self.items = set[WorkItem]()
         self.told: dict[str, list[str]] = {}
         self.turns = dict[str, asyncio.Task[ReplacementProblem | None]]()
-        self.registry = CollectorRegistry()
         self._wanted: tuple[str, ...] = ()
+        core = add_on_context(world, enqueue=lambda item, _: self.items.add(item))
+        self.registry = core.metrics.registry
         self.reconciler = SurgeReconciler(
-            SurgeSettings(STATE_CONFIG_MAP, self._respond, patience),
-            world,  # type: ignore[arg-type]
-            UnelectedLeader(),
-            lambda *_: None,
-            self.registry,
-            lambda item, _: self.items.add(item),
+            SurgeSettings(STATE_CONFIG_MAP, self._respond, patience), core
         )
+        self.states = self.reconciler._states
+        self.is_watching = True
+        """Without the watch, the test itself reports the events of pods."""
+        self._watched = self._pods_and_pdbs()
+
+    def _pods_and_pdbs(self) -> dict[tuple[Resource, Key], Document]:
+        stored = self.world.stored.items()
+        return {
+            name: deepcopy(each) for name, each in stored if name[0] in (PODS, DISRUPTION_BUDGETS)
+        }
+
+    def watch(self) -> None:
+        """Report the pods and PDBs that have changed since the last call."""
+        before, self._watched = self._watched, self._pods_and_pdbs()
+        for resource, key in before | self._watched:
+            old, new = before.get((resource, key)), self._watched.get((resource, key))
+            if old == new:
+                continue
+            if resource is DISRUPTION_BUDGETS:
+                versions = [decode_pdb(each) for each in (old, new) if each]
+                self.reconciler.on_pdb_change(key.namespace, versions)
+            elif new:
+                self.reconciler.on_pod_event(new)
+            elif old:
+                self.reconciler.on_pod_deleted(old["metadata"]["uid"])
 
     async def lead(self, pods: Iterable[str]) -> None:
         """Replace these pods, and settle what others have left. Raises CrashError."""
@@ -261,6 +292,8 @@ class Leader:
         """Look once at every Deployment that is at work."""
         for _ in range(10):  # turns look for their Deployments
             await asyncio.sleep(0)
+        if self.is_watching:
+            self.watch()
         for item in sorted(self.items | self.reconciler._items):
             self.items.discard(item)
             try:

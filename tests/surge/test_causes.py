@@ -396,5 +396,5 @@ def test_surge_gives_up_at_the_hold_time_limit_unless_a_pdb_or_policy_keeps_the_
 ):
     turn = PodToReplace("web-1", START - MINUTE, **changes)
     problem = ReplacementProblem(FailureReason.NOT_READY, decision.message)
-    assert find_expired_limit(turn, decision) == (problem if is_expired else None)
+    assert find_expired_limit(turn, decision, last_reason="") == (problem if is_expired else None)
     assert time_to_limit(turn, decision, START) == (seconds and timedelta(seconds=seconds))

@@ -11,7 +11,6 @@ from typing import Final
 from uuid import uuid4
 
 import pytest
-from prometheus_client import CollectorRegistry
 
 from cli.conformance.running import run_scenarios
 from cli.conformance.scenario_run import ResponderUnderTest
@@ -19,19 +18,20 @@ from cluster import client
 from cluster._caches.informer import Informer
 from cluster._caches.store import Store
 from cluster._connection.kubeconfig import find_kubeconfig
-from cluster._leases.controller_lease import UnelectedLeader
 from cluster._process.work_queue import WorkQueue
 from cluster.key import Key
 from cluster.resources import PODS
 from controller._add_ons.surge import responder
+from controller._add_ons.surge.add_on import SurgeAddOn
 from controller._add_ons.surge.deployments import MetadataOnlyObject
-from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
+from controller._add_ons.surge.reconciler import SurgeSettings
 from controller._add_ons.surge.registration import NAME
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from rules.api import EVICTOR
 from rules.decode import decode
+from tests.builders.controller_parts import add_on_context, ignore
 from tests.controller.program import Program, running, states
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
@@ -182,20 +182,14 @@ def test_documented_commands_find_and_undo_a_surge_whose_record_is_lost(
 async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
     """Run only the surge responder, because the full controller would also handle the Evictions."""
     queue, metrics = WorkQueue[WorkItem](), Metrics()
-    surges = SurgeReconciler(
-        SurgeSettings(Key("default", "surge"), responder.run),
-        cluster,
-        UnelectedLeader(),
-        lambda *_: None,
-        CollectorRegistry(),
-        queue.add,
-    )
+    core = add_on_context(cluster, metrics=metrics, enqueue=queue.add)
+    surges = SurgeAddOn(SurgeSettings(Key("default", "surge"), responder.run), core)
     read, bad = partial(decode, MetadataOnlyObject), metrics.reading_failures
-    pods = Informer(cluster, PODS, read, Store(), lambda _: None, bad, surges.on_pod_event)
+    pods = Informer(cluster, PODS, read, Store(), surges.pod_changed, bad, surges.on_pod_event)
     work = asyncio.gather(
         pods.run(),
-        surges.run_responder(),
-        WorkerLoop(queue, surges.handlers, metrics).run(workers=2),
+        surges.run(),
+        WorkerLoop(queue, surges.handlers, metrics, on_result=ignore).run(workers=2),
     )
     try:
         yield

@@ -7,12 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._drain.hold.nodes import NodeReader
-from cluster._leases.controller_lease import UnelectedLeader
 from cluster.failures import Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS
-from controller._add_ons.surge._karpenter.marker import KarpenterMarker
 from controller._add_ons.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
@@ -170,9 +167,8 @@ class GateRequest:
 async def wait_without_calls(world, minutes):
     """Let a surge wait for its replacement. Return the longest silence on the pod's request."""
     leader, request = Leader(world, patience=timedelta(hours=1)), GateRequest(world.now)
-    leader.reconciler._karpenter = KarpenterMarker(
-        world, NodeReader(world), UnelectedLeader(), request, lambda *_: None
-    )
+    leader.states.gate_request = request.gate_request
+    leader.states.record_call = request.record_call
     world.is_ready = False
     turn, longest, writes = await start_turn(leader), timedelta(), world.writes
     for _ in range(minutes * 12):

@@ -24,8 +24,6 @@ from controller._add_ons.surge import reconciler
 from controller._add_ons.surge._autoscaler_owner import read_autoscaler_owner
 from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge.deployments import ReplicaPod, ReplicaPodSpec
-from controller._add_ons.surge.reader import Reader
-from controller._add_ons.surge.registration import SurgePolicyManager
 from rules._drain.hold.record import EvictionHold, WorkloadStatus
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 
@@ -46,9 +44,9 @@ OPTIONAL_READS = {
         SimpleNamespace(uid=POD.name, key=POD)
     ),
     "claim": lambda world: ClaimReader(world).read(POD),
-    "topology": lambda world: Reader(world, has_autoscalers=False)._get_node("node-1"),
+    "topology": lambda world: Leader(world).reconciler._reader._get_node("node-1"),
     "node pool": lambda world: Leader(world).reconciler._karpenter._is_on_karpenter_node(ON_NODE),
-    "policy": lambda world: SurgePolicyManager(world, "surge", None).reconcile_policy(),
+    "policy": lambda world: Leader(world).reconciler._registration.reconcile_policy(),
     "ScaledObject": lambda world: read_autoscaler_owner(
         world, NAMESPACE, {"metadata": {"ownerReferences": [KEDA]}}, None
     ),

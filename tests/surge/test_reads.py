@@ -18,6 +18,7 @@ from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, EVICTIONS, 
 from controller._add_ons.surge.model import ReplicaOverride, Surge
 from controller._add_ons.surge.responder import SdkEvictionClient
 from controller._add_ons.surge.store import SurgeStore
+from controller.metrics import Metrics
 from rules.policies import SURGE_RESPONDER
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tests.surge.reconciling import start_turn
@@ -49,7 +50,7 @@ async def starting_replacement(world):
     """Return a leader whose watch has reported the new pod, which is not ready."""
     world.is_ready = False
     leader = Leader(world, timedelta(hours=1))
-    leader.reconciler._has_watch = True
+    leader.is_watching = False
     await start_turn(leader)
     world.tick()
     leader.reconciler.on_pod_event(world.pods("web")[1])
@@ -137,7 +138,7 @@ async def test_surge_keeps_waiting_while_its_pod_is_not_yet_in_the_cache():
 
 async def test_rejected_pod_is_noticed_although_no_pod_event_comes(world):
     leader = Leader(world)
-    leader.reconciler._has_watch = True
+    leader.is_watching = False
     turn = await start_turn(leader)
     condition = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}
     world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["status"] = {"conditions": [condition]}
@@ -175,7 +176,9 @@ async def test_responders_watch_is_resumed_from_its_last_version_until_that_expi
             yield WatchEvent("BOOKMARK", {"metadata": {"resourceVersion": f"{version}1"}})
 
     world = Watched()
-    async with SdkEvictionClient(world, lambda: None).follow(SURGE_RESPONDER) as (_, events):
+    async with SdkEvictionClient(world, lambda: None, failures=Metrics().reading_failures).follow(
+        SURGE_RESPONDER
+    ) as (_, events):
         assert [each async for each in events] == []
     assert world.versions == ("", "1", "11")
 
@@ -193,7 +196,7 @@ async def test_responders_watch_is_resumed_after_a_429_and_is_open_only_while_it
             assert client.is_watch_open
             yield WatchEvent("BOOKMARK", {"metadata": {"resourceVersion": f"{version}1"}})
 
-    client = SdkEvictionClient(world := Busy(), lambda: None)
+    client = SdkEvictionClient(world := Busy(), lambda: None, failures=Metrics().reading_failures)
     async with client.follow(SURGE_RESPONDER) as (_, events):
         assert [each async for each in events] == []
     assert world.versions == ("", "1", "1", "11")
@@ -208,7 +211,7 @@ async def test_responder_keeps_only_its_own_part_of_active_evictions(world):
     for each in (active, ended, odd):
         metadata = each.document["metadata"]
         world.stored[EVICTIONS, Key(metadata["namespace"], metadata["name"])] = each.document
-    client = SdkEvictionClient(world, lambda: None)
+    client = SdkEvictionClient(world, lambda: None, failures=Metrics().reading_failures)
     async with client.follow(SURGE_RESPONDER, read=lambda each: each["metadata"]["name"]) as found:
         assert found.evictions == ["pod-1-active", "pod-2-ended", "pod-3-odd"]
     (kept,) = client._watched.values()
@@ -225,5 +228,7 @@ async def test_unserved_resource_is_no_deleted_eviction(message, is_missing):
         raise NotFound(message)
 
     with pytest.raises(ClusterError) as raised:
-        await SdkEvictionClient(SimpleNamespace(get=get), lambda: None).get("shop", "a")
+        await SdkEvictionClient(
+            SimpleNamespace(get=get), lambda: None, failures=Metrics().reading_failures
+        ).get("shop", "a")
     assert isinstance(raised.value, MissingError) is is_missing

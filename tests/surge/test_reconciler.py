@@ -5,6 +5,7 @@ import json
 import subprocess
 import sys
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import msgspec
 import pytest
@@ -30,11 +31,8 @@ PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
 
 
 async def test_surge_sends_heartbeats_while_a_policy_holds_the_pod():
-    async def find_hold(_pod, _uid):
-        return "busy"
-
     leader = Leader(world := World(web=1))
-    leader.reconciler._protection._find_hold = find_hold
+    leader.states.find_hold = AsyncMock(return_value="busy")
     turn = await start_turn(leader)
     await leader.work()
     assert leader.told["web-rs-1"] == ["busy"]

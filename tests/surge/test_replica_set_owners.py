@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster._drain.hold.nodes import NodeReader
 from cluster.key import Key
 from controller._add_ons.surge.reader import Reader
 from rules.api import OwnerReference
@@ -18,7 +19,8 @@ async def get_replica_set(_resource, key):
 
 @pytest.mark.parametrize("namespaces", [("copy", "shop"), ("shop", "copy")])
 async def test_copied_pod_and_original_each_find_their_own_deployment(namespaces):
-    reader = Reader(SimpleNamespace(get=get_replica_set), has_autoscalers=False)
+    cluster = SimpleNamespace(get=get_replica_set)
+    reader = Reader(cluster, has_autoscalers=False, nodes=NodeReader(cluster))
     for namespace in namespaces:
         found = await reader.find_deployment(Key(namespace, "web-a-0"), "pod", REPLICA_SET)
         assert found.uid == f"{namespace}/web"

@@ -3,7 +3,7 @@
 import asyncio
 import random
 from datetime import timedelta
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
@@ -134,65 +134,6 @@ def test_no_scale_down_deletes_a_held_pod_or_violates_the_pdb(seed):
     assert not any(pod.cost for pod in world.pods.values())
 
 
-class States:
-    """Stands in for the controller's caches."""
-
-    def __init__(self, leader):
-        leader.reconciler._states = leader.reconciler._protection._states = self
-        self.slots, self.autoscaler_call = set(), None
-
-    async def find_hold(self, *_, **__):
-        return ""
-
-    async def needs_only_a_replacement(self, _pod):
-        return False
-
-    async def await_quick_stop(self, *_):
-        pass
-
-    async def find_doubtful(self, _pods):
-        return frozenset()
-
-    def expect_replacements(self, _namespace):
-        pass
-
-    def note_creation_error(self, *_):
-        pass
-
-    async def prompt_replica_sets(self, *_):
-        return None
-
-    def note_size(self, *_):
-        pass
-
-    def forget_size(self, _deployment):
-        pass
-
-    def is_only_pod(self, *_):
-        return False
-
-    def lists_surge(self, *_):
-        return True
-
-    def cached_owner(self, _pod, _uid):
-        return None
-
-    async def is_unneeded(self, *_):
-        return False
-
-    async def policy_limit(self, *_):
-        return None
-
-    def is_requested(self, _namespace, _uid):
-        return True
-
-    def has_slot(self, _namespace, uid):
-        return uid in self.slots
-
-    def last_autoscaler_call(self, *_):
-        return self.autoscaler_call
-
-
 def protect(world, spec, **status):
     document = {"metadata": {}, "spec": spec | {"selector": {}}, "status": status}
     world._store(DISRUPTION_BUDGETS, Key(api.NAMESPACE, "shop"), document)
@@ -210,6 +151,7 @@ async def work(leader, rounds=4):
     for _ in range(rounds):
         for _ in range(10):
             await asyncio.sleep(0)
+        leader.watch()
         await asyncio.gather(*map(leader.reconciler.run, sorted(leader.reconciler._items)))
         world.tick()
         for each in broken:
@@ -250,7 +192,8 @@ async def test_two_surges_share_one_pdb(spec, removed, expected):
 @pytest.mark.parametrize("cause", ["slot", "admitted eviction", "missing StatefulSet pod", None])
 async def test_scale_down_counts_pending_disruptions_and_missing_pods_against_the_pdb(cause):
     leader = api.Leader(world := api.World(web=1, db=1))
-    States(leader).slots = {"web-rs-1", "db-rs-2"} if cause == "slot" else {"web-rs-1"}
+    slots = {"web-rs-1", "db-rs-2"} if cause == "slot" else {"web-rs-1"}
+    leader.states.has_slot = lambda _namespace, uid: uid in slots
     pod(world, "db-rs-2")["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet"
     protect(
         world,
@@ -267,8 +210,7 @@ async def test_scale_down_counts_pending_disruptions_and_missing_pods_against_th
 @pytest.mark.parametrize("then", ["the autoscaler returns", "another client calls"])
 async def test_no_replacement_starts_after_the_autoscaler_gave_up(then):
     leader = api.Leader(world := api.World(web=2))
-    states = States(leader)
-    states.autoscaler_call = world.now
+    leader.states.last_autoscaler_call = last_call = Mock(return_value=world.now)
     tainted = {"metadata": {}, "spec": {"taints": [{"key": "ToBeDeletedByClusterAutoscaler"}]}}
     node = Key("", "node-1")
     for pod in world.pods("web"):
@@ -285,7 +227,7 @@ async def test_no_replacement_starts_after_the_autoscaler_gave_up(then):
     if then == "the autoscaler returns":
         world._store(NODES, node, tainted)
     else:
-        states.autoscaler_call = world.now + timedelta(seconds=1)
+        last_call.return_value = world.now + timedelta(seconds=1)
     await work(leader)
     assert (world.made, world.replicas("web"), world.left()) == (4, 2, [])
 
@@ -301,7 +243,6 @@ async def test_surge_that_a_policys_limit_ends_names_its_last_reason(dry_run_fai
     world = api.World(web=1)
     world.is_ready, world.eviction_failure = bool(dry_run_failure), dry_run_failure
     leader = api.Leader(world)
-    states = States(leader)
     turn = await start_turn(leader)
     world.tick()
     if not world.is_ready:
@@ -309,7 +250,7 @@ async def test_surge_that_a_policys_limit_ends_names_its_last_reason(dry_run_fai
         pod(world, "web-rs-2")["status"]["conditions"] = [pending]
     await leader.work()
     expired = WaitDecision("stopped waiting", limit=world.now, reason="keepAvailable")
-    states.policy_limit = AsyncMock(return_value=expired)
+    leader.states.policy_limit = AsyncMock(return_value=expired)
     await leader.work()
     assert (await turn).message == f"stopped waiting; {wanted}"
 
@@ -327,7 +268,7 @@ async def test_surge_shows_its_timeout_while_a_webhook_is_unreachable(request_na
     setattr(world, request_name, failing)
     leader = api.Leader(world, timeout)
     limit = WaitDecision("", surge_until=world.now + timedelta(hours=1))
-    States(leader).policy_limit = AsyncMock(return_value=limit)
+    leader.states.policy_limit = AsyncMock(return_value=limit)
     turn = await start_turn(leader)
     while not turn.done():
         assert world.now < limit.surge_until

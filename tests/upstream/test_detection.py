@@ -207,7 +207,8 @@ def test_upstream_write_without_a_valid_timestamp_does_not_make_usher_yield(time
 
 async def test_upstream_controller_is_detected_by_its_writes_if_there_is_no_probe_request():
     server = Server()
-    server.detector = UpstreamDetector(server, server.time.now)
+    server.write_failure = Forbidden("forbidden", "create evictionrequests")
     await server.detector.check_cluster_role()
     server.write_eviction()
     assert await server.states(TICK) == [ACTIVE]
+    assert server.probe is None

@@ -180,9 +180,15 @@ def test_gate_withdraws_an_idle_background_request_only_if_it_missed_a_deadline(
     called = Store().now
     annotations = {BACKGROUND_ANNOTATION: "true", CALL_TIME_ANNOTATION: format_time(called)}
     request = decode_model(EvictionRequest, failed_request(GATE_REQUESTER, reason, annotations))
-    assert plan_gate_request(request, called + IDLE_TIMEOUT - SECOND, IDLE_TIMEOUT).cause is None
     assert (
-        bool(plan_gate_request(request, called + IDLE_TIMEOUT, IDLE_TIMEOUT).cause) == is_withdrawn
+        plan_gate_request(
+            request, called + IDLE_TIMEOUT - SECOND, IDLE_TIMEOUT, node_state=None
+        ).cause
+        is None
+    )
+    assert (
+        bool(plan_gate_request(request, called + IDLE_TIMEOUT, IDLE_TIMEOUT, node_state=None).cause)
+        == is_withdrawn
     )
 
 

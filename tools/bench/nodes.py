@@ -23,6 +23,7 @@ from rich.table import Table
 
 from cli._terminal.progress import with_progress_bar
 from controller._add_ons.node_health.planning.plan import (
+    TIMING,
     NodeHealthSnapshot,
     plan_node_health,
     request_key,
@@ -131,7 +132,7 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: i
     planning, processor, writes = [], [], 0
     for _ in range(ticks):
         start, busy = time.perf_counter(), time.process_time()
-        plan = plan_node_health(seen, now)
+        plan = plan_node_health(seen, now, DEFAULTS, TIMING)
         planning.append((time.perf_counter() - start) * 1000)
         processor.append((time.process_time() - busy) * 1000)
         writes += len(plan.withdrawals) + sum(len(turn.pods) for turn in plan.turns)

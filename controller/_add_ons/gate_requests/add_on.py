@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from cluster._caches.store import Change, decode_metadata
-from cluster.resources import EVICTION_REQUESTS
 from controller._add_ons.gate_requests.queue_reconciler import GATE_SLOTS, GateQueueReconciler
 from controller._add_ons.gate_requests.reconciler import GateReconciler
 from controller._add_ons.hold_records.reconciler import GATE_HOLD, HoldReconciler
@@ -22,17 +21,7 @@ class GateAddOn(AddOn):
 
     def __init__(self, patience: timedelta, core: AddOnContext) -> None:
         self._core = core
-        self._withdrawals = GateReconciler(
-            patience,
-            core.cluster,
-            core.view,
-            core.writer,
-            core.learn[EVICTION_REQUESTS.name],
-            core.record,
-            core.metrics,
-            core.enqueue,
-            core.waits.nodes,
-        )
+        self._withdrawals = GateReconciler(patience, core)
         self._slots = GateQueueReconciler(patience, core, self._withdrawals.report_withdrawal)
         self._holds = HoldReconciler(patience, core, self._withdrawals.counter)
         self.handlers = {

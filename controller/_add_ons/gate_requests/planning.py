@@ -39,7 +39,7 @@ def plan_gate_request(
     request: EvictionRequest,
     now: datetime,
     patience: timedelta,
-    node_state: NodeDrainState | None = None,
+    node_state: NodeDrainState | None,
     *,
     trusts_clock: bool = True,
 ) -> GateRequestPlan:

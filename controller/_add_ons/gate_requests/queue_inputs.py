@@ -68,7 +68,7 @@ class PdbStatusCorrector:
         namespace: str,
         pods: Sequence[PodForPdbCheck],
         now: datetime,
-        listed: Sequence[DisruptionBudget] | None = None,
+        listed: Sequence[DisruptionBudget] | None,
     ) -> list[DisruptionBudget] | None:
         """Return the PDBs that select any of ``pods``, or None before the first list of PDBs.
 

@@ -21,7 +21,6 @@ from typing import Any, Final, NamedTuple
 
 from controller._add_ons.gate_requests._surge_line import (
     MAX_OFFERS,
-    NO_LINE,
     NODE_IS_BUSY,
     SurgeLine,
 )
@@ -157,8 +156,8 @@ def plan_queue_updates(
     now: datetime,
     patience: timedelta,
     *,
-    line: SurgeLine = NO_LINE,
-    surge_obstacles: Mapping[str, str] | None = None,
+    line: SurgeLine,
+    surge_obstacles: Mapping[str, str],
 ) -> Iterator[GateRequestUpdate]:
     """Yield the updates that start, block or drop gate requests, at most one per request.
 
@@ -166,9 +165,7 @@ def plan_queue_updates(
     hold even if only some updates are applied. ``surge_obstacles`` says, by workload, why surge
     cannot replace its pods.
     """
-    queue = _EvictionSlotAllocator(
-        state, now, patience or LONGEST_SILENCE, line, surge_obstacles or {}
-    )
+    queue = _EvictionSlotAllocator(state, now, patience or LONGEST_SILENCE, line, surge_obstacles)
     updates: dict[str, GateRequestUpdate] = {}
     for held in sorted(state.held, key=queue.sort_key):
         planned: list[GateRequestUpdate] = []

@@ -175,7 +175,7 @@ class WaitChecker:
         return self._report(hold, decision)
 
     async def check_since(
-        self, key: Key, uid: str, since: datetime, *, is_cache_enough: bool = False
+        self, key: Key, uid: str, since: datetime, *, is_cache_enough: bool
     ) -> WaitDecision:
         """Decide for a pod without a request, and store nothing.
 

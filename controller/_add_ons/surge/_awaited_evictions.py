@@ -20,7 +20,7 @@ _MAX_PODS: Final = 4096
 
 
 class AwaitedEvictions:
-    def __init__(self, states: PodStates | None, record: Record, timeout: timedelta) -> None:
+    def __init__(self, states: PodStates, record: Record, timeout: timedelta) -> None:
         self._states = states
         self._record = record
         self._timeout = timeout
@@ -37,7 +37,7 @@ class AwaitedEvictions:
         replacing = surge.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
         for uid in replacing & observed.pods.keys():
             pod = observed.pods[uid].for_pdb_check()
-            if not (self._states and self._states.is_requested(pod.namespace, uid)):
+            if not self._states.is_requested(pod.namespace, uid):
                 continue
             if uid in turns or self._states.is_waiting(pod.namespace, uid):
                 self._since.pop(uid, None)

@@ -244,7 +244,7 @@ def timeout_time(
 
 
 def find_expired_limit(
-    turn: PodToReplace, decision: WaitDecision, last_reason: str = ""
+    turn: PodToReplace, decision: WaitDecision, last_reason: str
 ) -> ReplacementProblem | None:
     """Return a problem if ``keepAvailable`` has asked for the turn, and no longer waits for it."""
     if turn.keeps_turn or decision.holds or decision.surge_until or not decision.reason:

@@ -163,12 +163,12 @@ class DeploymentObserver:
     def on_pdb_change(
         self, namespace: str, versions: Collection[DisruptionBudget]
     ) -> Iterator[WorkItem]:
-        """Yield the Deployments that a PDB selects in any of its ``versions``; all without any."""
+        """Yield the Deployments that a PDB selects in any of its ``versions``."""
         for item, followed in self._followed.items():
             if item.key.namespace != namespace:
                 continue
             pods = followed.last.observed.pods.values() if followed.last else ()
-            if not (versions and pods) or has_pdb(pods, versions):
+            if not pods or has_pdb(pods, versions):
                 followed.is_outdated = True
                 yield item
 

@@ -44,7 +44,7 @@ class PodStates:
         self._prompts = Prompts(core.cluster, is_permitted=True)
 
     async def find_hold(
-        self, pod: Key, uid: str, since: datetime | None = None, *, is_cache_enough: bool = False
+        self, pod: Key, uid: str, since: datetime | None = None, *, is_cache_enough: bool
     ) -> str:
         """Return why a wait policy holds the pod, or "". Report a hold that ``atMost`` ends.
 

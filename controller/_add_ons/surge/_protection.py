@@ -1,6 +1,6 @@
 """Finds out which policies and PDBs protect a Deployment's pods, for the planner."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
@@ -34,15 +34,14 @@ class ProtectionReader:
     _reader: Reader
     _store: SurgeStore
     _waiters: Mapping[PodId, WaitingTurn]
-    _states: PodStates | None
-    _find_hold: Callable[[Key, str], Awaitable[str]] | None
+    _states: PodStates
 
     async def read_margins(self, item: WorkItem, observed: ObservedDeployment) -> list[PdbMargin]:
         """Count the healthy pods of the Deployment's PDBs. A pod with a slot counts as gone."""
 
         def stays(uid: str) -> bool:
-            states, pod = self._states, PodId(item.namespace, uid)
-            return pod in self._waiters or not (states and states.has_slot(*pod))
+            pod = PodId(item.namespace, uid)
+            return pod in self._waiters or not self._states.has_slot(*pod)
 
         margins = self._reader.read_margins(observed, partial(self._store.get_in, item.namespace))
         return [each._replace(healthy=set(filter(stays, each.healthy))) async for each in margins]
@@ -51,7 +50,7 @@ class ProtectionReader:
         self, surge: Surge | None, observed: ObservedDeployment, *, is_cache_enough: bool
     ) -> set[str]:
         """Return the replacements that a policy holds. Its clock starts when they are surplus."""
-        if not (surge and self._states):
+        if surge is None:
             return set()
         starts = {e.pod: e.since for e in surge.replacements_in_phases(ReplacementPhase.SURPLUS)}
         held, now = set(), self._cluster.time.now()
@@ -67,7 +66,7 @@ class ProtectionReader:
     ) -> Sequence[Replica]:
         """Return the Deployment's pods. One that a drain may be evicting is not available."""
         deployment = observed.deployment
-        if not (surge and self._states):
+        if surge is None:
             return deployment.pods
         staying = [observed.pods[pod.uid] for pod in surge.pods_to_keep(deployment)]
         doubtful = await self._states.find_doubtful(staying)
@@ -78,8 +77,7 @@ class ProtectionReader:
 
     async def _is_abandoned(self, waiter: WaitingTurn, pod: ReplicaPod) -> bool:
         """Whether cluster-autoscaler has given up on the node, and nobody has called since."""
-        states = self._states
-        called = states and states.last_autoscaler_call(pod.metadata.namespace, waiter.pod)
+        called = self._states.last_autoscaler_call(pod.metadata.namespace, waiter.pod)
         node, tolerations = pod.spec.node_name, pod.spec.tolerations
         if not called or await self._reader.is_node_draining(node, tolerations):
             waiter.abandoned_since = None
@@ -98,10 +96,8 @@ class ProtectionReader:
         """Find out whether a wait policy holds the pod, and whether its PDB would."""
         pod, deployment = observed.pods[waiter.pod], observed.deployment
         key = Key(pod.metadata.namespace, pod.metadata.name)
-        if self._states and (is_cache_enough or await self._states.needs_only_a_replacement(pod)):
-            hold = await self._states.find_hold(key, waiter.pod, is_cache_enough=True)
-        else:
-            hold = await self._find_hold(key, waiter.pod) if self._find_hold else ""
+        is_cache_enough = is_cache_enough or await self._states.needs_only_a_replacement(pod)
+        hold = await self._states.find_hold(key, waiter.pod, is_cache_enough=is_cache_enough)
         needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
         if await self._is_abandoned(waiter, pod) and not needs_replacement:
             hold = hold or _ABANDONED

@@ -48,7 +48,7 @@ class Scaler:
     )
 
     def __post_init__(self) -> None:
-        self._writer = SurgeWriter(self._cluster, self._observer.note_written_pod)
+        self._writer = SurgeWriter(self._cluster, learn_pod=self._observer.note_written_pod)
 
     async def apply(
         self, item: WorkItem, surge: Surge | None, write: WorkloadWrite, seen: Observation

@@ -1,7 +1,6 @@
 """Attaches the surge responder to the controller."""
 
 from cluster._caches.store import Change
-from controller._add_ons.surge._pod_states import PodStates
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
@@ -13,21 +12,7 @@ class SurgeAddOn(AddOn):
     """Replaces a Deployment's pods before they are evicted."""
 
     def __init__(self, settings: SurgeSettings, core: AddOnContext) -> None:
-        states = PodStates(core)
-        self._reconciler = SurgeReconciler(
-            settings,
-            core.cluster,
-            core.lead,
-            core.record,
-            core.metrics.registry,
-            core.enqueue,
-            states.find_hold,
-            states,
-            has_watch=True,
-            policies=core.policies,
-            nodes=core.waits.nodes,
-            reading_failures=core.metrics.reading_failures,
-        )
+        self._reconciler = SurgeReconciler(settings, core)
         self.handlers = self._reconciler.handlers
 
     async def run(self) -> None:

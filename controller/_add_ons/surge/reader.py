@@ -40,7 +40,7 @@ from controller._add_ons.surge.model import FailureReason, ReplacementProblem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.surge import Claim, describe_unreadable_claim, is_exclusive
 from rules._drain.disruption.tolerations import Toleration
-from rules._drain.hold.node import TOLERATE_ALL, NodeState
+from rules._drain.hold.node import NodeState
 from rules._text.times import ZERO
 from rules.api import OwnerReference
 from rules.decode import decode
@@ -84,13 +84,11 @@ class _AutoscalerTargets(NamedTuple):
 class Reader:
     """Reads Deployments with their pods and autoscalers. Every method raises ClusterFailure."""
 
-    def __init__(
-        self, cluster: Cluster, *, has_autoscalers: bool, nodes: NodeReader | None = None
-    ) -> None:
+    def __init__(self, cluster: Cluster, *, has_autoscalers: bool, nodes: NodeReader) -> None:
         """Create a reader that looks for HorizontalPodAutoscalers only if ``has_autoscalers``."""
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
-        self._nodes = nodes or NodeReader(cluster)
+        self._nodes = nodes
         self._has_warned = False
         self._claims = ClaimReader(cluster)
         self._owners: LRUCache[str, _Owner] = LRUCache(_CACHE_SIZE)
@@ -99,7 +97,7 @@ class Reader:
         """By namespace."""
 
     async def find_deployment(
-        self, pod: Key, uid: str, replica_set: OwnerReference | None = None
+        self, pod: Key, uid: str, replica_set: OwnerReference | None
     ) -> OwnerReference | ReplacementProblem:
         """Return the pod's Deployment, or why it has none.
 
@@ -121,7 +119,7 @@ class Reader:
         return owner is not None and owner.reference.uid == deployment_uid
 
     async def read_deployment(
-        self, key: Key, uid: str, surge: model.Surge | None = None
+        self, key: Key, uid: str, surge: model.Surge | None
     ) -> ObservedDeployment | None:
         """Read the Deployment, or return None if it was deleted.
 
@@ -213,9 +211,7 @@ class Reader:
         others = sum(each.kind != "Deployment" for each in owners)
         return original + (others and max(others, pdb.status.expected_pods - live))
 
-    async def is_node_draining(
-        self, name: str, tolerations: Collection[Toleration] = TOLERATE_ALL
-    ) -> bool:
+    async def is_node_draining(self, name: str, tolerations: Collection[Toleration]) -> bool:
         return (await self._nodes.require(name)).is_drained_for(tolerations)
 
     async def _list_selected_pods(self, pdb: DisruptionBudget) -> Sequence[ReplicaPod]:

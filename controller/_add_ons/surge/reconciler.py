@@ -13,11 +13,7 @@ from typing import Any, Final, TypeAlias
 import structlog
 from cachetools import LRUCache
 from msgspec.structs import replace
-from prometheus_client import CollectorRegistry, Counter
 
-from cluster._caches.policy_cache import PolicyCache
-from cluster._drain.hold.nodes import NodeReader
-from cluster._leases.controller_lease import LeaderRole
 from cluster._pod_id import PodId
 from cluster._responses.missing_permissions import is_refusal_final, retry_until_decided
 from cluster._responses.verdict import is_denial
@@ -25,7 +21,6 @@ from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, TooManyRequests
 from cluster.key import Key
-from cluster.recorder import Record
 from controller._add_ons.surge import model
 from controller._add_ons.surge._awaited_evictions import AwaitedEvictions
 from controller._add_ons.surge._causes import (
@@ -61,6 +56,7 @@ from controller._add_ons.surge.plan import plan
 from controller._add_ons.surge.reader import ObservedDeployment, Reader
 from controller._add_ons.surge.registration import SurgePolicyManager
 from controller._add_ons.surge.store import SurgeStore
+from controller.add_on import AddOnContext
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
 from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import SURGE, WorkItem
@@ -101,39 +97,19 @@ class SurgeSettings:
 class SurgeReconciler:
     """Scales Deployments up and back down to replace the pods to evict, on the leader only."""
 
-    def __init__(  # noqa: PLR0913 - a released signature
-        self,
-        settings: SurgeSettings,
-        cluster: Cluster,
-        lead: LeaderRole,
-        record: Record,
-        registry: CollectorRegistry,
-        add: Callable[[WorkItem, float], None],
-        find_hold: Callable[[Key, str], Awaitable[str]] | None = None,
-        states: PodStates | None = None,
-        *,
-        has_watch: bool = False,
-        reading_failures: Counter | None = None,
-        policies: PolicyCache | None = None,
-        nodes: NodeReader | None = None,
-    ) -> None:
-        """Create a reconciler. ``add(item, seconds)`` enqueues a work item after a delay.
-
-        ``find_hold(pod, uid)`` returns why a wait policy holds the pod, or "". ``has_watch`` says
-        that the caller reports all events of pods and PDBs. Otherwise, every pass reads them.
-        """
-        self.reading_failures = reading_failures
+    def __init__(self, settings: SurgeSettings, core: AddOnContext) -> None:
+        """Create a reconciler. The caller must report all events of pods and PDBs to it."""
+        self.reading_failures = core.metrics.reading_failures
         """Counts the failures of the responder's own list and watch."""
-        self._has_watch = has_watch
-        self._states = states
+        cluster, nodes, record = core.cluster, core.waits.nodes, core.record
+        self._states = states = PodStates(core)
         self._settings = settings
         self._cluster = cluster
-        self._leader = lead
+        self._leader = core.lead
         self._record = record
-        self._metrics = SurgeMetrics(registry)
-        self._enqueue = add
+        self._metrics = SurgeMetrics(core.metrics.registry)
+        self._enqueue = core.enqueue
         self._store = SurgeStore(cluster, settings.memory)
-        nodes = nodes or NodeReader(cluster)
         self._reader = Reader(cluster, has_autoscalers=settings.has_autoscalers, nodes=nodes)
         self._observer = DeploymentObserver(
             cluster, self._reader, has_autoscalers=settings.has_autoscalers
@@ -142,16 +118,21 @@ class SurgeReconciler:
             cluster, self._reader, self._observer, self._store, record, settings.releases_replicas
         )
         self._karpenter = KarpenterMarker(
-            cluster, nodes, lead, states, add, self._observer.note_written_pod
+            cluster,
+            nodes,
+            core.lead,
+            states,
+            enqueue=core.enqueue,
+            learn_pod=self._observer.note_written_pod,
         )
         self._registration = SurgePolicyManager(
-            cluster, settings.memory.name, settings.pods, policies
+            cluster, settings.memory.name, settings.pods, cache=core.policies
         )
         self._waiters: dict[PodId, WaitingTurn] = {}
         self._items: set[WorkItem] = set()
         """The work queue items of the surging Deployments."""
         self._protection = ProtectionReader(
-            cluster, self._reader, self._store, self._waiters, states, find_hold
+            cluster, self._reader, self._store, self._waiters, states
         )
         removal_timeout = max(settings.patience, _MIN_REMOVAL_TIMEOUT)
         self._removal = RemovalChecker(cluster, removal_timeout)
@@ -229,7 +210,7 @@ class SurgeReconciler:
         for item in self._observer.on_pod_deleted(uid):
             self._enqueue(item, _DEBOUNCE_SECONDS)
 
-    def on_pdb_change(self, namespace: str, versions: Collection[DisruptionBudget] = ()) -> None:
+    def on_pdb_change(self, namespace: str, versions: Collection[DisruptionBudget]) -> None:
         """Requeue the Deployments whose pods the PDB, in any of its ``versions``, selects."""
         for item in self._observer.on_pdb_change(namespace, versions):
             self._enqueue(item, _PDB_DEBOUNCE_SECONDS)
@@ -263,24 +244,22 @@ class SurgeReconciler:
             self._record(no_replacement_event(problem), [object_reference("v1", "Pod", pod, uid)])
         elif waiter.is_replaced:
             await tell(REPLACED_MESSAGE)
-            if self._states:
-                await self._states.await_quick_stop(pod.namespace, uid)
+            await self._states.await_quick_stop(pod.namespace, uid)
         return problem
 
     async def _is_unneeded(self, pod: Key, uid: str) -> bool:
         delays = backoff_delays()
-        while self._states:
+        while True:
             try:
                 return await self._states.is_unneeded(pod, uid)
             except ClusterFailure as failure:
                 _log.warning("cannot read a pod's hold; retrying", pod=str(pod), error=str(failure))
                 await asyncio.sleep(retry_delay(failure, next(delays)))
-        return False
 
     async def _wait_for_replacement(
         self, pod: Key, waiter: WaitingTurn
     ) -> ReplacementProblem | None:
-        replica_set = self._states.cached_owner(pod, waiter.pod) if self._states else None
+        replica_set = self._states.cached_owner(pod, waiter.pod)
         for wait in backoff_delays():
             try:
                 owner = await self._reader.find_deployment(pod, waiter.pod, replica_set)
@@ -304,8 +283,6 @@ class SurgeReconciler:
 
         Raises ClusterFailure and NotLeadingError.
         """
-        if not self._has_watch:
-            self._observer.invalidate(item)
         try:
             while await self._apply_next_write(item):
                 pass
@@ -322,8 +299,7 @@ class SurgeReconciler:
         if self._store.get_in(item.namespace, item.target) or any(self._waiting_turns(item)):
             return RESYNC_INTERVAL
         self._forget(item)
-        if self._states:
-            await self._states.prompt_replica_sets(item.key, ())
+        await self._states.prompt_replica_sets(item.key, ())
         return None
 
     def _forget(self, item: WorkItem) -> None:
@@ -331,8 +307,7 @@ class SurgeReconciler:
         self._observer.forget(item)
         self._removal.forget(item)
         self._scaler.interference.pop(item, None)
-        if self._states:
-            self._states.forget_size(item.key)
+        self._states.forget_size(item.key)
 
     def _waiting_turns(self, item: WorkItem) -> Iterator[WaitingTurn]:
         return (waiter for waiter in tuple(self._waiters.values()) if waiter.item == item)
@@ -375,7 +350,7 @@ class SurgeReconciler:
         """A ReplicaSet's backoff could outlast both a quota and the wait for the replacement."""
         is_awaited = any(self._waiting_turns(item)) and _lacks_pod(observed)
         pods = observed.pods.values() if is_awaited else ()
-        if self._states and (seconds := await self._states.prompt_replica_sets(item.key, pods)):
+        if seconds := await self._states.prompt_replica_sets(item.key, pods):
             self._enqueue(item, seconds)
 
     async def _change_workload(
@@ -456,10 +431,9 @@ class SurgeReconciler:
         if seen.basis is Basis.NEW_READ and not needs_own_reads:
             self._observer.allow_reuse(item)
         wanted = replicas_without_surge(surge, observed.deployment.replicas)
-        if self._states:
-            self._states.note_size(item.key, wanted)
-            trouble = observed.deployment.trouble
-            self._states.note_creation_error(item.key, trouble.message if trouble else "")
+        self._states.note_size(item.key, wanted)
+        trouble = observed.deployment.trouble
+        self._states.note_creation_error(item.key, trouble.message if trouble else "")
         cause = await self._find_unready_cause(item, surge, observed.deployment, turns)
         for waiter in waiters:
             waiter.cause = cause
@@ -510,7 +484,7 @@ class SurgeReconciler:
         metadata = observed.pods[turn.pod].metadata
         waiter = self._waiters.get(PodId(item.namespace, turn.pod))
         key = Key(metadata.namespace, metadata.name)
-        decision = await self._states.policy_limit(key, turn.pod) if self._states else None
+        decision = await self._states.policy_limit(key, turn.pod)
         if decision is None or waiter is None:
             return False
         timeout = timeout_time(turn, surge, observed.deployment, self._timeout())
@@ -531,7 +505,7 @@ class SurgeReconciler:
         Surge stays its responder until then, because the Deployment may shrink again.
         """
         states, pod = self._states, PodId(item.namespace, turn.pod)
-        if states is None or (waiter := self._waiters.get(pod)) is None:
+        if (waiter := self._waiters.get(pod)) is None:
             return False
         if states.is_only_pod(*pod):
             await waiter.send_heartbeat(_SCALED_UP, self._cluster.time.now())
@@ -556,8 +530,6 @@ class SurgeReconciler:
         turns: list[PodToReplace],
     ) -> str:
         """Explain a pod whose status has no error. The planner names those that have one."""
-        if self._states is None:
-            return ""
         self._states.expect_replacements(item.key.namespace)
         for pod in surge.pods_to_keep(deployment) if surge else ():
             if pod.trouble == STARTING:

@@ -33,7 +33,7 @@ class SurgePolicyManager:
         cluster: Cluster,
         policy: str,
         pods: Mapping[str, str] | None,
-        cache: PolicyCache | None = None,
+        cache: PolicyCache,
     ) -> None:
         """Set the policy's name and its pod label selector, ``pods``. None means no policy.
 
@@ -42,14 +42,13 @@ class SurgePolicyManager:
         self._cluster = cluster
         self._key = Key("", policy)
         self._pods = pods
-        self._watched = cache.cluster_policies if cache is not None else None
+        self._watched = cache.cluster_policies
         self._changed = asyncio.Event()
-        if cache is not None:
-            cache.listeners.append(self._changed.set)
+        cache.listeners.append(self._changed.set)
 
     async def wait_until_missing(self) -> bool:
         """Wait until the policy is deleted. Return False at once if there is none to follow."""
-        if self._pods is None or self._watched is None:
+        if self._pods is None:
             return False
         while self._watched.store.get(self._key) is not None:
             self._changed.clear()
@@ -72,8 +71,7 @@ class SurgePolicyManager:
             },
         }
         stored = await self._cluster.apply(CLUSTER_POLICIES, self._key, document, manager=MANAGER)
-        if self._watched is not None:
-            self._watched.cache_response(stored)  # or a late watch would make it look deleted
+        self._watched.cache_response(stored)  # or a late watch would make it look deleted
 
     async def _delete_policy(self) -> None:
         try:

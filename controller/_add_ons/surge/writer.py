@@ -28,9 +28,7 @@ _log = structlog.get_logger()
 class SurgeWriter:
     """Changes Deployments, their pods and their autoscalers."""
 
-    def __init__(
-        self, cluster: Cluster, learn_pod: Callable[[Encoded], None] = lambda _: None
-    ) -> None:
+    def __init__(self, cluster: Cluster, learn_pod: Callable[[Encoded], None]) -> None:
         """Create a writer that passes each pod that it has written to ``learn_pod``."""
         self._cluster = cluster
         self._learn_pod = learn_pod

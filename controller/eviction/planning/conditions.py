@@ -63,7 +63,7 @@ def missed_deadline_outcome(asked: datetime) -> Outcome:
     return _failure_outcome(DEADLINE_EXCEEDED, message)
 
 
-def timeout_outcome(longest: timedelta, asked: datetime | None = None) -> Outcome:
+def timeout_outcome(longest: timedelta, asked: datetime | None) -> Outcome:
     """Return the conditions of an eviction that exceeded the controller's limit, ``longest``."""
     message = f"The eviction has not ended within {longest.total_seconds():g} s of its creation"
     if asked is not None:

@@ -56,7 +56,7 @@ def next_responder_states(
     *,
     terminal_time: datetime | None,
     now: datetime,
-    counts_silence: bool = True,
+    counts_silence: bool,
 ) -> NextResponderStates:
     """Return the next states of the responders, which are given in processing order.
 

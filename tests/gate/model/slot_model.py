@@ -8,6 +8,7 @@ import random
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from controller._add_ons.gate_requests._surge_line import NO_LINE
 from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
 from controller._add_ons.gate_requests.queue_planning import (
     GatedPod,
@@ -238,7 +239,9 @@ class Schedule:
         budget = decode_model(DisruptionBudget, document | {"status": self.status})
         budget = recount(budget, [pod.for_pdb for pod in self.pods])
         now = START + timedelta(seconds=self.now)
-        for update in plan_queue_updates(QueueSnapshot(held, {}, [budget]), now, IDLE_TIMEOUT):
+        for update in plan_queue_updates(
+            QueueSnapshot(held, {}, [budget]), now, IDLE_TIMEOUT, line=NO_LINE, surge_obstacles={}
+        ):
             pod = pods[update.request.metadata.name.split("/")[0]]
             request = pod.requests[update.request.spec.requester]
             if update.action is QueueAction.GRANT and not pod.is_started:

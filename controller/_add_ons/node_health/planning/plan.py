@@ -22,7 +22,6 @@ from controller._add_ons.node_health.planning.pods import (
 from controller._add_ons.node_health.planning.timers import deletion_time
 from controller._add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
 from controller._add_ons.node_health.planning.zones import (
-    DEFAULTS,
     ClusterStatus,
     Node,
     Zone,
@@ -101,10 +100,7 @@ class NodeHealthPlan:
 
 
 def plan_node_health(
-    snapshot: NodeHealthSnapshot,
-    now: datetime,
-    limits: ZoneRateLimits = DEFAULTS,
-    timing: EvictionTiming = TIMING,
+    snapshot: NodeHealthSnapshot, now: datetime, limits: ZoneRateLimits, timing: EvictionTiming
 ) -> NodeHealthPlan:
     """Plan which pod evictions to request or withdraw at ``now``. Deterministic; never raises.
 

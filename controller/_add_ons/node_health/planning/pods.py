@@ -221,7 +221,7 @@ def tolerated_duration(
     return _NO_DELAY
 
 
-def taint_eviction_time(pod: NodePod, node: Node, lead: timedelta = _NO_DELAY) -> datetime | None:
+def taint_eviction_time(pod: NodePod, node: Node, lead: timedelta) -> datetime | None:
     """Return when to evict the pod for its node's custom NoExecute taints, or None for never.
 
     A pod with responders is due ``lead`` earlier.

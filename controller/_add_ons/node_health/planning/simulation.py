@@ -14,7 +14,6 @@ from typing import Annotated, Final, NamedTuple
 from msgspec import Meta
 
 from controller._add_ons.node_health.planning.plan import (
-    TIMING,
     EvictionTiming,
     NodeHealthPlan,
     NodeHealthSnapshot,
@@ -24,7 +23,6 @@ from controller._add_ons.node_health.planning.plan import (
 from controller._add_ons.node_health.planning.pods import NodeHealthRequest
 from controller._add_ons.node_health.planning.token_bucket import CAPACITY, ZoneBucket
 from controller._add_ons.node_health.planning.zones import (
-    DEFAULTS,
     Health,
     Node,
     Zone,
@@ -124,9 +122,9 @@ def simulate(
     happenings: Iterable[NodeChange],
     start: datetime,
     duration: timedelta,
-    limits: ZoneRateLimits = DEFAULTS,
-    timing: EvictionTiming = TIMING,
-    watch: Callable[[timedelta], object] = lambda _: None,
+    limits: ZoneRateLimits,
+    timing: EvictionTiming,
+    watch: Callable[[timedelta], object],
 ) -> SimulationResult:
     """Simulate the evictions that ``happenings``, node health changes sorted by time, cause.
 

@@ -131,9 +131,7 @@ class StoredBuckets(ApiType):
     """The last total outage; to be stored when it begins and when it ends."""
 
 
-def to_lease_state(
-    budgets: Mapping[Zone, ZoneBucket], outage: Outage | None = None
-) -> StoredBuckets:
+def to_lease_state(budgets: Mapping[Zone, ZoneBucket], outage: Outage | None) -> StoredBuckets:
     """Convert the zones' token buckets for the Lease, rounding towards fewer tokens."""
     return StoredBuckets(
         outage=outage,

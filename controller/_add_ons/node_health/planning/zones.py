@@ -225,7 +225,7 @@ class ClusterStatus:
     """Whether all nodes are unhealthy, which suggests that the control plane is cut off."""
 
 
-def assess_zones(nodes: Iterable[Node], limits: ZoneRateLimits = DEFAULTS) -> ClusterStatus:
+def assess_zones(nodes: Iterable[Node], limits: ZoneRateLimits) -> ClusterStatus:
     """Compute the state and eviction rate of every zone.
 
     If a cluster's only zone fails completely, that is a total outage. Excluded nodes are still

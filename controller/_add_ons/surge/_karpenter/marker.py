@@ -44,9 +44,10 @@ class KarpenterMarker:
         cluster: Cluster,
         nodes: NodeReader,
         lead: LeaderRole,
-        states: PodStates | None,
+        states: PodStates,
+        *,
         enqueue: Callable[[WorkItem, float], None],
-        learn_pod: Callable[[Encoded], None] = lambda _: None,
+        learn_pod: Callable[[Encoded], None],
     ) -> None:
         self._cluster = cluster
         self._leader = lead
@@ -118,8 +119,8 @@ class KarpenterMarker:
         Karpenter evicts pods only from a node that is being deleted, which cannot be undone.
         """
         metadata, now = pod.metadata, self._cluster.time.now()
-        request = self._states and self._states.gate_request(metadata.namespace, metadata.uid)
-        if not (self._states and request):
+        request = self._states.gate_request(metadata.namespace, metadata.uid)
+        if request is None:
             return _CALL_INTERVAL
         silence = now - (last_eviction_call_time(request) or ZERO)
         if silence < _CALL_INTERVAL:

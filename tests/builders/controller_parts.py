@@ -1,0 +1,88 @@
+"""The controller's real parts, wired as in ``controller/app.py``, on a test's cluster."""
+
+from collections.abc import Callable
+from datetime import datetime
+from functools import partial
+from typing import Any
+
+from cluster._leases.controller_lease import UnelectedLeader
+from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
+from controller._add_ons.hold_records.checker import WaitSettings
+from controller.add_on import AddOnContext
+from controller.eviction.caches import InformerCaches
+from controller.eviction.planning.extensions import PlanningOptions
+from controller.eviction.reconciler import Reconciler
+from controller.eviction.verification import AssumptionVerifier
+from controller.eviction.writer import Writer
+from controller.evictor._uncached_check import UncachedCheck
+from controller.evictor.evictor import Evictor
+from controller.evictor.termination import termination_cause
+from controller.metrics import Metrics
+from rules._rule_parts.mutation import ApiMode
+
+
+def ignore(*_: object) -> None:
+    """A callback whose calls the test does not look at."""
+
+
+def add_on_context(cluster: Any, **fields: Any) -> AddOnContext:
+    """Return a leader's context, with ``fields`` instead of the defaults.
+
+    No informer runs. The caches of policies and holds count as current, and are empty.
+    """
+    resources = (PODS.name, EVICTIONS.name, EVICTION_REQUESTS.name)
+    parts = {
+        "mode": ApiMode.AUTO,
+        "view": InformerCaches(),
+        "learn": dict.fromkeys(resources, ignore),
+        "lead": UnelectedLeader(),
+        "record": ignore,
+        "metrics": Metrics(),
+        "enqueue": ignore,
+        "wait_settings": WaitSettings(),
+        "is_standing_down": lambda: False,
+    } | fields
+    if "writer" not in parts:
+        parts["writer"] = Writer(cluster, parts["metrics"], parts["learn"], parts["lead"].leads)
+    core = AddOnContext(cluster=cluster, **parts)
+    policies, holds = core.policies, core.waits.holds
+    for informer in (
+        policies.policies,
+        policies.cluster_policies,
+        policies.namespaces,
+        holds.informer,
+    ):
+        informer.not_ready_reason = None
+    return core
+
+
+def build_reconciler(
+    core: AddOnContext, verifier: AssumptionVerifier, now: Callable[[], datetime]
+) -> Reconciler:
+    return Reconciler(
+        core.view,
+        core.writer,
+        verifier,
+        extras=PlanningOptions,
+        record=core.record,
+        metrics=core.metrics,
+        now=now,
+        policy_responders=partial(core.waits.responders, has_surge=False),
+        check_wait=core.waits.attempt,
+    )
+
+
+def build_evictor(
+    core: AddOnContext, verifier: AssumptionVerifier, now: Callable[[], datetime]
+) -> Evictor:
+    return Evictor(
+        core.view,
+        core.writer,
+        verifier,
+        metrics=core.metrics,
+        record=core.record,
+        now=now,
+        termination_cause=partial(termination_cause, core.cluster, nodes=core.waits.nodes),
+        goes_last=core.waits.goes_last,
+        uncached=UncachedCheck(core.cluster, core.view, core.learn[EVICTION_REQUESTS.name]),
+    )
