@@ -75,7 +75,7 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
     yield PolicyReconciler(
         core.cluster, core.view.pods, core.policies, installation, core.is_standing_down
     )
-    yield WaitAddOn(settings.wait, core)
+    yield WaitAddOn(core)
     yield AvailabilityAddOn(core, has_surge=settings.has_surge)
     yield GateAddOn(settings.gate_patience, core)
     yield AbsentResponderAddOn(core)

@@ -8,8 +8,8 @@ import pytest
 from cluster._installation.upstream import UpstreamState
 from cluster.failures import Forbidden, NotFound, Unreachable
 from cluster.resources import CLUSTER_ROLES
-from controller._upstream_probe import UpstreamProbe
-from controller.upstream_controller import MANAGER, TRACE_AGE, UpstreamDetector
+from controller._upstream_probe import MANAGER, UpstreamProbe
+from controller.upstream_controller import TRACE_AGE, UpstreamDetector
 from rules._text.times import format_time
 from tests.fakes.api_store import START
 

@@ -109,16 +109,6 @@ class WaitChecker:
         self.sizes_without_surge: dict[Key, int] = {}
         """By workload, the replicas that the owner of a surging Deployment wants. Surge sets it."""
 
-    def with_settings(self, settings: WaitSettings) -> "WaitChecker":
-        """Return a checker that applies ``settings``, and shares this one's caches."""
-        if settings == self._settings:
-            return self
-        other = WaitChecker(
-            settings, self._cluster, self._view, self._policies, self.holds, self.events
-        )
-        other.pods = self.pods
-        return other
-
     async def selects(self, key: Key) -> bool:
         """Whether a wait policy selects the cached pod."""
         return bool(await self._selecting_policies(key))

@@ -64,9 +64,9 @@ class SurgeWriter:
         seen: ObservedDeployment,
         *,
         replicas: bool,
-        scaled_object: str = "",
-        minimum_owners: Sequence[FieldOwner] = (),
-        min_replicas_owners: Sequence[FieldOwner] = (),
+        scaled_object: str,
+        minimum_owners: Sequence[FieldOwner],
+        min_replicas_owners: Sequence[FieldOwner],
     ) -> None:
         """Give up field ownership of the autoscalers' minimums and, if asked, ``spec.replicas``.
 

@@ -5,8 +5,8 @@ It handles no eviction. optional_1_38.py shows that the real controller answers 
 
 from contextlib import contextmanager
 
-from controller._upstream_probe import NAME
-from controller.upstream_controller import MANAGER, ROLE
+from controller._upstream_probe import MANAGER, NAME
+from controller.upstream_controller import ROLE
 from rules.api import API_VERSION
 from tests.e2e.api import APPLY
 from tests.e2e.waiting import repeatedly
