@@ -26,8 +26,8 @@ from functools import partial
 
 import pytest
 
+from controller._add_ons.hold_records.checker import WaitSettings
 from controller._add_ons.wait_responder import _http_probe
-from controller._add_ons.wait_responder.add_on import WaitSettings
 from rules._drain.hold.record import EvictionHold, Phase
 from rules._text.times import format_time, parse_time
 from rules.decode import decode_model
