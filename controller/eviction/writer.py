@@ -105,7 +105,7 @@ class Writer:
             response = await self._cluster.merge(BY_NAME[resource], key, patch)
         self._update_cache[resource](response)
 
-    async def evict(self, pod: Key, uid: str, options: Mapping[str, Any] | None = None) -> None:
+    async def evict(self, pod: Key, uid: str, options: Mapping[str, Any]) -> None:
         """Call the eviction subresource. Raises ClusterFailure and NotLeadingError."""
         with self.write_as_leader("pods", "eviction"):
             await self._cluster.evict(pod, uid, options)

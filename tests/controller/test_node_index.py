@@ -54,7 +54,7 @@ def build_index(*, unhealthy: int = 0) -> NodeHealthIndex:
 
 
 def pods_on(view: NodeHealthIndex, node: str) -> list[str]:
-    pods = view.snapshot({}, {}, AT_ONCE).pods
+    pods = view.snapshot({}, {}, AT_ONCE, outage=None).pods
     return [each.key.name for each in pods.by_node.get(node, ())]
 
 
@@ -283,5 +283,7 @@ def test_terminating_copy_does_not_keep_the_request_of_a_deleted_pod(step: int) 
     for entry in [original, copy][::step]:
         view.update_request(Change(None, entry))
     view.update_pod(Change(pod_entry(POD), None))
-    plan = plan_node_health(view.snapshot(view.requests(), {}, AT_ONCE), START, DEFAULTS, TIMING)
+    plan = plan_node_health(
+        view.snapshot(view.requests(), {}, AT_ONCE, outage=None), START, DEFAULTS, TIMING
+    )
     assert plan.deletions == (original.key,)

@@ -83,7 +83,9 @@ class Watcher:
         """Return the second of the pod's request if nothing changes, or None for never."""
         now = self._now
         while True:
-            seen = with_full_token_buckets(self._index.snapshot({}, {}, AT_ONCE), now, DEFAULTS)
+            seen = with_full_token_buckets(
+                self._index.snapshot({}, {}, AT_ONCE, outage=None), now, DEFAULTS
+            )
             plan = plan_node_health(
                 seen, now, timing=EvictionTiming(lead * SECOND), limits=DEFAULTS
             )

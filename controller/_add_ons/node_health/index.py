@@ -125,7 +125,7 @@ class NodeHealthIndex:
         requests: Mapping[str, NodeHealthRequest],
         budgets: Mapping[Zone, ZoneBucket],
         elapsed: timedelta,
-        outage: Outage | None = None,
+        outage: Outage | None,
     ) -> NodeHealthSnapshot:
         """Return the nodes, pods and rate limits to plan from, valid until the caches change."""
         pods = PodIndex(self._pods, self._by_node)
