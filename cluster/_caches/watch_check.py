@@ -3,8 +3,6 @@
 An API server that has lost etcd serves watches from its frozen cache. After a restore of etcd, a
 watch from a future resource version stays empty. One small consistent read shows both, if it
 reaches the same API server as the watch. So each watch has a connection of its own.
-
-A program's own replacement for :class:`Cluster` has no connections, and is not checked.
 """
 
 from collections.abc import Callable

@@ -342,6 +342,7 @@ async def test_responder_that_then_evict_has_skipped_does_not_start_after_an_upg
         store.stored["poddisruptionbudgets"].clear()
     async with usher(drain.world) as drain.gate:
         await asyncio.sleep(RETRY_SECONDS)
-        assert list(store.evictions) == ["pod-1-forced"]
-        assert "Active" not in states(store.evictions["pod-1-forced"]).values()
+        # A request of the gate that is younger than the first Eviction gets one that fails at once.
+        turns = {state for each in store.evictions.values() for state in states(each).values()}
+        assert turns == {"Inactive"}
         assert await drain.admits("forced")
