@@ -10,11 +10,10 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
 from time import monotonic
-from typing import Any, Final, TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 import structlog
-from prometheus_client import Counter as CounterMetric
 
 from cluster._caches.informer import Informer
 from cluster._caches.policy_cache import PolicyCache
@@ -42,7 +41,6 @@ _MIN_INTERVAL_SECONDS: Final = 1.0
 """The pause after each count, so that a burst of edits shares one pass over the pods."""
 _BATCH_SIZE: Final = 500
 """How many pods to count, or selectors to match, before yielding to the event loop."""
-_UNEXPORTED_FAILURES: Final = CounterMetric("failures", "", ("resource", "type"), registry=None)
 Labels: TypeAlias = Mapping[str, str]
 _PodCounts: TypeAlias = Counter[tuple[str, frozenset[str] | None]]
 """Pods by namespace and by the names of their responders, as in SelectedPods."""
@@ -57,7 +55,7 @@ class PolicyReconciler(AddOn):
         self,
         cluster: Cluster,
         pods: Store[PodCacheEntry],
-        policies: PolicyCache | None = None,
+        policies: PolicyCache,
         installation: Installation | None = None,
         is_standing_down: Callable[[], bool] = lambda: False,
     ) -> None:
@@ -65,10 +63,9 @@ class PolicyReconciler(AddOn):
         self._pods = pods
         self._installation = installation or Installation()
         self._is_standing_down = is_standing_down
-        self._watched = policies
+        self._policies = policies
         self._changed = asyncio.Event()
-        if policies is not None:
-            policies.listeners.append(self._changed.set)
+        policies.listeners.append(self._changed.set)
         self._seen: set[tuple[str, int]] = set()
         """The UID and generation of each policy that was counted, even if its write failed."""
         self._last_errors: list[str] = []
@@ -94,13 +91,8 @@ class PolicyReconciler(AddOn):
         """Keep writing: Helm and Flux wait for a policy's status, and may roll back without it."""
         await self.run()
 
-    async def update_pod_counts(self) -> None:
-        """Update every policy's status, and log the failures."""
-        self._seen.clear()
-        await self._update_unseen()
-
     async def _update_unseen(self) -> None:
-        cache = await self._current_cache()
+        cache = self._policies
         has_namespaces = cache.namespaces.stale_reason is None
         unseen = [
             each
@@ -130,16 +122,6 @@ class PolicyReconciler(AddOn):
         if errors and errors != self._last_errors:
             _log.warning("cannot update policy status", errors=errors)
         self._last_errors = errors
-
-    async def _current_cache(self) -> PolicyCache:
-        """Return the watched cache, or a listed copy if a watch fails: older roles only list."""
-        cache = self._watched
-        if cache and not any(each.stale_reason and each.is_served for each in _informers(cache)):
-            return cache
-        cache = PolicyCache(self._cluster, _UNEXPORTED_FAILURES)
-        for informer in _informers(cache):
-            await informer.list_once()
-        return cache
 
     async def _count_pods(
         self, policies: Sequence[AnyPolicy], namespaces: Store[Labels]
@@ -200,10 +182,6 @@ class PolicyReconciler(AddOn):
             return str(failure)
         informer.cache_response(stored)
         return None
-
-
-def _informers(cache: PolicyCache) -> tuple[Informer[Any], ...]:
-    return cache.policies, cache.cluster_policies, cache.namespaces
 
 
 def _revision(policy: AnyPolicy) -> tuple[str, int]:

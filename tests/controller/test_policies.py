@@ -85,6 +85,23 @@ def new_cache(cluster):
     return PolicyCache(cluster, Counter("failures", "", ("resource", "type"), registry=None))
 
 
+async def listed_cache(cluster):
+    cache = new_cache(cluster)
+    for informer in (cache.policies, cache.cluster_policies, cache.namespaces):
+        await informer.list_once()
+    return cache
+
+
+def reconcile(cluster, seconds=1):
+    """Run the reconciler on a cache of the cluster's current objects."""
+
+    async def scenario():
+        async with running(cluster, await listed_cache(cluster)):
+            await asyncio.sleep(seconds)
+
+    virtual_time.run(scenario(), "controller")
+
+
 @asynccontextmanager
 async def running(cluster, cache):
     task = asyncio.create_task(PolicyReconciler(cluster, cluster.pods, cache).run())
@@ -93,7 +110,7 @@ async def running(cluster, cache):
     task.cancel()
 
 
-async def test_pods_are_counted_by_namespace_and_labels():
+def test_pods_are_counted_by_namespace_and_labels():
     cluster = FakeCluster()
     cluster.put_policy("own", "shop")
     cluster.put_policy("all")
@@ -102,11 +119,11 @@ async def test_pods_are_counted_by_namespace_and_labels():
     for namespace in ("shop", "shop", "data", "other"):
         cluster.add_pod(namespace)
     cluster.add_pod("shop", app="web")
-    await PolicyReconciler(cluster, cluster.pods).update_pod_counts()
+    reconcile(cluster)
     assert cluster.counts() == [("own", 2, 2), ("all", 4, 4), ("some", 1, 1)]
 
 
-async def test_only_live_pods_are_counted_as_lacking_responders():
+def test_only_live_pods_are_counted_as_lacking_responders():
     cluster = FakeCluster()
     cluster.put_policy("own", "shop")
     cluster.add_pod("shop", spec={"evictionResponders": FAILOVER})
@@ -115,16 +132,14 @@ async def test_only_live_pods_are_counted_as_lacking_responders():
     cluster.add_pod("shop", deletionTimestamp="2026-07-01T00:00:00Z")
     cluster.add_pod("shop", annotations={RESPONDERS_ANNOTATION: "unreadable"})
     cluster.add_pod("shop", phase="Pending")
-    await PolicyReconciler(cluster, cluster.pods).update_pod_counts()
+    reconcile(cluster)
     assert cluster.counts() == [("own", 6, 2)]
 
 
 def test_policy_status_is_updated_at_once_after_an_edit_and_periodically_for_new_pods():
     async def scenario():
         cluster = FakeCluster()
-        cache = new_cache(cluster)
-        for informer in (cache.policies, cache.cluster_policies, cache.namespaces):
-            await informer.list_once()
+        cache = await listed_cache(cluster)
         cluster.add_pod("shop")
         lists = cluster.lists
         async with running(cluster, cache):
@@ -145,12 +160,12 @@ def test_policy_status_is_updated_at_once_after_an_edit_and_periodically_for_new
     virtual_time.run(scenario(), "controller")
 
 
-def test_policies_are_listed_while_the_watch_fails_and_errors_do_not_end_the_loop():
+def test_errors_do_not_end_the_loop():
     async def scenario():
         cluster = FakeCluster()
         cluster.put_policy("own", "shop")
-        cluster.failures[POLICIES] = RuntimeError("a bug")
-        async with running(cluster, new_cache(cluster)):
+        cluster.failures["own"] = RuntimeError("a bug")
+        async with running(cluster, await listed_cache(cluster)):
             await asyncio.sleep(2 * COUNT_SECONDS)
             cluster.failures.clear()
             await asyncio.sleep(2 * COUNT_SECONDS)
@@ -159,7 +174,7 @@ def test_policies_are_listed_while_the_watch_fails_and_errors_do_not_end_the_loo
     virtual_time.run(scenario(), "controller")
 
 
-async def test_one_failure_does_not_block_other_policies_and_is_logged_once():
+def test_one_failure_does_not_block_other_policies_and_is_logged_once():
     cluster = FakeCluster()
     for name in ("deleted", "forbidden", "own"):
         cluster.put_policy(name, "shop")
@@ -169,11 +184,9 @@ async def test_one_failure_does_not_block_other_policies_and_is_logged_once():
         "forbidden": Forbidden("forbidden", "patch responderpolicies/status"),
         NAMESPACES: Forbidden("forbidden", "list namespaces"),
     }
-    reconciler = PolicyReconciler(cluster, cluster.pods)
     structlog.reset_defaults()
     with capture_logs() as lines:
-        await reconciler.update_pod_counts()
-        await reconciler.update_pod_counts()
+        reconcile(cluster, 3 * COUNT_SECONDS)
     assert cluster.counts() == [("own", 0, 0)]
     (line,) = lines
     (error,) = line["errors"]
