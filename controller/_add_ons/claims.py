@@ -2,13 +2,10 @@
 
 from typing import Final
 
-import structlog
 from cachetools import TTLCache
 
 from cluster._reads import get_or_none
-from cluster._responses.missing_permissions import is_refusal_final
-from cluster.client import Cluster, Document
-from cluster.failures import Forbidden
+from cluster.client import Cluster
 from cluster.key import Key
 from cluster.resources import Resource
 from rules._drain.disruption.surge import Claim
@@ -17,8 +14,6 @@ _CACHE_SIZE: Final = 4096
 _CACHE_SECONDS: Final = 10.0
 _CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 
-_log = structlog.get_logger()
-
 
 class ClaimReader:
     def __init__(self, cluster: Cluster) -> None:
@@ -26,19 +21,10 @@ class ClaimReader:
         self._claims: TTLCache[Key, Claim] = TTLCache(_CACHE_SIZE, _CACHE_SECONDS)
 
     async def read(self, key: Key) -> Claim:
-        """Return the claim, which has no access modes if it does not exist or may not be read.
-
-        Raises ClusterFailure.
-        """
+        """Return the claim, which has no access modes if it is missing. Raises ClusterFailure."""
         claim = self._claims.get(key)
         if claim is None:
-            found: Document = {}
-            try:
-                found = await get_or_none(self._cluster, _CLAIMS, key) or {}
-            except Forbidden as failure:
-                if not is_refusal_final(failure):
-                    raise
-                _log.warning("cannot check a volume's access modes", error=failure.explanation)
+            found = await get_or_none(self._cluster, _CLAIMS, key) or {}
             # The status has the modes of the bound volume, which may exceed the requested ones.
             modes = found.get("status", {}).get("accessModes")
             modes = modes or found.get("spec", {}).get("accessModes")

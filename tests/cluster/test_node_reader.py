@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
+from structlog.testing import capture_logs
 
 from cluster._drain.hold.nodes import LABEL_SECONDS, NodeReader
 from cluster.failures import Forbidden, ServerFailure
@@ -146,13 +147,27 @@ def test_failed_read_is_no_answer_for_a_caller_that_requires_one():
     run(nodes, scene)
 
 
+def test_missing_permission_is_named_in_one_warning():
+    nodes = Nodes(a=CORDONED)
+    nodes.failure = Forbidden("forbidden", "get nodes", refused_seconds=10)
+
+    async def scene(reader):
+        for _ in range(2):
+            assert not (await reader.read("a")).is_known
+
+    with capture_logs() as logs:
+        run(nodes, scene)
+    (warning,) = logs
+    assert "the permission to get nodes is missing" in warning["error"]
+
+
 def test_missing_permission_is_reused_only_for_a_moment():
     nodes = Nodes(a=CORDONED)
 
     async def scene(reader):
         nodes.failure = Forbidden("forbidden", "get nodes", refused_seconds=10)
         node = await reader.get("a", NOW)
-        assert (node.is_known, node.read_error) == (False, "")
+        assert (node.is_known, node.read_error) == (False, "forbidden")
         nodes.failure = None
         with pytest.raises(Forbidden):
             await reader.require("a", LABEL_SECONDS)

@@ -4,7 +4,10 @@ from dataclasses import replace
 from itertools import pairwise
 
 import pytest
+from structlog.testing import capture_logs
 
+from tests.fakes.hold_cluster import BEGIN
+from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import ClusterApi
 from tests.gate.model.availability_scenes import JOB, NODE, drain
 from tests.gate.model.availability_schedules import (
@@ -13,6 +16,7 @@ from tests.gate.model.availability_schedules import (
     Ban,
     DrainSpec,
     Fault,
+    Scene,
     WorkloadSpec,
 )
 from tests.gate.model.pod_judge import limit_in
@@ -76,9 +80,13 @@ def test_tied_pod_still_goes_last_while_its_only_other_replica_is_being_recreate
     assert after["db"].pods[0].deleted == pytest.approx(after["web"].pods[0].deleted, abs=10)
 
 
-def test_standby_does_not_go_last_if_usher_may_not_read_its_volume():
-    after = drain(database(NODE, SPARE), SLOW, may_read_volumes=False)
-    assert after["db"].pods[0].deleted < after["web"].pods[0].deleted - 45
+def test_standby_stays_until_its_limit_if_usher_may_not_read_its_volume():
+    scene = Scene((database(NODE, SPARE, at_most=60),), (DrainSpec(NODE),), may_read_volumes=False)
+    with capture_logs() as logs:
+        play = usher.play(0, availability_model.UsherPlay(scene, 0))
+    pod = play.cluster.workloads["db"].pods[0]
+    assert pod.deleted - BEGIN == pytest.approx(60, abs=6)
+    assert any("the permission to get persistentvolumes" in each["event"] for each in logs)
 
 
 def test_two_standbys_do_not_wait_for_each_other():

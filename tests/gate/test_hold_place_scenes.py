@@ -5,11 +5,12 @@ The model's judges check that no pod goes without a free place, and that the las
 
 import asyncio
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 from structlog.testing import capture_logs
 
-from cluster.failures import ServerFailure
+from cluster.failures import NotFound, ServerFailure
 from tests.fakes.hold_cluster import BEGIN
 from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import ClusterApi
@@ -81,8 +82,11 @@ def test_pod_that_surge_has_replaced_keeps_no_place(may_read_scale):
 @pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, 3, 5])
 @pytest.mark.parametrize("kind", ["Deployment", "Rollout"])
-def test_end_of_a_rollout_frees_its_places_if_the_owner_cannot_be_asked(kind, replicas):
+def test_end_of_a_rollout_frees_its_places_if_the_owner_cannot_be_asked(
+    monkeypatch, kind, replicas
+):
     """The rollout deletes the pods that have a turn. The second drain must not wait for them."""
+    monkeypatch.setattr(ClusterApi, "read_scale", Mock(side_effect=NotFound("no such owner")))
     spec = web(kind, replicas, Change(Moment.ANY_TIME, 0, Action.RESTART), recreation=0.5)
     drains = DrainSpec(NODE, boot_seconds=60), DrainSpec(SPARE)
     after = drain(spec, drains=drains, period=65, may_read_scale=False)["web"]
@@ -181,6 +185,12 @@ def test_missing_permission_is_named_in_one_warning():
     warnings = [each for each in logs if each["log_level"] == "warning"]
     (warning,) = (each["event"] for each in warnings if "permission" in each["event"])
     assert "the permission to get deployments/scale is missing" in warning
+
+
+def test_only_pod_stays_until_its_limit_without_the_permission_to_ask_its_owner():
+    scene = Scene((web("StatefulSet", 1, at_most=60),), (DrainSpec(NODE),), may_read_scale=False)
+    play = usher.play(0, availability_model.UsherPlay(scene, 0))
+    assert evictions(play.cluster.workloads["web"]) == [pytest.approx(60, abs=6)]
 
 
 @pytest.mark.parametrize("strategy", ["RollingUpdate", "Recreate"])

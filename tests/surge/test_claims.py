@@ -115,7 +115,7 @@ async def test_access_modes_decide_for_surge_and_for_the_forecast(modes, is_repl
     ("failure", "words"),
     [
         pytest.param(None, UNREADABLE, id="missing"),
-        pytest.param(Forbidden("no", "get it", refused_seconds=10), UNREADABLE, id="forbidden"),
+        pytest.param(Forbidden("no", "get it"), "the permission to get it", id="forbidden"),
         pytest.param(ServerFailure("leader changed"), "leader changed", id="failed read"),
     ],
 )

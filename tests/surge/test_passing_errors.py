@@ -39,13 +39,14 @@ ERRORS = {
 }
 KEDA = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web", "controller": True}
 ON_NODE = ReplicaPod(spec=ReplicaPodSpec(node_name="node-1"))
-OPTIONAL_READS = {
+REQUIRED_READS = {
     "tie": lambda world: TiedPods(world, NodeReader(world), Store()).read(
         SimpleNamespace(uid=POD.name, key=POD)
     ),
     "claim": lambda world: ClaimReader(world).read(POD),
-    "topology": lambda world: Leader(world).reconciler._reader._get_node("node-1"),
     "node pool": lambda world: Leader(world).reconciler._karpenter._is_on_karpenter_node(ON_NODE),
+}
+OPTIONAL_READS = {
     "policy": lambda world: Leader(world).reconciler._registration.reconcile_policy(),
     "ScaledObject": lambda world: read_autoscaler_owner(
         world, NAMESPACE, {"metadata": {"ownerReferences": [KEDA]}}, None
@@ -82,6 +83,13 @@ async def test_pod_is_replaced_whichever_request_fails_once(error):
         await leader.lead([POD.name])
         assert [pod["metadata"]["name"] for pod in world.pods("web")] == ["web-rs-2"], successes
         assert (world.least, world.left()) == ({"web": 1}, []), successes
+
+
+@pytest.mark.parametrize("read", REQUIRED_READS.values(), ids=REQUIRED_READS)
+async def test_no_error_makes_a_required_read_optional(error, read):
+    for failure in (error, Forbidden("forbidden", "get it", refused_seconds=10)):
+        with pytest.raises(type(failure)):
+            await read(FlakyWorld(failure, 0))
 
 
 @pytest.mark.parametrize("read", OPTIONAL_READS.values(), ids=OPTIONAL_READS)

@@ -1,12 +1,14 @@
 """With ``nodeTaintsPolicy: Honor``, surge leaves out the nodes that the scheduler leaves out."""
 
+import asyncio
+
 import pytest
-from structlog.testing import capture_logs
 
 from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import NODES, PODS
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
+from tests.surge.reconciling import start_turn
 
 SPREAD = {
     "maxSkew": 1,
@@ -82,7 +84,13 @@ async def test_surge_gives_up_if_the_old_zone_still_counts(node, policy):
     assert "violate the topology spread constraint" in problem.message
 
 
-async def test_missing_permission_on_nodes_is_logged_once():
-    with capture_logs() as logs:
-        assert await replacement_problem(UnreadableZones({})) is None
-    assert [each["event"] for each in logs].count("cannot check the topology spread") == 1
+async def test_missing_permission_on_nodes_is_named_and_skips_no_check():
+    leader = Leader(world := UnreadableZones({}))
+    turn = await start_turn(leader)
+    for _ in range(6):
+        world.tick()
+        await leader.work()
+    assert "the permission to get nodes is missing" in leader.told["web-rs-1"][-1]
+    assert "web-rs-1" in [each["metadata"]["name"] for each in world.pods("web")]
+    turn.cancel()
+    await asyncio.gather(turn, return_exceptions=True)

@@ -3,7 +3,7 @@
 import pytest
 from structlog.testing import capture_logs
 
-from cluster.failures import NotFound, ServerFailure
+from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from controller._add_ons.keep_available import owner_sizes
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
@@ -90,7 +90,7 @@ async def test_another_kind_of_mismatch_starts_the_wait_for_the_first_read_again
     [
         (FAILURE, [3, 13], True),
         (JUST_REFUSED, list(range(3, 20)), True),
-        (NEVER_GRANTED, [3], False),
+        (NEVER_GRANTED, [3, 13], True),
         (NotFound("no such owner"), [3], False),
     ],
 )
@@ -139,18 +139,20 @@ async def test_two_pods_are_several_unless_surge_has_added_one(
     assert owner.sizes.wants_several(WEB) is is_several
 
 
-async def test_last_pod_waits_for_a_failed_read_but_not_for_a_missing_permission(owner):
+async def test_last_pod_waits_for_a_failed_read_and_for_a_missing_permission(owner):
     owner.answers(FAILURE)
     with pytest.raises(ServerFailure):
         await owner.sizes.read_for_last_pod(WEB)
     owner.answers(NEVER_GRANTED)
     with capture_logs() as logs:
-        assert [await owner.sizes.read_for_last_pod(WEB) for _ in range(2)] == [None, None]
+        for _ in range(2):
+            with pytest.raises(Forbidden):
+                await owner.sizes.read_for_last_pod(WEB)
     assert [each["log_level"] for each in logs].count("warning") == 1
 
 
 async def test_owner_can_be_asked_again_once_it_has_answered(owner):
-    owner.answers(NEVER_GRANTED)
+    owner.answers(NotFound("no such owner"))
     await owner.follow(0, 3)
     owner.answers(scale(3))
     await owner.follow(43)

@@ -3,7 +3,6 @@
 from types import SimpleNamespace
 
 import pytest
-from structlog.testing import capture_logs
 
 from cluster.failures import Forbidden
 from controller._add_ons.keep_available import other_nodes
@@ -85,18 +84,9 @@ async def test_constraints_are_read_once_and_a_new_node_ends_the_tie(monkeypatch
     assert len(cluster.reads) == 3
 
 
-async def test_missing_permission_ties_no_pod_and_is_reported_once():
-    cluster = cluster_with(claim=NEVER_GRANTED)
-    tied = tied_pods(cluster)
-    with capture_logs() as logs:
-        for uid in "aab":
-            assert not await is_tied(tied, uid)
-            assert len(logs) == 1
-    assert cluster.reads.count("pods/pod-a") == 1
-
-
-async def test_refusal_that_may_pass_decides_nothing():
-    cluster = cluster_with(claim=JUST_REFUSED, disk=volume(HOSTNAME, "node-1"))
+@pytest.mark.parametrize("refusal", [JUST_REFUSED, NEVER_GRANTED], ids=["new", "lasting"])
+async def test_refusal_decides_nothing(refusal):
+    cluster = cluster_with(claim=refusal, disk=volume(HOSTNAME, "node-1"))
     tied = tied_pods(cluster)
     with pytest.raises(Forbidden):
         await is_tied(tied)

@@ -5,12 +5,13 @@ from datetime import datetime, timedelta
 from time import monotonic
 from typing import Final, NamedTuple
 
+import structlog
 from cachetools import TTLCache
 
 from cluster._caches.keyed_locks import KeyedLocks
 from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster, Document
-from cluster.failures import ClusterFailure, NotFound
+from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
 from rules._drain.disruption.tolerations import Toleration
@@ -28,6 +29,8 @@ _DRAIN_CACHE_SECONDS: Final = 2.0
 _MAX_NODES: Final = 5000
 _CORDON_FIELD: Final = ("f:spec", "f:unschedulable")
 _READY_FIELD: Final = ("f:status", "f:conditions", 'k:{"type":"Ready"}', "f:lastTransitionTime")
+
+_log = structlog.get_logger()
 
 
 class _Read(NamedTuple):
@@ -52,6 +55,7 @@ class NodeReader:
         self._reclaim_taints = reclaim_taints
         self._last_reads: TTLCache[str, _Read] = TTLCache(_MAX_NODES, LABEL_SECONDS, monotonic)
         self._locks = KeyedLocks()
+        self._has_warned = False
 
     async def get(self, name: str, now: datetime) -> NodeState:
         """Return a recent state of the node. One that releases its pods is never a cached one."""
@@ -116,12 +120,19 @@ class NodeReader:
         try:
             state = await self._request(name) if name else NodeState()
         except (ClusterFailure, DecodeError) as error:
-            state = NodeState(read_error="" if is_refusal_final(error) else str(error))
+            state = NodeState(read_error=str(error))
+            self._report_missing_permission(error)
             failure = error.with_traceback(None)  # the cache must not keep the request's frames
         read, last = _Read(began, monotonic(), state, failure), self._last_reads.get(name)
         if last is None or last.began <= began:
             self._last_reads[name] = read
         return read
+
+    def _report_missing_permission(self, error: Exception) -> None:
+        """Most callers get only an unknown state, so nothing else would name the permission."""
+        if isinstance(error, Forbidden) and is_refusal_final(error) and not self._has_warned:
+            _log.warning("cannot read nodes", error=error.explanation)
+            self._has_warned = True
 
     async def _request(self, name: str) -> NodeState:
         try:

@@ -60,7 +60,7 @@ class FreshFacts(NamedTuple):
     """By UID."""
     pdbs: Sequence[DisruptionBudget]
     nodes: Mapping[str, NodeState]
-    """By name. A state is unknown if Usher may not read the node."""
+    """By name."""
 
 
 class QueueFacts(NamedTuple):

@@ -72,7 +72,7 @@ class OwnerSizes:
         self._scaled_objects = scaled_objects
         self._inquiries: dict[Key, _Inquiry] = {}
         self._unreadable: set[Key] = set()
-        """The workloads whose last read has found no owner, or no permission."""
+        """The workloads whose last read has found no owner."""
         self._reported_permissions: set[str] = set()
 
     async def follow(self, workload: Key, pods: Sequence[CachedPod], sizes: Sizes) -> int | None:
@@ -95,9 +95,9 @@ class OwnerSizes:
         return inquiry.scale
 
     async def read_for_last_pod(self, workload: Key) -> Scale | None:
-        """Ask before a workload goes down. Return None if that is impossible.
+        """Ask before a workload goes down. Return None if it has no owner that can be asked.
 
-        Raises ClusterFailure if a later read may succeed.
+        Raises ClusterFailure.
         """
         inquiry = self._note_mismatch(workload, _Mismatch.MISSING)
         return await retry_until_decided(partial(self._ask, workload, inquiry))
@@ -109,7 +109,7 @@ class OwnerSizes:
         return self._core.waits.sizes_without_surge.get(workload, scale or 0) > 1
 
     def can_ask(self, workload: Key) -> bool:
-        """Whether an answer may come. A read that fails for a while does not change that."""
+        """Whether an answer may come. A read that fails does not change that."""
         return has_scale(workload.name) and workload not in self._unreadable
 
     def is_pod_missing(self, workload: Key) -> bool:
@@ -132,18 +132,16 @@ class OwnerSizes:
         self._unreadable.clear()
 
     async def _ask(self, workload: Key, inquiry: _Inquiry) -> Scale | None:
-        """Raises ClusterFailure if a later read may succeed."""
+        """Raises ClusterFailure."""
         inquiry.scale, inquiry.next_read = None, monotonic() + _POLL_SECONDS
         try:
             scale = await read_scale(self._core.cluster, workload, self._scaled_objects(workload))
         except ClusterFailure as failure:
             _log.debug("cannot read a workload's size", **workload._asdict(), error=str(failure))
-            if not is_refusal_final(failure):
-                delay = 0.0 if is_refusal_new(failure) else _RETRY_SECONDS
-                inquiry.next_read = monotonic() + delay
-                raise
-            self._report_missing_permission(failure.explanation)
-            scale = None
+            if is_refusal_final(failure):
+                self._report_missing_permission(failure.explanation)
+            inquiry.next_read = monotonic() + (0.0 if is_refusal_new(failure) else _RETRY_SECONDS)
+            raise
         if scale is None:
             self._unreadable.add(workload)
         else:

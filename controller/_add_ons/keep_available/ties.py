@@ -3,15 +3,12 @@
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
-import structlog
 from cachetools import LRUCache
 
 from cluster._caches.store import Store
 from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none
-from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster, Document
-from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.resources import PODS, Resource
 from controller._add_ons.keep_available.other_nodes import OtherNodes
@@ -23,8 +20,6 @@ from rules._drain.disruption.volume_ties import Terms, volume_affinities
 _CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
 _MAX_PODS: Final = 20_000
-
-_log = structlog.get_logger()
 
 
 class _Constraints(NamedTuple):
@@ -40,25 +35,15 @@ class TiedPods:
         self._other_nodes = OtherNodes(nodes, pods)
         self._constraints: LRUCache[str, _Constraints] = LRUCache(_MAX_PODS)
         """By UID. Neither a running pod's constraints nor its volumes change."""
-        self._has_warned = False
 
     def __contains__(self, uid: str) -> bool:
         return self._is_tied.get(uid, False)
 
     async def read(self, pod: CachedPod) -> None:
         """Read a pod's constraints once, and compare them with the nodes. Raises ClusterFailure."""
-        try:
-            if (found := self._constraints.get(pod.uid)) is None:
-                found = self._constraints[pod.uid] = await self._read(pod.key)
-            self._is_tied[pod.uid] = await self._allow_one_node(found)
-        except Forbidden as denial:
-            if not is_refusal_final(denial):
-                raise
-            self._is_tied[pod.uid] = False
-            self._constraints[pod.uid] = _Constraints()  # a role written for an earlier release
-            if not self._has_warned:
-                _log.warning("a pod on a local volume does not go last", error=denial.explanation)
-            self._has_warned = True
+        if (found := self._constraints.get(pod.uid)) is None:
+            found = self._constraints[pod.uid] = await self._read(pod.key)
+        self._is_tied[pod.uid] = await self._allow_one_node(found)
 
     async def _allow_one_node(self, found: _Constraints) -> bool:
         if found.names_node or not found.volumes:

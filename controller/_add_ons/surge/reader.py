@@ -5,14 +5,12 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-import structlog
 from cachetools import LRUCache
 
 from cluster._drain.hold.nodes import NodeReader
 from cluster._reads import get_or_none, list_decoded
-from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster, Document
-from cluster.failures import Forbidden, NotFound
+from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import (
     AUTOSCALERS,
@@ -40,7 +38,6 @@ from controller._add_ons.surge.model import FailureReason, ReplacementProblem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.surge import Claim, describe_unreadable_claim, is_exclusive
 from rules._drain.disruption.tolerations import Toleration
-from rules._drain.hold.node import NodeState
 from rules._text.times import ZERO
 from rules.api import OwnerReference
 from rules.decode import decode
@@ -51,8 +48,6 @@ _CACHE_SECONDS: Final = 10.0
 _AUTOSCALER_LIST_TIME: Final = timedelta(seconds=2)
 """For how long one list shows which Deployments of a namespace have no autoscaler."""
 _REVISION: Final = "deployment.kubernetes.io/revision"
-
-_log = structlog.get_logger()
 
 
 class ObservedDeployment(NamedTuple):
@@ -89,7 +84,6 @@ class Reader:
         self._cluster = cluster
         self._has_autoscalers = has_autoscalers
         self._nodes = nodes
-        self._has_warned = False
         self._claims = ClaimReader(cluster)
         self._owners: LRUCache[str, _Owner] = LRUCache(_CACHE_SIZE)
         """The controller of each ReplicaSet, by the ReplicaSet's own UID."""
@@ -255,25 +249,13 @@ class Reader:
             domains = {}
             counted = await self._list_pods(newest.metadata.namespace, selector)
             for pod in (each for each in counted if each.is_active):
-                node = await self._get_node(pod.spec.node_name)
+                node = await self._nodes.require(pod.spec.node_name, _CACHE_SECONDS)
                 # The scheduler leaves a node out for any taint, even one that is no drain.
                 is_closed = node.is_cordoned or node.repelling_taints(newest.spec.tolerations)
                 is_ignored = constraint.node_taints_policy == "Honor" and is_closed
                 if key in node.labels and not is_ignored:
                     domains[pod.metadata.uid] = node.labels[key]
             yield model.TopologySpread(key, constraint.max_skew, domains, has_unscheduled)
-
-    async def _get_node(self, name: str) -> NodeState:
-        """Return the named node, which has no labels if it does not exist or may not be read."""
-        try:
-            return await self._nodes.require(name, _CACHE_SECONDS)
-        except Forbidden as failure:
-            if not is_refusal_final(failure):
-                raise
-            if not self._has_warned:
-                _log.warning("cannot check the topology spread", error=failure.explanation)
-            self._has_warned = True
-            return NodeState()
 
     async def _replica_set_owner(
         self, namespace: str, replica_set: OwnerReference

@@ -35,7 +35,7 @@ class NodeState(NamedTuple):
     lost: str = ""
     """Why its pods cannot stay."""
     read_error: str = ""
-    """Why it cannot be read, if a later read may succeed."""
+    """Why it cannot be read."""
     taints: tuple[Taint, ...] = ()
     """Those that the scheduler enforces."""
     labels: Mapping[str, str] = MappingProxyType({})

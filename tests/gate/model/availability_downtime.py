@@ -29,7 +29,7 @@ class DowntimeJudge(Judge):
         workload, plain = self._cluster.workloads[name], self._plain.workloads[name]
         down = [DownSecond(workload, time) for time in workload.seconds_down(self._end)]
         self._compare(f"{name} {WORSE}", down, len(plain.seconds_down(self._end)), EXCEPTIONS)
-        if not (self._cluster.scene.may_read_volumes and workload.spec.is_service):
+        if not workload.spec.is_service:
             return
         for pod in workload.pods:
             absences = [self._absence(each) for each in plain.pods if each.place == pod.place]

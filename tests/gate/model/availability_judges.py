@@ -72,7 +72,7 @@ class PodJudge(Judge):
 
     @property
     def _is_tied(self):
-        return self.pod.is_tied and self.scene.may_read_volumes and self.spec.size > 1
+        return self.pod.is_tied and self.spec.size > 1
 
     def _is_among_too_many_tied(self, time):
         """Whether its node has more tied replicas than the workload can spare at once."""

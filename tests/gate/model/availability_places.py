@@ -61,7 +61,7 @@ class PlaceJudge(Judge):
             return
         denials = (call.began for call in pod.calls if call.denial)
         wanted = min(workload.wanted_between(max(denials, default=time) - SLACK, time))
-        if not (self._scene.may_read_scale and pod.spec.kind in _READABLE_KINDS):
+        if pod.spec.kind not in _READABLE_KINDS:
             existing = sum(each.created <= time < each.deleted for each in workload.pods)
             wanted = min(wanted, existing + lacking)
         self.check(wanted <= 1, time, f"{pod.name} {LAST_READY}")

@@ -351,8 +351,7 @@ def _standby_beside_held(chance):
         WorkloadSpec("web", "Deployment", ("node-0",), at_most=90, startup=60),
         WorkloadSpec("web", "Deployment", ("node-0",) * 2, at_most=90, startup=60),
     )
-    scene = replace(_anything(chance, database, held), may_read_volumes=chance.happens(0.9))
-    return _with_first_drain(scene, DrainSpec("node-0"))
+    return _with_first_drain(_anything(chance, database, held), DrainSpec("node-0"))
 
 
 def _resumed(chance):

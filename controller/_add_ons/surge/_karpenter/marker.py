@@ -10,10 +10,9 @@ from cachetools import TTLCache
 
 from cluster._drain.hold.nodes import LABEL_SECONDS, NodeReader
 from cluster._leases.controller_lease import LeaderRole
-from cluster._responses.missing_permissions import is_refusal_final
 from cluster._responses.verdict import is_denial
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Forbidden, NotFound
+from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import PODS
 from controller._add_ons.surge._karpenter.plan import Need, need_of, plan_mark
@@ -23,7 +22,6 @@ from controller._add_ons.surge.model import SaveSurgeState, SetDeletionCost, Sur
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError
 from rules._drain.hold.annotations import has_karpenter_mark
-from rules._drain.hold.node import NodeState
 from rules._lifecycle.request_metadata import last_eviction_call_time
 from rules._text.times import ZERO
 from rules.decode import Encoded
@@ -131,17 +129,9 @@ class KarpenterMarker:
         return _CALL_INTERVAL
 
     async def _is_on_karpenter_node(self, pod: ReplicaPod) -> bool:
-        return _NODE_POOL_LABEL in (await self._get_node(pod, LABEL_SECONDS)).labels
+        node = await self._nodes.require(pod.spec.node_name, LABEL_SECONDS)
+        return _NODE_POOL_LABEL in node.labels
 
     async def _is_node_deleted(self, pod: ReplicaPod) -> bool:
-        cached = await self._get_node(pod, LABEL_SECONDS)
-        return cached.is_deleting or (await self._get_node(pod, max_age=0)).is_deleting
-
-    async def _get_node(self, pod: ReplicaPod, max_age: float) -> NodeState:
-        """Return the pod's node, which has no labels if it does not exist or may not be read."""
-        try:
-            return await self._nodes.require(pod.spec.node_name, max_age)
-        except Forbidden as failure:
-            if not is_refusal_final(failure):
-                raise
-            return NodeState()
+        cached = await self._nodes.require(pod.spec.node_name, LABEL_SECONDS)
+        return cached.is_deleting or (await self._nodes.require(pod.spec.node_name)).is_deleting
