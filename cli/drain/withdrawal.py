@@ -122,7 +122,7 @@ async def _delete_holds(
         for hold in holds if dry_run is DryRun.NONE else ():
             await attempt(partial(_delete_hold, cluster, hold))
     except Forbidden as denied:
-        # A role that was written for an earlier release lacks these permissions.
+        # A user may withdraw requests without the permissions for EvictionHolds.
         if dry_run is DryRun.NONE and not is_permission_missing(denied):
             raise
         click.echo(f"Warning: the clocks of held pods stay: {denied.explanation}", err=True)

@@ -82,7 +82,7 @@ class StatusCache(Generic[PodT]):
         ]
         self._evictions = self._new_informer(EVICTIONS, partial(decode, Eviction))
         self._requests = self._new_informer(EVICTION_REQUESTS, partial(decode, EvictionRequest))
-        # Optional: an earlier release has no such CRD, and its roles lack the permission.
+        # Optional: the CRD may not be installed, and the user may lack the permission.
         self._holds = self._new_informer(
             HOLDS, lambda document: decode_hold(document, cluster.time.now())
         )
