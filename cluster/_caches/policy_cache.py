@@ -19,7 +19,6 @@ from prometheus_client import Counter
 from cluster._caches.informer import Informer
 from cluster._caches.keyed_locks import KeyedLocks
 from cluster._caches.store import Change, Index, Store
-from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, NotFound, ServerFailure
 from cluster.key import Key
@@ -75,11 +74,9 @@ class WaitPolicies:
         """Raise the ClusterFailure if ``decision`` may not rest on the last policies read.
 
         They keep holding their pods up to their limits. Any other pod may have a newer policy, and
-        waits for a successful read, unless the permission for that is gone for good.
+        waits for a successful read.
         """
-        if self.failure is None or is_refusal_final(self.failure):
-            return
-        if not (decision.holds or decision.is_expired):
+        if self.failure is not None and not (decision.holds or decision.is_expired):
             raise self.failure
 
 
@@ -261,7 +258,7 @@ class PolicyCache:
         return policies
 
     async def _list_labels(self, name: str) -> Mapping[str, str]:
-        # Earlier roles allow listing namespaces, but not getting them.
+        # Only a webhook that adds responders to pods has the permission to get a namespace.
         pages = self._cluster.pages(NAMESPACES, selector=f"kubernetes.io/metadata.name={name}")
         found = [item["metadata"]["labels"] async for page in pages for item in page.items]
         labels: Mapping[str, str] = found[0] if found else {}

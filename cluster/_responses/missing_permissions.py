@@ -73,16 +73,13 @@ class PermissionHistory:
 def is_permission_missing(failure: BaseException | None) -> bool:
     """Whether this process has never had the permission, and has been refused for some seconds.
 
-    Only then may a caller go on without the answer, as it must under an earlier release's role.
+    Only then may a caller skip an optional step. No read that could protect a pod is optional.
     """
     return isinstance(failure, Forbidden) and not failure.was_granted and is_refusal_final(failure)
 
 
 def is_refusal_final(failure: BaseException | None) -> bool:
-    """Whether the permission is missing or was revoked, so that waiting for it would never end.
-
-    What the process read before a revocation stays in force.
-    """
+    """Whether the permission is missing or was revoked, so that only a new grant can help."""
     if not isinstance(failure, Forbidden):
         return False
     if isinstance(failure, Unauthenticated) or failure.is_terminating:

@@ -137,7 +137,7 @@ def main() -> None:
     with running_cluster(Mode.CRD) as cluster:
         # The webhook and the controller share one account, as in the chart, so the webhook does
         # not review its own requests.
-        rbac.grant_everywhere(cluster, CONTROLLER, *rbac.ASK)
+        rbac.grant_everywhere(cluster, CONTROLLER, *rbac.ASK, *rbac.CHECK_PODS)
         rbac.grant_everywhere(cluster, DRAINER, rbac.EVICT)
         runs = list(_runs(cluster, options))
     machine = {"cores": _CORES, "python": platform.python_version()}

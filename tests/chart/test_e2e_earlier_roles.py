@@ -1,40 +1,76 @@
-"""Today's code lets drains end under the roles of earlier charts, which lack some permissions.
+"""Under a role that lacks a permission, as an earlier release's does, no pod goes unchecked."""
 
-The role of 0.2 is too old: slots need the permission to list PDBs, as its upgrade notes say.
-"""
-
-from concurrent.futures import ThreadPoolExecutor
+import time
+from contextlib import contextmanager
 
 import pytest
 
-from tests.chart.cluster import RELEASE, running_cluster
-from tests.chart.holds import Pods
-from tests.chart.release import Release, flags
-from tests.chart.released import CHART_05C503A4, CHART_9C0103E5, CHART_72D18A9
-from tests.chart.scene import ROLES, Scene
-from tests.chart.shared_release import SMALL
-from tests.patience import PATIENCE
+from cluster._responses.missing_permissions import _MOMENT_SECONDS
+from tests.chart.release import MERGE_PATCH
+from tests.e2e.waiting import eventually
+from tests.gate.scene import Node, gated
+from tests.gate.tools import KubectlDrain
+from tests.wait.scene import BUSY, apply, policy_for
 from tools.controlplane import Mode
+from tools.generate.rendering import NAMESPACE, RELEASE
 
 pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
+_RBAC = "/apis/rbac.authorization.k8s.io/v1"
+CLUSTER_ROLE = f"{_RBAC}/clusterroles/{RELEASE}"
+ROLE = f"{_RBAC}/namespaces/{NAMESPACE}/roles/{RELEASE}"
+
+
+@pytest.fixture(scope="module")
+def bed():
+    with gated(Mode.CRD_1_30) as bed:
+        yield bed
+
+
+@contextmanager
+def _without(cluster, role, resource):
+    def set_rules(rules):
+        assert cluster.api("PATCH", role, {"rules": rules}, content_type=MERGE_PATCH).ok
+
+    rules = cluster.api("GET", role).body["rules"]
+    others = [each for each in rules if resource not in each["resources"]]
+    assert others != rules
+    set_rules(others)
+    try:
+        yield lambda: set_rules(rules)
+    finally:
+        set_rules(rules)
+
 
 @pytest.mark.parametrize(
-    "chart", [CHART_72D18A9, CHART_05C503A4, CHART_9C0103E5], ids=lambda chart: chart.stem
+    ("role", "resource", "permission"),
+    [
+        (CLUSTER_ROLE, "responderpolicies", "responderpolicies"),
+        (CLUSTER_ROLE, "poddisruptionbudgets", "list poddisruptionbudgets"),
+        (ROLE, "leases", "get leases"),
+    ],
+    ids=["policies", "PDBs", "pause"],
 )
-def test_drain_waits_for_a_responder_and_ends(chart, tmp_path):
-    with running_cluster(Mode.CRD_1_30, tmp_path) as cluster, ThreadPoolExecutor(1) as thread:
-        values = flags({**ROLES, **SMALL})
-        Release(cluster).helm("install", RELEASE, str(chart), "--create-namespace", *values)
-        cluster.await_rollout()
-        scene, pods = Scene(cluster, "shop"), Pods(cluster, "shop")
-        pods.create("plain")
-        pods.create("db-0", responder=True)
-        pods.wait_for("db-0", 429)
+def test_drain_names_the_permission_and_goes_on_once_it_is_granted(
+    bed, tmp_path, role, resource, permission
+):
+    cluster, webhook = bed
+    node = Node(cluster)
+    node.run_pod("idle")
+    apply(node, policy_for(node, BUSY))
+    with _without(cluster, role, resource) as grant, webhook.replica() as replica:
+        webhook.route_gate_to(replica)
 
-        drain = thread.submit(pods.drain, f"--timeout={PATIENCE}s")
-        turn = scene.await_turn("db-0")
-        assert "db-0" in pods.names()
-        scene.finish(turn)
-        code, errors = drain.result()
-        assert (code, pods.names()) == (0, set()), errors
+        def is_named():
+            answer = node.evict("idle", "?dryRun=All")
+            return answer.code == 429 and f"{permission} of API group" in answer.message
+
+        eventually(is_named, "the new replica names the permission")
+        time.sleep(_MOMENT_SECONDS)  # longer than a starting API server refuses requests
+        drain = KubectlDrain(node, tmp_path)
+        eventually(lambda: drain.count("is missing; a Role has to grant it") >= 2, "it retries")
+        assert node.get("pods", "idle") is not None
+
+        grant()
+        drain.wait()
+        assert node.list("pods") == []

@@ -856,6 +856,41 @@ def test_the_rbac_page_lists_every_permission() -> None:
         assert {(each.resource, each.verb) for each in rbac.grants(rendered(case))} <= listed, case
 
 
+_READ_BY_BOTH: Final = {
+    ("list", "`responderpolicies` (usher.dev)"),
+    ("list", "`clusterresponderpolicies` (usher.dev)"),
+    ("list", "`namespaces`"),
+    ("list", "`poddisruptionbudgets` (policy)"),
+    ("list", "`pods`"),
+    ("get", "`pods`"),
+    ("get", "`nodes`"),
+    ("get", "`evictionholds` (usher.dev)"),
+}
+_READ_LEASE: Final = ("get", "`leases` (coordination.k8s.io)")
+_READ_BY_CONTROLLER: Final = _READ_BY_BOTH | {
+    ("get", "`persistentvolumeclaims`"),
+    ("get", "`persistentvolumes`"),
+    *(("get", f"`{kind}/scale` (apps)") for kind in ("deployments", "replicasets", "statefulsets")),
+}
+
+
+@pytest.mark.parametrize("case", MATRIX)
+def test_each_server_may_make_the_reads_without_which_it_holds_pods(case: str) -> None:
+    found = rendered(case)
+    if not MATRIX[case].get("rbac", {}).get("create", True):
+        return
+    for deployment in found.all("Deployment"):
+        role = deployment["metadata"]["name"]
+        granted = {(each.verb, each.resource) for each in rbac.grants(found) if each.role == role}
+        for container in deployment["spec"]["template"]["spec"]["containers"]:
+            arguments = container.get("args", ())
+            if "controller" in arguments:
+                assert granted >= _READ_BY_CONTROLLER
+            if "serve" in arguments and "--gate=off" not in arguments:
+                assert granted >= _READ_BY_BOTH
+                assert _READ_LEASE in granted or "--gate=warn" in arguments
+
+
 def test_roles_for_users_are_neither_bound_nor_aggregated() -> None:
     found = rendered("defaults")
     suffixes = ("viewer", "drainer", "checker", "pauser", "policy-editor", "responder", "requester")

@@ -55,7 +55,22 @@ ASK: Final[list[Object]] = [
     {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get"]},
     {"apiGroups": [""], "resources": ["events"], "verbs": ["create"]},
 ]
-"""All that a webhook needs: for its guards, then for the gate."""
+"""What a webhook needs for its guards, then for the gate's requests."""
+CHECK_PODS: Final[list[Object]] = [
+    {
+        "apiGroups": ["usher.dev"],
+        "resources": ["responderpolicies", "clusterresponderpolicies"],
+        "verbs": ["list", "watch"],
+    },
+    {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list", "watch"]},
+    {"apiGroups": ["policy"], "resources": ["poddisruptionbudgets"], "verbs": ["list", "watch"]},
+    {
+        "apiGroups": ["usher.dev"],
+        "resources": ["evictionholds"],
+        "verbs": ["get", "list", "watch", "create", "update"],
+    },
+]
+"""What a webhook also needs if its gate is registered."""
 
 
 def respond(*names: str) -> Object:

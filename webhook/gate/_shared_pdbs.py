@@ -10,7 +10,6 @@ from operator import attrgetter
 from time import monotonic
 from typing import Final
 
-import structlog
 from cachetools import TTLCache
 from prometheus_client import Counter
 
@@ -19,9 +18,7 @@ from cluster._admission.lookups import LookupClient
 from cluster._caches.informer import Informer
 from cluster._caches.keyed_locks import KeyedLocks
 from cluster._caches.store import Index, Store
-from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster
-from cluster.failures import Forbidden
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from rules._rule_parts.mutation import ApiMode
 from rules.api import ApiType
@@ -35,8 +32,6 @@ from webhook.gate.decision import classify_pod
 
 _MAX_CACHED: Final = 1024
 _MEMBERS_SECONDS: Final = 10.0
-
-_log = structlog.get_logger()
 
 
 class _Name(ApiType):
@@ -70,7 +65,6 @@ class SharedPdbs:
             _MAX_CACHED, _MEMBERS_SECONDS, monotonic
         )
         self._locks = KeyedLocks()
-        self._has_warned = False
 
     def is_known_unshared(self, namespace: str, pod: PodToEvict) -> bool:
         """Whether the caches alone show that the pod needs no slot."""
@@ -81,39 +75,24 @@ class SharedPdbs:
         )
 
     async def shared_pdb(self, call: EvictionCall, pod: PodToEvict) -> str:
-        """Return the name of a PDB that selects ``pod`` and a pod with responders, or ""."""
-        try:
-            for pdb in _selecting(await self._pdbs(call.namespace), pod):
-                if await self._has_responders(call, pdb):
-                    return pdb.metadata.name
-        except Forbidden as denial:
-            self._accept_if_final(denial)
-        return ""
+        """Return the name of a PDB that selects ``pod`` and a pod with responders, or "".
 
-    def _accept_if_final(self, denial: Forbidden) -> None:
-        """Drains must end under a role that was written for an earlier release."""
-        if not is_refusal_final(denial):
-            raise denial
-        if not self._has_warned:
-            _log.warning("the gate cannot see PodDisruptionBudgets", error=denial.explanation)
-            self._has_warned = True
+        Raises ClusterFailure and DecodeError.
+        """
+        for pdb in _selecting(await self._pdbs(call.namespace), pod):
+            if await self._has_responders(call, pdb):
+                return pdb.metadata.name
+        return ""
 
     def _cached_pdbs(self, namespace: str) -> list[_Pdb] | None:
         if self._watched.not_ready_reason is not None:
             return self._listed.get(namespace)
-        return self._watched_pdbs(namespace)
-
-    def _watched_pdbs(self, namespace: str) -> list[_Pdb]:
         return [entry.value for entry in self._watched.store.find("namespace", namespace)]
 
     async def _pdbs(self, namespace: str) -> list[_Pdb]:
         if (pdbs := self._cached_pdbs(namespace)) is None:
             pages = self._cluster.encoded_pages(DISRUPTION_BUDGETS, namespace, is_cache_enough=True)
-            try:
-                pdbs = [decode(_Pdb, each) async for page in pages for each in page.items]
-            except Forbidden as denial:
-                self._accept_if_final(denial)
-                pdbs = self._watched_pdbs(namespace)
+            pdbs = [decode(_Pdb, each) async for page in pages for each in page.items]
             self._listed[namespace] = pdbs
         return pdbs
 

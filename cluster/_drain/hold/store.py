@@ -11,9 +11,8 @@ from prometheus_client import Counter
 
 from cluster._caches.informer import Informer
 from cluster._caches.store import Change, CompactCachedObject, Index, Store
-from cluster._responses.missing_permissions import is_refusal_final
 from cluster.client import Cluster
-from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound
+from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import Resource
 from rules._drain.hold.decoding import decode_damaged_hold, in_current_format
@@ -92,10 +91,6 @@ class HoldStore:
         """Read the record uncached. Raises ClusterFailure and DecodeError."""
         try:
             document = await self._cluster.get(HOLDS, _key(hold))
-        except Forbidden as denial:
-            if not is_refusal_final(denial):
-                raise
-            return hold  # the write names the cause
         except NotFound:
             is_deleted, spec = hold.is_stored, hold.spec
             return new_hold(hold.metadata.namespace, spec.pod, spec.node) if is_deleted else hold

@@ -15,7 +15,6 @@ from cluster._drain.hold.nodes import NodeReader
 from cluster._drain.hold.pdbs import read_pdb_problem
 from cluster._drain.hold.store import HoldStore, write_problem
 from cluster._reads import get_or_none
-from cluster._responses.missing_permissions import is_permission_missing
 from cluster.client import Cluster
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
@@ -220,8 +219,6 @@ class WaitChecker:
             tolerations = await self.tolerations_on(node, key, pod.pod.uid)
             inputs = inputs._replace(node=node, tolerations=tolerations)
         if known.failure is not None:
-            if not policies and is_permission_missing(known.failure):
-                raise known.failure  # the gate's role may show it the policy that holds the pod
             known.require_current(decide_hold(self.hold_of(key, pod.pod.uid), inputs, now()))
         return inputs
 

@@ -4,11 +4,15 @@ import asyncio
 
 import pytest
 
+from cluster._drain.hold.store import HOLDS
 from cluster._leases.controller_lease import PAUSED
 from cluster._responses.decoding import RequestAttributes, failure_from_status
 from cluster._responses.missing_permissions import PermissionHistory
-from cluster.resources import LEASES, PODS, POLICIES
+from cluster.failures import Forbidden
+from cluster.key import Key
+from cluster.resources import CLUSTER_POLICIES, DISRUPTION_BUDGETS, LEASES, PODS, POLICIES
 from tests.fakes.slow_gate_cluster import SlowWorld, run
+from webhook.gate._pause import PauseReader
 
 DENIAL = {"message": 'resource is forbidden: User "usher" cannot read it'}
 LEASE = {"namespace": "usher-system", "name": "usher-controller"}
@@ -35,6 +39,10 @@ class FailingWorld(SlowWorld):
     def fail(self, resource, code):
         self._codes[resource] = code
         self.closed.add(resource)
+
+    def restore(self, resource):
+        del self._codes[resource]
+        self.closed.discard(resource)
 
     def _authorize(self, verb, resource, namespace):
         call = RequestAttributes(verb, resource, namespace)
@@ -80,17 +88,52 @@ def test_last_policies_read_hold_a_pod_until_its_limit(code):
 
 
 @pytest.mark.parametrize("pod", ["idle", "plain"])
-@pytest.mark.parametrize(("code", "wanted"), [(401, None), (403, 60), (429, None), (500, None)])
-def test_other_pods_wait_for_the_policies_unless_the_permission_was_revoked(pod, code, wanted):
+@pytest.mark.parametrize("code", ERRORS)
+def test_other_pods_wait_for_the_policies(pod, code):
     world = FailingWorld()
-    assert wait_after(world, lambda: world.fail(POLICIES, code), pod) == wanted
+    assert wait_after(world, lambda: world.fail(POLICIES, code), pod) is None
 
 
-@pytest.mark.parametrize("resource", [POLICIES, LEASES], ids=str)
-def test_permission_that_the_role_never_had_costs_no_retry(resource):
+@pytest.mark.parametrize(
+    ("verb", "resource", "pod"),
+    [
+        ("list", POLICIES, "plain"),
+        ("list", CLUSTER_POLICIES, "plain"),
+        ("list", DISRUPTION_BUDGETS, "plain"),
+        ("get", LEASES, "idle"),
+        ("get", HOLDS, "idle"),
+    ],
+    ids=str,
+)
+def test_permission_that_the_role_never_had_is_named_until_it_is_granted(verb, resource, pod):
     world = FailingWorld()
     world.fail(resource, 403)
-    assert wait_after(world, lambda: None, "idle") == 0
+
+    async def scene(replica):
+        assert await seconds_until_admitted(replica, pod) is None
+        assert f"the permission to {verb} {resource.name} " in await replica.evict(pod)
+        world.restore(resource)
+        return await seconds_until_admitted(replica, pod)
+
+    assert run(world, scene) == 0
+
+
+class OneNamespaceWorld(FailingWorld):
+    """Its role covers only the Lease's own namespace, as the chart's does."""
+
+    async def get(self, resource, key, **options):
+        if key.namespace != LEASE["namespace"]:
+            raise Forbidden("forbidden", f"get leases in namespace {key.namespace}")
+        return await super().get(resource, key, **options)
+
+
+async def test_forbidden_default_location_is_skipped_only_if_the_lease_is_in_another():
+    world = OneNamespaceWorld()
+    reader = PauseReader(world, [Key("kube-system", LEASE["name"]), Key(**LEASE)])
+    with pytest.raises(Forbidden):
+        await reader.read()
+    world.put(LEASES, {"metadata": dict(LEASE)})
+    assert await reader.read() is None
 
 
 @pytest.mark.parametrize("code", ERRORS)

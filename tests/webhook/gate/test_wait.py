@@ -470,15 +470,12 @@ def test_policies_are_listed_if_they_cannot_be_watched(world, tmp_path, monkeypa
         eventually(lambda: not is_admitted(site))
 
 
-def test_gate_warns_if_policies_are_unreadable_but_holds_a_pod_with_the_wait_responder(
-    world, tmp_path
-):
+@pytest.mark.parametrize("responders", [(), (WAIT_RESPONDER,)])
+def test_gate_that_may_not_list_policies_names_the_permission(world, tmp_path, responders):
     world.forbidden = {POLICIES}
-    put_runner(world)
+    put_runner(world, *responders)
     with gated(tmp_path, world) as site:
-        assert "gate ignores policies" in call(site).response["warnings"][0]
-        put_runner(world, WAIT_RESPONDER, name="web-1", uid=OTHER_UID)
-        assert WAIT_RESPONDER in hold_message(call(site, pod="web-1"))
+        assert "the permission to list responderpolicies is missing" in denial(call(site))
 
 
 @pytest.mark.parametrize("responders", [(), (FAILOVER,)])
