@@ -56,12 +56,12 @@ class PolicyReconciler(AddOn):
         cluster: Cluster,
         pods: Store[PodCacheEntry],
         policies: PolicyCache,
-        installation: Installation | None = None,
-        is_standing_down: Callable[[], bool] = lambda: False,
+        installation: Installation,
+        is_standing_down: Callable[[], bool],
     ) -> None:
         self._cluster = cluster
         self._pods = pods
-        self._installation = installation or Installation()
+        self._installation = installation
         self._is_standing_down = is_standing_down
         self._policies = policies
         self._changed = asyncio.Event()

@@ -17,6 +17,7 @@ from cluster.failures import Forbidden, NotFound
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from controller._add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
 from controller.eviction.caches import read_pod
+from rules._rule_parts.installation import Installation
 from rules.api import RESPONDERS_ANNOTATION
 from tests.fakes import virtual_time
 
@@ -104,7 +105,8 @@ def reconcile(cluster, seconds=1):
 
 @asynccontextmanager
 async def running(cluster, cache):
-    task = asyncio.create_task(PolicyReconciler(cluster, cluster.pods, cache).run())
+    reconciler = PolicyReconciler(cluster, cluster.pods, cache, Installation(), lambda: False)
+    task = asyncio.create_task(reconciler.run())
     yield
     assert not task.done()
     task.cancel()
