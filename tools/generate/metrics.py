@@ -63,10 +63,11 @@ def controller() -> list[Family]:
     registry.register(
         ControllerCollector(
             InformerCaches(),
-            lambda: (0, 0),
-            dict,
-            lambda: datetime(2026, 7, 1, tzinfo=UTC),
-            lambda: True,
+            queue=lambda: (0, 0),
+            heard=dict,
+            now=lambda: datetime(2026, 7, 1, tzinfo=UTC),
+            leads=lambda: True,
+            hold_of=lambda _namespace, _uid: None,
         )
     )
     withdrawals_counter(registry)
