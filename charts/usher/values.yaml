@@ -1,10 +1,9 @@
-# Most installations set no more than these six values:
+# Most installations set no more than these five values:
 #
 #   image.registry                 where you pushed the image (required)
 #   audit                          try Usher without blocking anything
 #   registration.pods.policies     let policies add responders to pods; `wait` needs nothing
 #   surge.enabled                  start a replacement before a Deployment's pod is evicted
-#   registration.gate.failClosed   protect the pods of labeled namespaces while Usher is down
 #   controller.waitLimit           the longest that a policy may hold a pod
 #
 # Durations are seconds, or strings such as 90s, 1h30m and 7d.
@@ -129,8 +128,8 @@ registration:
     matchConditions: []
   # The webhook on `pods/eviction`. It skips kube-system, kube-node-lease and the release namespace.
   gate:
-    # While the webhook is unavailable, `Ignore` evicts pods that are not held yet, and `Fail` blocks
-    # all evictions. See also `failClosed`.
+    # While the webhook is unavailable, `Fail` blocks all evictions. `Ignore` blocks those of held
+    # pods, and those in namespaces that a policy covers. See also `failClosed`.
     failurePolicy: Ignore
     # While the webhook is unavailable, block all evictions in namespaces labeled
     # `usher.dev/fail-closed=true`. From Kubernetes 1.36, also block those of pods that list
@@ -151,7 +150,8 @@ registration:
     timeoutSeconds: 10
     # Limit the webhook to matching namespaces.
     namespaceSelector: {}
-    # Limit the webhook to requests that match these CEL expressions.
+    # Limit the webhook to requests that match these CEL expressions. `object` is the Eviction, not
+    # the pod. An expression that fails blocks the eviction if a policy covers the namespace.
     matchConditions: []
 
 # -- Guards
@@ -387,7 +387,7 @@ revisionHistoryLimit: 3
 terminationGracePeriodSeconds: 60
 podDisruptionBudget:
   # Create a PDB for each Deployment with more than one replica. Without it, a drain can evict all
-  # of Usher's pods at once, which leaves the pods that are not held yet unprotected.
+  # of Usher's pods at once, and then fails in the namespaces that a policy covers.
   enabled: true
   # A number or a percentage.
   maxUnavailable: 1

@@ -9,8 +9,8 @@ ADMISSION_NOT_READY: Final = "not yet ready to handle request"
 """A starting API server's admission plugins reject writes until their caches are filled."""
 _names_gate: Final = re.compile(r'admission webhook "(\w+\.)?gate\.usher\.dev"').search
 _names_webhook: Final = re.compile(r'(admission|failed calling) webhook "').search
-_GATE_UNAVAILABLE: Final = "is still held, and Usher did not answer"
-"""The message of the chart's admission policy."""
+_GATE_UNAVAILABLE: Final = ", and Usher did not answer"
+"""Part of the messages of the chart's admission policies on evictions."""
 _find_cause: Final = re.compile(
     r'(?P<denial>admission webhook "(?P<webhook>[^"]*)" denied the request'
     r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"

@@ -86,6 +86,11 @@ class Pods:
         """Return the status code of a dry run."""
         return self.evict(name, "?dryRun=All", **more)
 
+    def set_fail_closed(self, value: str) -> None:
+        """Label the namespace. With "false", its policies do not cover it while Usher is down."""
+        label = f"usher.dev/fail-closed={value}"
+        self.cluster.plane.kubectl("label", "--overwrite", "ns", self.namespace, label, check=True)
+
     def wait_for(self, name: str, status: int) -> None:
         eventually(lambda: self.try_evict(name) == status, f"evicting {name} gives {status}")
 

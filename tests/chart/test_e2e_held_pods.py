@@ -126,6 +126,7 @@ def _install_and_fail(release, values, namespace):
     release.await_verdicts()
     scene, pods = Scene(cluster, namespace), Pods(cluster, namespace)
     _protect_busy_pods(pods)
+    pods.set_fail_closed("false")  # so that only their holds protect the pods
     for name in _DATABASES:
         pods.create(name, responder=True)
     for name in _RUNNERS:

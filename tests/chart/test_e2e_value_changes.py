@@ -20,6 +20,7 @@ import pytest
 
 from tests.chart.clients import ENFORCED, Answer, Clients, count_codes
 from tests.chart.cluster import CHART, NAMESPACE, RELEASE, Result, running_cluster
+from tests.chart.holds import Pods
 from tests.chart.live_matrix import CANNOT_RUN, merged, prepare_entries
 from tests.chart.matrix import MATRIX
 from tests.chart.release import Release
@@ -54,8 +55,8 @@ _UNREACHABLE = {"secret", "client-ca"}
 """The API server lacks the CA of the first, and a client certificate for the second."""
 _REROUTING = {"url", "webhook", "secret", "secret-with-its-ca", "pods-of-ours"}
 """The gate fails closed during these changes. It does not during their rollback."""
-_BRIEF_ERRORS = {*_REROUTING, "fail-closed", "rights-of-ours"}
-"""values.yaml says that calls fail during these changes. They must still lose no pod."""
+_BRIEF_ERRORS = {*_REROUTING, "fail-closed", "rights-of-ours", "no-gate"}
+"""The manual says that calls fail during these changes. They must still lose no pod."""
 _ALONE = {*_ALWAYS, *_NOT_HOLDING, *_UNREACHABLE, *_BRIEF_ERRORS, "one-replica"}
 """These would hide a fault of another entry. The last one recreates its pod in every rollout."""
 _REMOVALS = ("no-controller", "no-metrics", "no-pods", "nothing-mutates")
@@ -225,6 +226,16 @@ def test_change_of_values_and_its_undoing_keep_the_answers(site, case):
     assert has_passed == (there.after["write"] == 201)
 
 
+@pytest.fixture
+def without_coverage(site):
+    """Leave the protection of new pods to the gate's failurePolicy alone."""
+    pods = Pods(site.cluster, "shop")
+    pods.set_fail_closed("false")
+    yield
+    pods.set_fail_closed("true")
+
+
+@pytest.mark.usefixtures("without_coverage")
 @pytest.mark.parametrize("does_fail", [True, False], ids=["failed", "successful"])
 def test_manuals_three_steps_lose_no_pod_if_the_second_is_rolled_back(site, does_fail):
     """The chart's own switch to ``Fail`` covers neither a failed upgrade nor a rollback."""

@@ -5,7 +5,9 @@ from datetime import timedelta
 
 import pytest
 
+from cluster._responses.denials import is_from_gate
 from cluster.failures import (
+    ClusterFailure,
     Forbidden,
     Rejected,
     ServerFailure,
@@ -64,8 +66,16 @@ async def test_pod_stays_beside_its_replacement_unless_the_dry_run_is_admitted(f
     assert (is_late, names(world), world.replicas("web")) == (is_retried, [OLD, NEW], 2)
 
 
-def test_charts_admission_policy_has_the_message_that_surge_recognizes():
-    assert BACKSTOP in (ROOT / "charts/usher/templates/gate-backstop.yaml").read_text()
+@pytest.mark.parametrize(
+    ("template", "message"),
+    [
+        ("gate-backstop.yaml", BACKSTOP),
+        ("gate-coverage.yaml", "may protect this pod, and Usher did not answer"),
+    ],
+)
+def test_charts_admission_policy_has_the_message_that_surge_recognizes(template, message):
+    assert message in (ROOT / "charts/usher/templates" / template).read_text()
+    assert is_from_gate(ClusterFailure(message))
 
 
 @pytest.mark.parametrize(

@@ -468,3 +468,19 @@ patches:
     spec:
       validationActions:
       - Audit
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicyBinding
+    metadata:
+      name: usher-gate-cluster-policies
+    spec:
+      validationActions:
+      - Audit
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicyBinding
+    metadata:
+      name: usher-gate-policies
+    spec:
+      validationActions:
+      - Audit

@@ -599,6 +599,129 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: usher-gate-cluster-policies
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.16.0
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: usher.dev/v1alpha1
+    kind: ClusterResponderPolicy
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+      - key: kubernetes.io/metadata.name
+        operator: NotIn
+        values:
+        - kube-system
+        - kube-node-lease
+        - usher-system
+      - key: usher.dev/fail-closed
+        operator: NotIn
+        values:
+        - 'false'
+    objectSelector:
+      matchExpressions:
+      - key: usher.dev/admitted
+        operator: DoesNotExist
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - pods/eviction
+      scope: Namespaced
+  matchConditions:
+  - name: protects-pods
+    expression: size(params.spec.?responders.orValue([])) > 0 || has(params.spec.wait)
+  - name: not-for-the-surge-label
+    expression: params.metadata.name != "usher-controller-surge"
+  - name: not-a-probe
+    expression: '!(request.name == "usher-probe" && request.dryRun)'
+  variables:
+  - name: labels
+    expression: namespaceObject.metadata.labels
+  - name: coversNamespace
+    expression: 'params.spec.?namespaceSelector.?matchLabels.orValue({}).all(key, key in variables.labels && variables.labels[key]
+      == params.spec.namespaceSelector.matchLabels[key]) && params.spec.?namespaceSelector.?matchExpressions.orValue([]).all(each,
+      each.operator in ["Exists", "DoesNotExist"] ? (each.key in variables.labels) == (each.operator == "Exists") : (each.key
+      in variables.labels && variables.labels[each.key] in each.?values.orValue([])) == (each.operator == "In"))'
+  validations:
+  - expression: '!variables.coversNamespace'
+    reason: Forbidden
+    messageExpression: '"ClusterResponderPolicy " + params.metadata.name + " may protect this pod, and Usher did not answer."
+      + " Run the drain again. If this repeats, run ''usher check''." + " To let this namespace''s pods go without their policies
+      and responders while Usher does not answer:" + " kubectl label namespace " + request.namespace + " usher.dev/fail-closed=false
+      --overwrite"'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: usher-gate-policies
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.16.0
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: usher.dev/v1alpha1
+    kind: ResponderPolicy
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+      - key: kubernetes.io/metadata.name
+        operator: NotIn
+        values:
+        - kube-system
+        - kube-node-lease
+        - usher-system
+      - key: usher.dev/fail-closed
+        operator: NotIn
+        values:
+        - 'false'
+    objectSelector:
+      matchExpressions:
+      - key: usher.dev/admitted
+        operator: DoesNotExist
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - pods/eviction
+      scope: Namespaced
+  matchConditions:
+  - name: protects-pods
+    expression: size(params.spec.?responders.orValue([])) > 0 || has(params.spec.wait)
+  - name: not-a-probe
+    expression: '!(request.name == "usher-probe" && request.dryRun)'
+  variables:
+  - name: coversNamespace
+    expression: 'true'
+  validations:
+  - expression: '!variables.coversNamespace'
+    reason: Forbidden
+    messageExpression: '"ResponderPolicy " + params.metadata.name + " may protect this pod, and Usher did not answer." + "
+      Run the drain again. If this repeats, run ''usher check''." + " To let this namespace''s pods go without their policies
+      and responders while Usher does not answer:" + " kubectl label namespace " + request.namespace + " usher.dev/fail-closed=false
+      --overwrite"'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: usher-holds
   labels:
     app.kubernetes.io/instance: usher
@@ -652,6 +775,40 @@ metadata:
     app.kubernetes.io/version: 0.16.0
 spec:
   policyName: usher-gate
+  validationActions:
+  - Deny
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: usher-gate-cluster-policies
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.16.0
+spec:
+  policyName: usher-gate-cluster-policies
+  validationActions:
+  - Deny
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: usher-gate-policies
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.16.0
+spec:
+  policyName: usher-gate-policies
   validationActions:
   - Deny
   paramRef:

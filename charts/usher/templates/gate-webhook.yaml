@@ -60,7 +60,7 @@ webhooks:
         resources: [pods/eviction]
         scope: Namespaced
 ---
-# Repeats a failed call before the admission policy for held pods can deny it.
+# Repeats a failed call before the admission policies on evictions can deny it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 {{ include "usher.webhookMetadata" (dict "root" . "suffix" "-gate-retry" "annotations" $injection) }}

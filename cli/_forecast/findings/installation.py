@@ -23,14 +23,22 @@ _UNKNOWN: Final = "unknown"
 _BROKEN_REGISTRATION: Final = "broken-registration"
 _GATE_NOT_REGISTERED: Final = "gate-not-registered"
 _GATE_NOT_HOLDING: Final = "gate-not-holding"
+_FAILED_OPEN: Final = (
+    "did not answer a dry run, so evictions fail in the namespaces that a policy covers, "
+    "and skip the gate in the others"
+)
 _PROBE_FAILURES: Final = {
-    Probe.FAILED_OPEN: ("did not answer a dry run, so drains ignore it", NO_ANSWER.remedy),
+    Probe.FAILED_OPEN: (_FAILED_OPEN, NO_ANSWER.remedy),
     Probe.FAILED_CLOSED: ("did not answer a dry run, and every eviction fails", NO_ANSWER.remedy),
     Probe.DENIED: (
         "could not be tested, because the API server rejected a dry-run eviction",
         "run 'kubectl drain --dry-run=server' to see which webhook or policy rejects it",
     ),
 }
+_CHECK_CONDITIONS: Final = (
+    "check that no condition in registration.gate.matchConditions fails or skips the dry run: "
+    "its 'object' is the Eviction, not the pod, and it has no 'namespaceObject'. Otherwise,"
+)
 FINDINGS: Final = Findings()
 
 
@@ -118,11 +126,18 @@ def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Check that Usher's pods are ready, that `caBundle` has Usher's CA, that Usher's
     certificate names its Service, and that no firewall or NetworkPolicy blocks the API server.
+    If the gate has match conditions, first check that none of them fails or skips the dry run.
     After a rejection, `kubectl drain --dry-run=server` shows the cause.
     See docs/troubleshooting.md#the-api-server-cannot-call-the-webhook.
     """
-    if failure := _PROBE_FAILURES.get(forecast.state.gate.probe):
-        yield _gate_failure(forecast.state, *failure)
+    state = forecast.state
+    if state.gate.probe not in _PROBE_FAILURES:
+        return
+    message, remedy = _PROBE_FAILURES[state.gate.probe]
+    first_tries = (each for each in state.webhooks or () if each.name == START_WEBHOOK)
+    if state.gate.has_failed and any(each.match_conditions for each in first_tries):
+        remedy = f"{_CHECK_CONDITIONS} {remedy}"
+    yield _gate_failure(state, message, remedy)
 
 
 @FINDINGS.problem(_GATE_NOT_HOLDING)
@@ -181,17 +196,17 @@ def _closed_gate(forecast: Forecast) -> Iterator[Occurrence]:
     Either `registration.gate.failurePolicy` is `Fail`, or the chart has overridden it for a
     revision that changed the gate's address or certificate.
 
-    Remedy: If pods that are not held yet may be evicted while Usher is down, wait until its rollout
-    has ended and `usher probe` passes. Then upgrade with `registration.gate.failurePolicy=Ignore`,
-    even if that is its value already. With unchanged values, Flux needs
-    `flux reconcile helmrelease NAME --force`.
+    Remedy: If namespaces without a policy may be drained while Usher is down, wait until its
+    rollout has ended and `usher probe` passes. Then upgrade with
+    `registration.gate.failurePolicy=Ignore`, even if that is its value already. With unchanged
+    values, Flux needs `flux reconcile helmrelease NAME --force`.
     See docs/upgrade-and-uninstall.md#change-the-gates-address-or-certificate.
     """
     if forecast.state.does_gate_fail_closed:
         yield Occurrence(
             GATE,
             "fails closed, so even unprotected pods cannot be evicted while Usher is down",
-            "if pods that are not held yet may be evicted while Usher is down, wait until its "
+            "if namespaces without a policy may be drained while Usher is down, wait until its "
             "rollout has ended and 'usher probe' passes. Then upgrade the release with "
             "registration.gate.failurePolicy=Ignore, even if that is its value already",
         )

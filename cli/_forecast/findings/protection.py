@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli._forecast.finding import Findings, Occurrence
+from cli._forecast.prediction.coverage import is_covered_by_policy
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
@@ -199,8 +200,9 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
     )
     for each in forecast.gated:
         is_protected = each.pod.responders or each.declared.wait.limit
-        is_covered = state.is_called_for(
-            CLOSED_WEBHOOKS, each.pod.metadata.namespace, has_responders=bool(each.pod.responders)
+        namespace = each.pod.metadata.namespace
+        is_covered = is_covered_by_policy(namespace, state.context) or state.is_called_for(
+            CLOSED_WEBHOOKS, namespace, has_responders=bool(each.pod.responders)
         )
         if is_protected and not is_covered:
             message = "is not covered by failClosed, so it is evicted while Usher is down"

@@ -10,6 +10,7 @@ from msgspec import structs
 
 from cli._forecast.objects.hold_storage import StorageFault
 from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.prediction.coverage import is_covered_by_policy
 from cli._forecast.prediction.outcome import Outcome, Protection
 from cli._forecast.prediction.unready import Recoveries
 from cli._forecast.preflight.check import DrainEffect, PreflightContext
@@ -127,7 +128,7 @@ def forecast_pod(
     is_stalled = needs_slot and state.is_api_served and not state.can_responders_start
     needs_record = result.wait.limit and pod.metadata.uid not in context.holds
     fault = state.hold_storage.fault_in(pod.metadata.namespace) if needs_record else None
-    is_blocked = is_stalled or fault or (is_gated and state.gate.probe is Probe.FAILED_CLOSED)
+    is_blocked = is_stalled or fault or (is_gated and _is_denied_without_gate(pod, state))
     return PodForecast(
         result,
         Outcome.BLOCKED if is_blocked else _outcome(result, state, recoveries),
@@ -138,6 +139,13 @@ def forecast_pod(
         has_surge=SURGE_RESPONDER in result.responders
         or bool(result.wait.limit and gets_surge(_without_responders(pod), context)),
     )
+
+
+def _is_denied_without_gate(pod: DrainedPod, state: ClusterState) -> bool:
+    """Whether the gate does not answer, and the API server therefore denies the eviction."""
+    if state.gate.probe is Probe.FAILED_OPEN:
+        return is_covered_by_policy(pod.metadata.namespace, state.context)
+    return state.gate.probe is Probe.FAILED_CLOSED
 
 
 def subject_of(pod: DrainedPod) -> str:

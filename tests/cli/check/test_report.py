@@ -14,6 +14,7 @@ from cluster._installation.registration.probe import GateAnswer, Probe, read_gat
 from cluster._installation.registration.webhooks import Webhook
 from cluster._leases.controller_lease import PAUSED
 from rules.api import MIRROR_ANNOTATION
+from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
 from tests.cli.check.printing import printed
 from tests.examples.shell import page
@@ -26,6 +27,12 @@ RESPONDERS = [{"name": FAILOVER, "priority": 5000}]
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 FAIL_CLOSED = LabelSelector({"usher.dev/fail-closed": "true"})
+
+
+def opted_out(state):
+    """Label the namespace so that its policies no longer cover it while Usher is down."""
+    labels = {"shop": {"usher.dev/fail-closed": "false"}}
+    return replace(state, context=replace(state.context, namespace_labels=labels))
 
 
 def names(state, *arguments):
@@ -45,7 +52,7 @@ def leader(**arguments):
     [
         ({}, [], "held", "held"),
         ({"webhooks": WEBHOOKS[1:]}, ["gate-not-registered"], "evicted", "evicted"),
-        ({"gate": GateAnswer(Probe.FAILED_OPEN)}, ["gate-not-answering"], "evicted", "evicted"),
+        ({"gate": GateAnswer(Probe.FAILED_OPEN)}, ["gate-not-answering"], "blocked", "blocked"),
         ({"gate": GateAnswer(Probe.FAILED_CLOSED)}, ["gate-not-answering"], "blocked", "blocked"),
         ({"gate": GateAnswer(Probe.DENIED)}, ["gate-not-answering"], "held", "held"),
         ({"gate": GateAnswer(Probe.ANSWERED, "warn")}, ["gate-not-holding"], "evicted", "evicted"),
@@ -275,8 +282,37 @@ def test_check_notes_protected_pods_that_the_fail_closed_webhook_does_not_cover(
 ):
     gate = Webhook("gate.usher.dev", failure_policy=failure_policy)
     webhooks = (gate, WEBHOOKS[1], Webhook("closed.gate.usher.dev", **closed))
-    report = build_report(cluster(*PROTECTED, pod(WEB), webhooks=webhooks))
+    report = build_report(opted_out(cluster(*PROTECTED, pod(WEB), webhooks=webhooks)))
     assert (report.problems, [note.subjects for note in report.notes]) == ((), subjects)
+
+
+def test_namespace_that_a_policy_covers_needs_no_label_to_fail_closed():
+    webhooks = (*WEBHOOKS, Webhook("closed.gate.usher.dev", FAIL_CLOSED))
+    assert notes(cluster(*PROTECTED, webhooks=webhooks)) == []
+    assert notes(cluster(PROTECTED[0], webhooks=webhooks)) == ["not-fail-closed"]
+
+
+def test_gate_that_does_not_answer_blocks_only_the_namespaces_that_a_policy_covers():
+    def outcomes(state):
+        return {each.name: each.outcome for each in build_report(state).workloads}
+
+    other = pod("bank/StatefulSet/ledger", 0, FAILOVER)
+    state = cluster(*PROTECTED, other, gate=GateAnswer(Probe.FAILED_OPEN))
+    assert outcomes(state) == {
+        "StatefulSet/db": "blocked",
+        "Job/export": "blocked",
+        "StatefulSet/ledger": "evicted",
+    }
+    assert set(outcomes(opted_out(state)).values()) == {"evicted"}
+
+
+@pytest.mark.parametrize("conditions", [[], [{"name": "by-label"}]])
+def test_remedy_for_a_silent_gate_names_its_match_conditions_if_it_has_any(conditions):
+    start = decode_model(Webhook, {"name": "start.gate.usher.dev", "matchConditions": conditions})
+    state = cluster(webhooks=(start, *WEBHOOKS), gate=GateAnswer(Probe.FAILED_OPEN))
+    (problem,) = build_report(state).problems
+    assert ("registration.gate.matchConditions" in problem.remedy) == bool(conditions)
+    assert "firewall" in problem.remedy
 
 
 @pytest.mark.parametrize(("policy", "notes"), [("Fail", ["gate-fails-closed"]), ("Ignore", [])])
@@ -316,7 +352,7 @@ def test_namespace_label_is_the_remedy_for_a_pod_that_does_not_fail_closed():
     def notes(*by_namespace):
         by_pod = Webhook("closed.gate.usher.dev", object_selector=FAIL_CLOSED)
         webhooks = (*WEBHOOKS, by_pod, *by_namespace)
-        return build_report(cluster(*PROTECTED, webhooks=webhooks)).notes
+        return build_report(opted_out(cluster(*PROTECTED, webhooks=webhooks))).notes
 
     name = "namespaces.closed.gate.usher.dev"
     (unlabeled,) = notes(Webhook(name, FAIL_CLOSED))

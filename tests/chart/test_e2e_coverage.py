@@ -1,0 +1,185 @@
+"""The namespaces that a policy covers, while Usher is down: the chart is installed, no pod runs."""
+
+import re
+import shlex
+
+import pytest
+
+from cli._forecast.prediction.coverage import is_covered_by_policy
+from cli._forecast.preflight.check import PreflightContext
+from rules.decode import decode_model
+from rules.policies import POLICY_API_VERSION, ClusterResponderPolicy
+from tests.chart.cluster import Cluster
+from tests.chart.holds import NO_DIALING, STILL_HELD, Pods
+from tests.chart.release import RELEASE, Release, flags
+from tests.chart.released import CHART_E7692896
+from tests.chart.scene import RESPONDER
+from tests.e2e.waiting import eventually
+from tests.examples.shell import blocks, page
+from tools.controlplane import ControlPlane, Mode
+from tools.generate.status_scene import NOW
+
+pytestmark = pytest.mark.e2e
+
+NO_ANSWER = "may protect this pod, and Usher did not answer"
+WAIT = {"wait": {"atMost": "4h"}}
+RESPONDERS = {"responders": [{"name": RESPONDER, "priority": 10_000}]}
+CLUSTER_POLICIES = f"/apis/{POLICY_API_VERSION}/clusterresponderpolicies"
+
+
+@pytest.fixture(scope="module", params=[Mode.CRD_1_30, Mode.NATIVE], ids=str)
+def release(request, tmp_path_factory):
+    with ControlPlane(request.param, hardened=True, extra_arguments=NO_DIALING) as plane:
+        release = Release(Cluster(plane, tmp_path_factory.mktemp("coverage")))
+        release.install(_values(release))
+        yield release
+
+
+def _values(release):
+    is_native = release.cluster.plane.mode is Mode.NATIVE
+    return {"webhook.breakGlass": ["on call"], "mode": "native" if is_native else "crd"}
+
+
+def _kubectl(pods, command):
+    pods.cluster.plane.kubectl(*shlex.split(command)[1:], check=True)
+
+
+def _store(cluster, path, kind, name, spec):
+    spec = {"podSelector": {"matchLabels": {"app": "other"}}, **spec}
+    policy = {"apiVersion": POLICY_API_VERSION, "kind": kind, "metadata": {"name": name}}
+    eventually(lambda: cluster.exists(path), "policies are served")
+    return cluster.call("POST", path, policy | {"spec": spec})
+
+
+def _with_pod(release, namespace, spec=None):
+    """Return a namespace with the pod ``job``, and with a ResponderPolicy if it has a spec."""
+    pods = Pods(release.cluster, namespace)
+    pods.create("job")
+    if spec:
+        path = f"/apis/{POLICY_API_VERSION}/namespaces/{namespace}/responderpolicies"
+        _store(release.cluster, path, "ResponderPolicy", "jobs", spec)
+    return pods
+
+
+@pytest.mark.parametrize("spec", [WAIT, RESPONDERS], ids=["wait", "responders"])
+def test_drain_fails_only_in_a_namespace_that_a_policy_covers(release, spec):
+    (name,) = spec
+    covered, other = _with_pod(release, name, spec), _with_pod(release, f"beside-{name}")
+    covered.wait_for("job", 403)
+
+    code, errors = covered.drain()
+    assert (code, covered.names()) == (1, {"job"})
+    assert f"ResponderPolicy jobs {NO_ANSWER}" in errors
+    assert (other.drain()[0], other.names()) == (0, set())
+    assert covered.drain("--as=admin", "--as-group=on call")[0] == 0
+
+
+def test_skipped_namespaces_and_dry_runs_of_the_probe_pass(release):
+    system, pods = _with_pod(release, "kube-system", WAIT), _with_pod(release, "probed", WAIT)
+    pods.wait_for("job", 403)
+    assert system.try_evict("job") == 201
+    assert (pods.try_evict("usher-probe"), pods.evict("usher-probe")) == (404, 403)
+
+
+def _requirement(operator, *values):
+    return {"matchExpressions": [{"key": "tier", "operator": operator, "values": values}]}
+
+
+def test_cluster_policy_covers_the_namespaces_that_it_selects_as_the_forecast_says(release):
+    labels = {"gold": {"tier": "gold"}, "silver": {"tier": "silver"}, "none": {}}
+    namespaces = {name: _with_pod(release, name) for name in labels}
+    for name in ("gold", "silver"):
+        _kubectl(namespaces[name], f"kubectl label namespace {name} tier={name}")
+    for name, selector, expected in (
+        ("all", None, {"gold", "silver", "none"}),
+        ("labels", {"matchLabels": {"tier": "gold"}}, {"gold"}),
+        ("in", _requirement("In", "silver", "bronze"), {"silver"}),
+        ("not-in", _requirement("NotIn", "gold"), {"silver", "none"}),
+        ("exists", _requirement("Exists"), {"gold", "silver"}),
+        (f"{RELEASE}-controller-surge", None, set()),
+        ("does-not-exist", _requirement("DoesNotExist"), {"none"}),
+    ):
+        spec = WAIT | ({"namespaceSelector": selector} if selector else {})
+        stored = _store(release.cluster, CLUSTER_POLICIES, "ClusterResponderPolicy", name, spec)
+        policies = (decode_model(ClusterResponderPolicy, stored),)
+        context = PreflightContext(NOW, policies=policies, namespace_labels=labels)
+        assert {each for each in labels if is_covered_by_policy(each, context)} == expected
+        for each in sorted(namespaces, key=lambda each: each not in expected):
+            namespaces[each].wait_for("job", 403 if each in expected else 201)
+        if expected:  # without a denial to wait for, the policy stays for the next round
+            release.cluster.call("DELETE", f"{CLUSTER_POLICIES}/{name}")
+    release.cluster.call("DELETE", f"{CLUSTER_POLICIES}/{RELEASE}-controller-surge")
+    namespaces["none"].wait_for("job", 201)
+
+
+def test_label_in_the_denial_lets_pods_go_but_a_held_pod_needs_its_release_too(release):
+    pods = _with_pod(release, "shop", WAIT)
+    hold = pods.create_held("held")
+    pods.wait_for("job", 403)
+    label = "kubectl" + pods.answer["message"].rpartition(": kubectl")[2]
+    documented, removal = re.findall(r"kubectl label .*fail-closed.*", page("incidents.md"))
+    assert documented == label
+
+    _kubectl(pods, label)
+    pods.wait_for("job", 201)
+    assert (pods.try_evict("held"), STILL_HELD in pods.answer["message"]) == (403, True)
+    name = hold["metadata"]["name"]
+    _kubectl(pods, f"kubectl annotate evictionhold -n shop {name} usher.dev/release=true")
+    pods.wait_for("held", 201)
+
+    _kubectl(pods, removal)
+    pods.wait_for("job", 403)
+
+
+def test_emergency_steps_and_modes_that_hold_no_pod_let_evictions_pass(release):
+    pods = _with_pod(release, "modes", WAIT)
+    pods.wait_for("job", 403)
+    (command,) = (each for each in blocks(page("incidents.md"), "sh") if "policybinding" in each)
+    _kubectl(pods, command)
+    pods.wait_for("job", 201)
+    defaults = {"audit": False, "gate": "hold", "controller.waitLimit": "24h"}
+    for values in ({"audit": True}, {"gate": "warn"}, {"gate": "off"}, {"controller.waitLimit": 0}):
+        release.upgrade(defaults)
+        pods.wait_for("job", 403)
+        release.upgrade(values)
+        pods.wait_for("job", 201)
+    release.upgrade(defaults)
+
+
+def test_gates_selectors_exempt_calls_but_a_condition_that_fails_does_not(release):
+    pods, unselected = _with_pod(release, "selected", WAIT), _with_pod(release, "unselected", WAIT)
+    uncovered = _with_pod(release, "uncovered")
+    pods.create("exempt")
+    selector = {"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["unselected"]}
+
+    def upgrade(*expressions, requirements=()):
+        conditions = [{"name": f"c{n}", "expression": e} for n, e in enumerate(expressions)]
+        release.upgrade(
+            {
+                "registration.gate.matchConditions": conditions,
+                "registration.gate.namespaceSelector.matchExpressions": list(requirements),
+            }
+        )
+
+    upgrade('request.name != "exempt"', "true", requirements=[selector])
+    pods.wait_for("exempt", 201)
+    assert (pods.try_evict("job"), unselected.try_evict("job")) == (403, 201)
+
+    upgrade('object.metadata.labels["app"] != "exempt"')
+    eventually(lambda: pods.try_evict("exempt") != 201, "the failing condition denies the call")
+    assert "no such key: labels" in pods.answer["message"]
+    assert uncovered.try_evict("job") == 201
+    upgrade()
+
+
+def test_uninstallation_and_a_rollback_to_0_15_leave_nothing_that_blocks_a_drain(release):
+    pods = _with_pod(release, "upgraded", WAIT)
+    pods.wait_for("job", 403)
+    release.uninstall()
+    pods.wait_for("job", 201)
+
+    release.helm("install", RELEASE, str(CHART_E7692896), *flags(_values(release)))
+    release.upgrade({})
+    pods.wait_for("job", 403)
+    release.helm("rollback", RELEASE)
+    pods.wait_for("job", 201)
