@@ -37,6 +37,11 @@ class Loader(KubeConfigLoader):
             raise ConfigException("impersonation needs a user name in the kubeconfig field 'as'")
         return [("Impersonate-User", user), *headers] if user else []
 
+    async def _load_authentication(self) -> None:
+        # The library would also send credentials without TLS, where kubectl sends none.
+        if self._cluster and str(self._cluster.safe_get("server")).startswith("https://"):
+            await super()._load_authentication()
+
     async def _refresh_oidc(self, provider: object) -> None:  # noqa: ARG002 - overrides
         # The library would send the refresh token without verifying the issuer's certificate.
         raise ConfigException(

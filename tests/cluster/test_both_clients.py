@@ -315,6 +315,33 @@ async def test_plain_http_server_does_not_get_the_socks_password(network, connec
     assert socks.targets == [("api.corp.example", 80)]
 
 
+@pytest.mark.parametrize("connected", [usher, sdk, handlers_own])
+@pytest.mark.parametrize(
+    "user",
+    [
+        {"token": "secret"},
+        {"tokenFile": "token"},
+        {"username": "ops", "password": "secret"},
+        {"exec": {"apiVersion": "client.authentication.k8s.io/v1beta1", "command": "missing"}},
+    ],
+    ids=lambda user: next(iter(user)),
+)
+async def test_plain_http_server_gets_no_credentials(network, connected, user):
+    sent = []
+
+    async def answer(request):
+        sent.append(request.headers.get("Authorization"))
+        return web.json_response({})
+
+    app = web.Application()
+    app.router.add_route("*", "/{path:.*}", answer)
+    async with serving(app, None) as port:
+        network.use_kubeconfig(cluster={"server": f"http://{HOST}:{port}"}, **user)
+        async with connected() as get:
+            await get()
+    assert sent == [None]
+
+
 async def test_handlers_own_client_does_not_bypass_a_socks_proxy(network):
     use_proxy(network, "HTTPS_PROXY", f"socks5://{network.proxy}")
     with pytest.raises(ClusterError, match=r"HTTPS_PROXY; create clients with"):

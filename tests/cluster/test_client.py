@@ -11,7 +11,6 @@ import msgspec
 import pytest
 import yaml
 from aiohttp import web
-from aiohttp.test_utils import TestServer
 
 from cli._cluster.clients import connect
 from cluster import clock
@@ -30,6 +29,7 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
+from tests.cluster.authority import HOST, Signed, server_context, serving
 
 KEY: Final = Key("default", "pod-1-web")
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
@@ -51,12 +51,15 @@ class Server:
         return await self.handler(request)
 
     def kubeconfig(self, url: str) -> Path:
+        cluster = {"server": url, "insecure-skip-tls-verify": True}
         content = {
             "apiVersion": "v1",
             "kind": "Config",
             "current-context": "c",
             "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
-            "clusters": [{"name": "c", "cluster": {"server": url}}],
+            "clusters": [
+                {"name": "c", "cluster": cluster}
+            ],
             "users": [{"name": "u", "user": {"token": "secret"}}],
         }
         self._file.write_text(yaml.safe_dump(content))
@@ -68,8 +71,8 @@ async def server(tmp_path: Path) -> AsyncIterator[Server]:
     server = Server(tmp_path)
     application = web.Application()
     application.router.add_route("*", "/{path:.*}", server.handle)
-    async with TestServer(application) as running:
-        server.kubeconfig(str(running.make_url("/")).rstrip("/"))
+    async with serving(application, server_context(tmp_path, Signed.make("api"))) as port:
+        server.kubeconfig(f"https://{HOST}:{port}")
         yield server
 
 

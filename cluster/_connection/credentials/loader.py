@@ -36,7 +36,8 @@ async def load_context(settings: Settings, files: Iterable[Path]) -> Any:
     """
     (entry,), cluster = settings["users"], settings["clusters"][0]["cluster"]
     _validate_context(cluster | entry["user"])
-    user = await _effective_user(entry["user"], cluster, files)
+    has_tls = cluster["server"].startswith("https://")  # kubectl sends no credentials without
+    user = await _effective_user(entry["user"], cluster, files) if has_tls else {}
     loaded = client.Configuration()
     try:
         await config.load_kube_config_from_dict(

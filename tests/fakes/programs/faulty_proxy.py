@@ -12,6 +12,7 @@ from types import TracebackType
 from typing import Final, NamedTuple, Self
 
 import aiohttp
+import yaml
 from aiohttp import web
 
 from tests.patience import PATIENCE
@@ -64,6 +65,7 @@ class Proxy:
         """The number of watches that get 410 Gone."""
         self.seen: list[SeenRequest] = []
         self._plane = plane
+        self._token = ""
         self._transports: set[asyncio.Transport] = set()
         self._muted: set[aiohttp.ClientResponse] = set()
         self._ready = threading.Event()
@@ -84,9 +86,12 @@ class Proxy:
         self._thread.join()
 
     def kubeconfig(self, folder: Path, identity: str = "admin") -> Path:
-        """A kubeconfig that leads here."""
+        """A kubeconfig that leads here. Without TLS, clients send no token, so the proxy does."""
         text = self._plane.kubeconfig(identity).read_text()
         assert self._plane.url in text
+        token = yaml.safe_load(text)["users"][0]["user"]["token"]
+        assert self._token in ("", token), "a proxy has one identity"
+        self._token = token
         path = folder / "proxied.kubeconfig"
         path.write_text(text.replace(self._plane.url, f"http://{_HOST}:{self._port}"))
         return path
@@ -158,6 +163,7 @@ class Proxy:
         while self.holds(seen):  # noqa: ASYNC110 - nobody else knows when that changes
             await asyncio.sleep(_POLL_SECONDS)
         headers = {n: v for n, v in request.headers.items() if n.lower() not in _HOP_BY_HOP}
+        headers["Authorization"] = f"Bearer {self._token}"
         async with self._session.request(request.method, url, data=body, headers=headers) as answer:
             await asyncio.sleep(self.delay)
             if self.loses(seen) and request.transport is not None:
