@@ -61,8 +61,8 @@ HOLD_DESCRIPTIONS: Final[Mapping[type[ApiType], Mapping[str, str]]] = {
     },
     LastPlace: {
         "": "What a pod that goes last on its node waits for.",
-        "after": "The namespace and name of the held pod with the latest limit. It is empty while "
-        "the drain's first calls arrive.",
+        "after": "The namespace and name of the held pod with the latest limit, or only its UID "
+        "if it is in another namespace. It is empty while the drain's first calls arrive.",
         "limitTime": "When that wait ends at the latest.",
     },
     Clocks: {

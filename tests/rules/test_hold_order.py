@@ -63,6 +63,18 @@ def test_pod_that_was_admitted_and_has_lost_its_turn_is_awaited_only_after_anoth
     assert held_neighbor(called(serving(), refused_elsewhere, 2), serving(), at(2)) is not None
 
 
+def test_neighbor_in_another_namespace_is_stored_and_shown_only_by_its_uid():
+    secret = new_hold("bank", PodReference(name="takeover", uid="1234"), "node-1")
+    foreign = held_neighbor(called(inputs("job"), secret), inputs("job"), at(0) + SECOND)
+    place = plan(ALONE, foreign)
+    assert place == LastPlace("1234", at(60))
+    reason = last(ALONE, place=place).status.reason
+    assert "after the pod with the UID 1234 in another namespace" in reason
+
+    stored_by_0_15 = last(ALONE, place=LastPlace("bank/takeover", at(60)))
+    assert plan(ALONE, foreign, hold=stored_by_0_15, arriving=True) == place
+
+
 def test_single_replica_is_held_past_its_own_time_limit_and_names_the_pod_it_waits_for():
     hold = last(ALONE)
     assert hold.status.reason == (

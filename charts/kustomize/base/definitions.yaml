@@ -581,8 +581,8 @@ spec:
                       can return only to its node.
                     properties:
                       after:
-                        description: The namespace and name of the held pod with the latest limit. It is empty while the drain's
-                          first calls arrive.
+                        description: The namespace and name of the held pod with the latest limit, or only its UID if it is
+                          in another namespace. It is empty while the drain's first calls arrive.
                         type: string
                       limitTime:
                         description: When that wait ends at the latest.

@@ -41,6 +41,11 @@ class HeldNeighbor(NamedTuple):
     called_until: datetime
     """The latest time at which its last call can have come. Not every call is recorded."""
     is_tied: bool = False
+    uid: str = ""
+
+    def name_in(self, namespace: str) -> str:
+        """Name the pod for the users of ``namespace``, who may not learn another tenant's names."""
+        return self.pod if self.pod.startswith(f"{namespace}/") else self.uid
 
     def goes_before(self, workload: str, *, is_tied: bool) -> bool:
         """Whether a pod of ``workload`` that goes last may wait for this one.
@@ -62,7 +67,12 @@ def held_neighbor(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Held
         return None  # another rule refused its eviction, and only a further call starts a wait
     called_until = last_call_time(status, now) + record_interval(status, now) + _CALL_DELAY
     return HeldNeighbor(
-        _pod_name(hold), _workload_name(hold), limit, decision.is_provisional, called_until
+        _pod_name(hold),
+        _workload_name(hold),
+        limit,
+        decision.is_provisional,
+        called_until,
+        uid=hold.spec.pod.uid,
     )
 
 
@@ -89,7 +99,7 @@ def plan_last_place(
     """
     if not is_on_drained_node(hold, inputs):
         return None
-    now, stored = now.replace(microsecond=0), hold.status.workload.last
+    now, stored = now.replace(microsecond=0), _place_to_keep(hold)
     hold = record_answer(hold, answer, inputs, now)
     workload = hold.status.workload
     called = last_call_time(hold.status, now)
@@ -97,7 +107,7 @@ def plan_last_place(
     awaits_turn = workload.takes_turns and not workload.awaits_neighbors
     awaited = awaited_neighbors(*names, called, neighbors, now, is_tied=answer.is_tied)
     if latest := next(awaited, None):
-        place = LastPlace(latest.pod, latest.limit)
+        place = LastPlace(latest.name_in(hold.metadata.namespace), latest.limit)
         may_be_saved = workload.may_be_saved(has_surge_ended=inputs.has_surge_ended)
         if stored and (may_be_saved or are_calls_arriving) and _is_close(stored, place, now):
             place = stored
@@ -143,6 +153,13 @@ def is_on_drained_node(hold: EvictionHold, inputs: HoldInputs) -> bool:
     if inputs.node.is_drained_for(inputs.tolerations) or not inputs.node.is_known:
         return True
     return hold.status.cordoned or hold.status.deferred
+
+
+def _place_to_keep(hold: EvictionHold) -> LastPlace | None:
+    """Return the stored place, unless it names a pod of another namespace, as 0.15 stored it."""
+    stored = hold.status.workload.last
+    namespace = stored.after.rpartition("/")[0] if stored else ""
+    return stored if namespace in ("", hold.metadata.namespace) else None
 
 
 def _keep_stored(stored: LastPlace | None, place: LastPlace, now: datetime) -> LastPlace:

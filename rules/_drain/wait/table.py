@@ -95,7 +95,12 @@ def _check_availability(_value: object, pod: WaitingPod, _now: datetime) -> Unme
 
 
 def _describe_place(last: LastPlace) -> str:
-    awaited = f"pod {last.after}" if last.after else "any pod that a policy holds"
+    if not last.after:
+        awaited = "any pod that a policy holds"
+    elif "/" in last.after:
+        awaited = f"pod {last.after}"
+    else:
+        awaited = f"the pod with the UID {last.after} in another namespace"
     return f"it goes last on its node, after {awaited}"
 
 

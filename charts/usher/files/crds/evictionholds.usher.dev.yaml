@@ -228,8 +228,9 @@ spec:
                     properties:
                       after:
                         type: string
-                        description: The namespace and name of the held pod with the latest limit. It
-                          is empty while the drain's first calls arrive.
+                        description: The namespace and name of the held pod with the latest limit, or
+                          only its UID if it is in another namespace. It is empty while the drain's first
+                          calls arrive.
                       limitTime:
                         type: string
                         format: date-time
