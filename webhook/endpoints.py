@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 import structlog
 
 from rules._admission.reapplied import Reapplication, with_own_count
-from rules._drain.warnings.target_uid import filled_uid_warnings
 from rules._rule_parts.patch import Document
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.facts import NO_FACTS, Facts, Lookup
@@ -107,7 +106,7 @@ class MutatingEndpoint:
 
         def decide(facts: Facts) -> bytes:
             result = with_own_count(request, document, run.build_patch(facts))
-            return self._decide(review, result, began, filled_uid_warnings(result))
+            return self._decide(review, result, began)
 
         return PendingReview(run.needed_lookups(), decide)
 

@@ -47,7 +47,6 @@ from cli.validation.suppressions import suppress
 from rules._admission.rollouts import rollout_warnings
 from rules._admission.status import as_status_update, has_status, not_among, with_stored_status
 from rules._drain.wait.table import is_duration
-from rules._drain.warnings.target_uid import EVICTS_SUCCESSOR
 from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, EvictionResponder, Pod
 from rules.decode import DecodeError, KindSchema, decode_model, decode_object, unknown_fields
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict, Violation
@@ -471,10 +470,7 @@ def _to_finding(
     is_new_request = isinstance(request.object, EvictionRequest) and request.old_object is None
     if settings.fills_uids and is_new_request and error.field == _UID and rule == "required-fields":
         rule, severity = fill_target_uid.MUTATION.name, Severity.NOTE
-        message = (
-            "not set: Usher fills it in if the pod exists, other API servers refuse this; "
-            f"{EVICTS_SUCCESSOR}"
-        )
+        message = "not set: Usher fills it in if the pod exists, other API servers refuse this"
         return field_finding(
             manifest, rule, message, error.field, severity=severity, type_=error.type
         )

@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 from msgspec import to_builtins
 
 from rules._admission.responders import responders_of
+from rules._lifecycle.request_metadata import FILLED_UID_ANNOTATION
 from rules._rule_parts.patch import Document, PatchOperation, set_field
 from rules._text.formats import is_dns_label
 from rules.api import (
@@ -122,9 +123,13 @@ class Reapplication:
         stored = old.spec.target.pod
         if stored is None or not stored.uid or new.spec.target.pod != PodReference(stored.name):
             return UNCHANGED
-        _, step = set_field(self._document, ("spec", "target", "pod", "uid"), stored.uid)
+        document, step = set_field(self._document, ("spec", "target", "pod", "uid"), stored.uid)
+        steps = [step]
+        # ``kubectl replace`` removes the annotation too.
+        if value := old.metadata.annotations.get(FILLED_UID_ANNOTATION):
+            steps.append(set_field(document, (*_ANNOTATIONS, FILLED_UID_ANNOTATION), value)[1])
         note = f"kept the stored spec.target.pod.uid: {stored.uid}"
-        return MutationResult((step,), (AppliedMutation(_FILL_UID, note),))
+        return MutationResult(tuple(steps), (AppliedMutation(_FILL_UID, note),))
 
 
 def _shortened_list(new: Pod, old: Pod) -> _ShortenedList | None:

@@ -34,6 +34,8 @@ DEADLINE_ANNOTATION: Final = "usher.dev/deadline"
 """When the request fails, in RFC 3339. The pod's Eviction fails with the last of its requests."""
 DELETE_OPTIONS_ANNOTATION: Final = "usher.dev/delete-options"
 """The ``deleteOptions`` that the default evictor sends, as JSON."""
+FILLED_UID_ANNOTATION: Final = "usher.dev/filled-uid"
+"""Present if the webhook has filled in the target's UID. The request then has no TTL."""
 
 # The gate's annotations. Timestamps are RFC 3339, by the API server's clock.
 CALLER_ANNOTATION: Final = "usher.dev/last-caller"
@@ -61,6 +63,7 @@ QUEUE_ANNOTATIONS: Final = (QUEUED_ANNOTATION, BLOCKER_ANNOTATION, OFFER_ANNOTAT
 CACHED_ANNOTATIONS: Final[tuple[str, ...]] = (
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
+    FILLED_UID_ANNOTATION,
     CALL_TIME_ANNOTATION,
     THEN_EVICT_CALL_ANNOTATION,
     CORDONED_NODE_ANNOTATION,

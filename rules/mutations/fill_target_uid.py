@@ -3,8 +3,9 @@
 If the pod does not exist, the UID stays empty and validation rejects the request. If an update
 leaves out the UID again, as ``kubectl replace`` does, the webhook restores the stored one.
 
-The client gets a warning: once the request has been deleted, as after its TTL, applying the same
-manifest again evicts the next pod with that name.
+The request also gets the annotation ``usher.dev/filled-uid``, and the controller's cleanup keeps
+it. Otherwise, the next apply of the same manifest would evict the next pod with that name. A
+request with ``generateName`` needs no annotation, because it cannot be applied again.
 
 Why: the UID protects a pod recreated under the same name, but users usually know only the name.
 Source: Usher's own mutation.
@@ -15,11 +16,12 @@ After: {target: {pod: {name: web-0, uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}}
 from collections.abc import Iterator
 from typing import Final
 
+from rules._lifecycle.request_metadata import FILLED_UID_ANNOTATION
 from rules._rule_parts.mutation import FieldChange, Mutation, MutationContext
 from rules._rule_parts.patch import Document
 from rules._text import formats
 from rules.api import EvictionRequest
-from rules.facts import Lookup, PodLookup
+from rules.facts import LivePod, Lookup, PodLookup
 from rules.request import Operation
 
 _PATH: Final = ("spec", "target", "pod", "uid")
@@ -30,14 +32,27 @@ def _lookups(new: EvictionRequest, *, setting: MutationContext) -> Iterator[Look
         yield lookup
 
 
-def _mutate(
+def _annotate(
     new: EvictionRequest, document: Document, *, old: None, setting: MutationContext
 ) -> FieldChange | None:
-    lookup = _target_pod_lookup(new, setting)
-    live = setting.facts.pod(lookup) if lookup is not None else None
-    if live is None:
+    if _named_pod(new, setting) is None or new.metadata.generate_name:
+        return None
+    path = ("metadata", "annotations", FILLED_UID_ANNOTATION)
+    return FieldChange(path, "true", f"{FILLED_UID_ANNOTATION}: true")
+
+
+def _fill_in(
+    new: EvictionRequest, document: Document, *, old: None, setting: MutationContext
+) -> FieldChange | None:
+    if (live := _named_pod(new, setting)) is None:
         return None
     return FieldChange(_PATH, live.uid, f"{'.'.join(_PATH)}: {live.uid}")
+
+
+def _named_pod(new: EvictionRequest, context: MutationContext) -> LivePod | None:
+    """The pod whose UID the request lacks, if that pod exists."""
+    lookup = _target_pod_lookup(new, context)
+    return context.facts.pod(lookup) if lookup is not None else None
 
 
 def _target_pod_lookup(new: EvictionRequest, context: MutationContext) -> PodLookup | None:
@@ -53,6 +68,7 @@ MUTATION: Mutation[EvictionRequest] = Mutation(
     doc=__doc__,
     kind=EvictionRequest,
     operation=Operation.CREATE,
-    amend=_mutate,
+    amend=_annotate,
+    follow_up=_fill_in,
     asks=_lookups,
 )

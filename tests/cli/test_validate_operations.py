@@ -134,7 +134,7 @@ def test_missing_uid_is_a_note_only_if_the_webhook_would_fill_it_in(usher: Usher
         0,
         [("note", "spec.target.pod.uid", "fill-target-uid")],
     )
-    assert "evicts the next pod with that name" in run.stdout
+    assert "Usher fills it in if the pod exists" in run.stdout
     for elsewhere in (("--guards", "off"), ("--mutations", "trim-requesters"), ("--stored",)):
         run = usher(*arguments, *elsewhere, stdin=WITHOUT_UID)
         assert (run.exit_code, _found(run)) == (

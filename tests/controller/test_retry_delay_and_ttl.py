@@ -74,6 +74,13 @@ def test_retry_delay_applies_only_after_an_eviction_failed_with_no_further_respo
     assert (creates, planned.requeue_after) == (wait is None, wait)
 
 
+def test_finished_request_whose_uid_was_filled_in_has_no_ttl() -> None:
+    seen, extras = snapshot("PodDeleted", type_="TargetEvicted"), PlanningOptions(request_ttl=HOUR)
+    request = seen.eviction_request(REQUEST)
+    request.metadata.annotations["usher.dev/filled-uid"] = "true"
+    assert check_ttl(ReconcileKind.REQUEST, REQUEST, seen, START + HOUR, extras) == TtlExpiry()
+
+
 def test_finished_request_expires_after_its_ttl() -> None:
     seen, extras = snapshot("PodDeleted", type_="TargetEvicted"), PlanningOptions(request_ttl=HOUR)
     assert check_ttl(ReconcileKind.REQUEST, REQUEST, seen, START, extras) == TtlExpiry(after=HOUR)

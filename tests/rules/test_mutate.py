@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 import rules.mutations
-from rules._drain.warnings.target_uid import filled_uid_warnings
 from rules._rule_parts.mutation import ApiMode, Mutation
 from rules._rule_parts.patch import PatchOperation
 from rules.facts import (
@@ -23,7 +22,7 @@ from rules.facts import (
     PodLookup,
     PoliciesLookup,
 )
-from rules.mutate import MUTATIONS, UNCHANGED, MutationPolicy, MutationRun
+from rules.mutate import MUTATIONS, MutationPolicy, MutationRun
 from tests.builders.mutation_inputs import EVICTION, REQUEST, request_without_uid, with_requesters
 from tests.cases import change
 from tests.rules.revising import (
@@ -105,12 +104,19 @@ def test_missing_uid_is_filled_in_from_the_live_pod() -> None:
     revision = revise(
         request("EvictionRequest", document), document, facts(pods={"web-0": LivePod(UID)})
     )
-    assert revision.steps == (PatchOperation("/spec/target/pod/uid", UID),)
+    assert revision.steps == (
+        PatchOperation("/metadata/annotations", {"usher.dev/filled-uid": "true"}),
+        PatchOperation("/spec/target/pod/uid", UID),
+    )
     assert [made.mutation for made in revision.made] == ["fill-target-uid"]
-    (warning,) = filled_uid_warnings(revision)
-    assert "evicts the next pod with that name" in warning
-    assert filled_uid_warnings(UNCHANGED) == []
     assert UID in revision.made[0].note
+
+
+def test_request_with_a_generated_name_gets_the_uid_but_keeps_its_ttl() -> None:
+    document = request_without_uid(set={"metadata.generateName": "restart-"})
+    known = facts(pods={"web-0": LivePod(UID)})
+    revision = revise(request("EvictionRequest", document), document, known)
+    assert revision.steps == (PatchOperation("/spec/target/pod/uid", UID),)
 
 
 def test_empty_uid_is_filled_in_like_a_missing_one() -> None:

@@ -134,6 +134,11 @@ def test_reapplied_request_without_a_pod_uid_gets_the_stored_uid():
     )
 
 
+def test_replaced_request_keeps_the_annotation_that_exempts_it_from_its_ttl():
+    stored = change(REQUEST, {"metadata.annotations": {"usher.dev/filled-uid": "true"}}, [])
+    assert restored("EvictionRequest", request_without_uid(), stored) == stored
+
+
 @pytest.mark.parametrize("target", [{"name": "other-0"}, {"name": "web-0", "uid": "other"}])
 def test_reapplied_request_for_another_pod_does_not_get_the_stored_uid(target):
     other = change(REQUEST, {"spec.target.pod": target}, [])

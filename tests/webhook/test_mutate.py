@@ -115,7 +115,10 @@ def test_mutation_is_returned_as_a_json_patch(site: Running, cluster: FakeCluste
     assert answer.headers["Content-Type"] == "application/json"
     body = json.loads(answer.body)
     patch = base64.b64decode(body["response"].pop("patch"), validate=True)
-    assert json.loads(patch) == [{"op": "add", "path": "/spec/target/pod/uid", "value": POD_UID}]
+    assert json.loads(patch) == [
+        {"op": "add", "path": "/metadata/annotations", "value": {"usher.dev/filled-uid": "true"}},
+        {"op": "add", "path": "/spec/target/pod/uid", "value": POD_UID},
+    ]
     assert body == {
         "apiVersion": "admission.k8s.io/v1",
         "kind": "AdmissionReview",
@@ -123,15 +126,9 @@ def test_mutation_is_returned_as_a_json_patch(site: Running, cluster: FakeCluste
             "uid": UID,
             "allowed": True,
             "patchType": "JSONPatch",
-            "warnings": [
-                (
-                    "spec.target.pod.uid: not set, so applying this request again after its TTL "
-                    "evicts the next pod with that name; set the UID, or apply it once"
-                )
-            ],
             "auditAnnotations": {
                 "mutations": "fill-target-uid",
-                "changes": f"spec.target.pod.uid: {POD_UID}",
+                "changes": f"usher.dev/filled-uid: true; spec.target.pod.uid: {POD_UID}",
             },
         },
     }
@@ -396,7 +393,7 @@ def test_changes_are_counted_and_logged(
         "event": "mutated",
         "level": "info",
         "mutations": ["fill-target-uid"],
-        "changes": [f"spec.target.pod.uid: {POD_UID}"],
+        "changes": [f"usher.dev/filled-uid: true; spec.target.pod.uid: {POD_UID}"],
         "uid": UID,
         "user": "jane",
         "operation": "CREATE",

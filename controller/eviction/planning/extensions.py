@@ -17,7 +17,13 @@ from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Plan
 from rules._lifecycle.current_eviction import has_ended, relevant_eviction
-from rules._lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW, is_done, wants_eviction
+from rules._lifecycle.request_metadata import (
+    FILLED_UID_ANNOTATION,
+    GATE_REQUESTER,
+    RETRY_WINDOW,
+    is_done,
+    wants_eviction,
+)
 from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
 from rules.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
 
@@ -124,6 +130,8 @@ def _is_request_finished(request: EvictionRequest, snapshot: Snapshot, namespace
     """Whether the request's TTL applies: it is done, or it is withdrawn and its pod is gone."""
     if request.metadata.deletion_timestamp is not None:
         return False
+    if FILLED_UID_ANNOTATION in request.metadata.annotations:
+        return False  # once it is deleted, the next apply would evict the pod's successor
     pod = request.spec.target.pod
     if is_done(request) or pod is None or wants_eviction(request):
         return is_done(request)
