@@ -141,7 +141,7 @@ registration:
     # pod in the namespace.
     failClosedPodSelector: {}
     # Secret part of the gate's URL: 32 to 128 lowercase letters and digits. Only calls that include
-    # it can start responders. If empty, Helm or the certificate agent generates one. Set it if you
+    # it can start responders. If empty, Helm or the certificate agent generates one. Required if you
     # render the chart without a cluster and use `webhook.url` or another certificate source.
     secret: ""
     # Timeout of the first try in seconds (1 to 30). Two further tries get half of it each, so while

@@ -155,6 +155,7 @@ def _without_contradictions(
         return chosen.get(at, _TRIED[at][0])
 
     source = value("certificates.source")
+    required_secret = "0" * 32 if source != "own" or value("webhook.url") else ""
     has_controller = value("controller.enabled") or value("surge.enabled")
     has_node_health = has_controller and value("controller.nodeHealth.enabled")
     ports = dice.sample(range(1024, 10_250), len(_PORTS))
@@ -175,6 +176,7 @@ def _without_contradictions(
         "image.registry": "registry.example.com:5000/a",
         "metrics.service": True,
         "podDisruptionBudget.maxUnavailable": dice.choice([1, "25%"]),
+        "registration.gate.secret": value("registration.gate.secret") or required_secret,
         "registration.pods.enabled": True,
         "replicas": dice.randint(2, 9),
         "service.ipFamilyPolicy": dice.choice(["", "PreferDualStack"]),

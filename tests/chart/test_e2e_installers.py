@@ -61,7 +61,7 @@ def test_switching_the_install_tool_can_set_and_remove_a_custom_gate_secret(clus
 
 @pytest.mark.exhaustive
 def test_switching_the_install_tool_keeps_holds_without_the_certificate_agent(cluster):
-    """Helm has generated a secret, and the rendered manifests have none."""
+    """Helm has generated a secret, and the rendered manifests need one of their own."""
     helm_4(cluster, {})
     cluster.await_rollout()
     issued = cluster.call("GET", f"/api/v1/namespaces/{NAMESPACE}/secrets/usher-tls")
@@ -76,8 +76,8 @@ def test_switching_the_install_tool_keeps_holds_without_the_certificate_agent(cl
     helm_4(cluster, values)
     drain = Drain(cluster)
     held = drain.start_responder()
-    for installer in (argo_cd, helm_4):
-        drain.take_over(held, installer, values)
+    drain.take_over(held, argo_cd, values | _OWN_SECRET)
+    drain.take_over(held, helm_4, values)
 
 
 @pytest.mark.parametrize(

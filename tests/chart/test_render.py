@@ -22,6 +22,7 @@ from tests.examples.shell import page
 from tools.generate import rbac
 from tools.generate.chart_values import CHART, DEFAULTS, Values, leaves
 from tools.generate.rendering import (
+    GATE_SECRET,
     HELM_SECONDS,
     NAMESPACE,
     RELEASE,
@@ -501,7 +502,7 @@ def test_gate_is_registered_for_evictions_without_dry_run_side_effects() -> None
     [
         ({}, None),
         ({"registration": {"gate": {"secret": "a" * 32}}}, f"/gate/{'a' * 32}"),
-        ({"certificates": {"source": "cert-manager"}}, "/gate/open"),
+        ({"certificates": {"source": "cert-manager"}}, f"/gate/{GATE_SECRET}"),
     ],
 )
 def test_certificate_agent_writes_the_gates_url_path_only_if_the_chart_leaves_it_out(values, path):
@@ -1301,3 +1302,19 @@ def test_no_webhook_rule_has_the_wildcard_scope() -> None:
     webhooks = _webhooks(rendered("defaults")).values()
     scopes = {rule["scope"] for webhook in webhooks for rule in webhook["rules"]}
     assert scopes == {"Namespaced", "Cluster"}
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        {"certificates": {"source": "cert-manager"}},
+        {"webhook": {"url": "https://usher.example.com"}},
+        {"webhook": {"url": "https://usher.example.com"}, "gate": "warn"},
+    ],
+)
+def test_chart_fails_instead_of_rendering_a_gate_without_a_secret(values):
+    values = values | {"registration": {"gate": {"secret": ""}}}
+    assert "registration.gate.secret is empty" in render(values).errors
+    assert render(values | {"gate": "off"}).errors == ""
+    with_client_ca = {**values.get("webhook", {}), "clientCAConfigMap": "api-servers"}
+    assert render(values | {"webhook": with_client_ca}).errors == ""

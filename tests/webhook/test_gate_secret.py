@@ -9,6 +9,7 @@ from structlog.testing import capture_logs
 from tests.builders.reviews import review
 from tests.e2e.waiting import eventually
 from tests.fakes.gate_cluster import FAILOVER, World, gated
+from webhook.gate.decision import GateMode
 
 SECRET = "s3cret" * 6
 EVICTION = review(
@@ -47,6 +48,16 @@ def test_gate_creates_a_request_only_if_the_url_path_has_the_correct_secret(tmp_
     assert sum("wrong secret" in line["event"] for line in logs) == 1
     assert "no secret" not in str(logs)
     assert SECRET not in str(logs)
+
+
+@pytest.mark.parametrize("mode", [GateMode.HOLD, GateMode.WARN])
+def test_only_a_call_with_the_secret_learns_the_pods_responders(tmp_path, world, mode):
+    with gated(tmp_path, world, mode, gate_secret=SECRET) as site:
+        paths = (f"/gate/{SECRET}", "/gate", "/gate/wrong")
+        known, *anonymous = (site.call(EVICTION, target=path).response for path in paths)
+    assert FAILOVER in str(known)
+    for response in anonymous:
+        assert (response["allowed"], FAILOVER in str(response)) == (known["allowed"], False)
 
 
 @pytest.mark.parametrize("path", ["/gate", f"/gate/{SECRET}"])

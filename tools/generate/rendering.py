@@ -20,6 +20,7 @@ RELEASE: Final = "usher"
 NAMESPACE: Final = "usher-system"
 REGISTRY: Final = "registry.example.com"
 """Without one nothing is installed."""
+GATE_SECRET: Final = "0" * 32
 HELM_SECONDS: Final = 300
 """Seconds after which helm hangs. It asks nobody here, so no watch limits it as in ``patience``."""
 
@@ -68,6 +69,16 @@ def complete(values: Values) -> Values:
     return {**values, "image": {"registry": REGISTRY, **values.get("image", {})}}
 
 
+def _with_gate_secret(values: Values) -> Values:
+    """Add a gate secret where Helm would generate one, if it had a cluster."""
+    source = values.get("certificates", {}).get("source", "own")
+    if source == "own" and not values.get("webhook", {}).get("url"):
+        return values
+    registration = values.get("registration", {})
+    gate = {"secret": GATE_SECRET, **registration.get("gate", {})}
+    return {**values, "registration": {**registration, "gate": gate}}
+
+
 def render(
     values: Values,
     *flags: str,
@@ -79,7 +90,7 @@ def render(
     command = [helm_path(program), "template", RELEASE, str(chart), "--namespace", namespace]
     done = subprocess.run(
         [*command, "--kube-version", "1.37.0", "--values", "-", *flags],
-        input=json.dumps(complete(values)),
+        input=json.dumps(complete(_with_gate_secret(values))),
         capture_output=True,
         text=True,
         timeout=HELM_SECONDS,

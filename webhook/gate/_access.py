@@ -1,8 +1,9 @@
 """Authenticate calls to the gate, so that only API servers can start responders.
 
 API servers send no credentials to webhooks by default, so they identify themselves with a secret
-in the registered path. A call without it is answered as a dry run. An HTTP error would be unsafe:
-under ``failurePolicy: Ignore`` it would admit evictions while the secret is added or rotated.
+in the registered path. A call without it gets only the verdict, and changes nothing. An HTTP error
+would be unsafe: under ``failurePolicy: Ignore`` it would admit evictions while the secret is added
+or rotated.
 """
 
 from hmac import compare_digest
@@ -97,4 +98,4 @@ class GateAuthenticator:
         if secret and not self._logged_mismatch:
             self._logged_mismatch = True  # once, so that clients cannot flood the log
             _log.warning("gate call with a wrong secret; such calls do not start responders")
-        return self._gate.start_review(review, began, read_only=True)
+        return self._gate.start_review(review, began, has_secret=False)

@@ -5,7 +5,7 @@ from rules._lifecycle.controller_failure import with_controller_failure
 from rules._text.texts import printable
 from rules._text.times import format_duration
 from webhook.gate import messages
-from webhook.gate._findings import EvictionCall, Findings
+from webhook.gate._findings import DRY_RUN_CAUSE, EvictionCall, Findings
 from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import Answer, Decision, EvictionState, PodState
 
@@ -36,10 +36,9 @@ def _hold_message(call: EvictionCall, findings: Findings) -> str:
             f"the eviction is queued: other pods of PodDisruptionBudget {findings.shared_pdb} "
             "have responders"
         )
-    if call.is_read_only and findings.awaits_responders and not findings.progress.is_requested:
+    if call.is_dry_run and findings.awaits_responders and not findings.progress.is_requested:
         return (
-            f"{messages.MESSAGE_PREFIX}: the pod has {_responders(findings)}, "
-            f"but {call.read_only_cause}"
+            f"{messages.MESSAGE_PREFIX}: the pod has {_responders(findings)}, but {DRY_RUN_CAUSE}"
         )
     message = messages.hold_message(findings.found, findings.progress, call.now)
     turn = findings.progress.turn

@@ -29,6 +29,8 @@ HELD_STATES: Final = frozenset(
     {EvictionState.UNASKED, EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING}
 )
 """The states in which a pod's responders have not finished."""
+DRY_RUN_CAUSE: Final = "a dry run starts none"
+"""Why a call has started neither a clock nor a responder."""
 
 
 class EvictionCall(NamedTuple):
@@ -38,8 +40,8 @@ class EvictionCall(NamedTuple):
     caller: CallerKind
     now: datetime
     options: DeleteOptions = DeleteOptions()
-    is_read_only: bool = False
-    """Whether it is a dry run of either kind, or lacks the gate's secret."""
+    has_secret: bool = True
+    """Whether its URL has the gate's secret, or the gate has none."""
     is_dry_run_drain: bool = False
     """Whether only its options ask for a dry run, as with ``kubectl drain --dry-run=server``."""
     is_from_descheduler: bool = False
@@ -48,15 +50,9 @@ class EvictionCall(NamedTuple):
     is_for_then_evict: bool = False
 
     @property
-    def read_only_cause(self) -> str:
-        """Say why a read-only call starts neither a clock nor a responder."""
-        if self.is_dry_run:
-            return "a dry run starts none"
-        # The last try has no secret. It holds a call that the earlier ones have not answered.
-        return (
-            "the call to start.gate.usher.dev failed, timed out or had a wrong secret, "
-            "and a call without the gate's secret starts none"
-        )
+    def is_read_only(self) -> bool:
+        """Whether it starts neither a clock nor a responder."""
+        return self.is_dry_run or not self.has_secret
 
     @property
     def log_fields(self) -> dict[str, str]:

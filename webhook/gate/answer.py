@@ -13,6 +13,19 @@ _DENIALS: Final = {Answer.HOLD: (429, "TooManyRequests"), Answer.NOT_FOUND: (404
 """Sent without ``retryAfterSeconds``: client-go would retry silently, and kubectl print nothing."""
 _CAUSE: Final = "EvictionResponder"
 """The counterpart of ``DisruptionBudget`` in ``status.details.causes``."""
+_FIXED_DENIAL: Final = (
+    "the pod may not be evicted yet; the call to start.gate.usher.dev failed, timed out or had a "
+    "wrong secret, and a call without the gate's secret gets no details and starts nothing"
+)
+"""The API server's last try has no secret. It decides a call that the others have not answered."""
+
+
+def encode_verdict(review: Review, decision: Decision) -> bytes:
+    """Encode an AdmissionReview that any client may read: it says nothing more about the pod."""
+    response: dict[str, Any] = {"uid": review.uid, "allowed": decision.answer not in _DENIALS}
+    if decision.answer in _DENIALS:
+        response["status"] = _status(review, decision, _FIXED_DENIAL, responder="")
+    return _encode_review(review, response)
 
 
 def encode(
@@ -34,15 +47,23 @@ def encode(
     if responder:
         response["auditAnnotations"]["responder"] = responder
     if decision.answer in _DENIALS:
-        code, reason = _DENIALS[decision.answer]
-        causes = [{"reason": _CAUSE, "message": responder}] if responder else []
-        response["status"] = {
-            "status": "Failure",
-            "message": text,
-            "reason": reason,
-            "details": {"name": review.name, "kind": "pods", "causes": causes},
-            "code": code,
-        }
+        response["status"] = _status(review, decision, text, responder)
     elif text:
         response["warnings"] = truncate_warnings([text])
+    return _encode_review(review, response)
+
+
+def _status(review: Review, decision: Decision, text: str, responder: str) -> dict[str, Any]:
+    code, reason = _DENIALS[decision.answer]
+    causes = [{"reason": _CAUSE, "message": responder}] if responder else []
+    return {
+        "status": "Failure",
+        "message": text,
+        "reason": reason,
+        "details": {"name": review.name, "kind": "pods", "causes": causes},
+        "code": code,
+    }
+
+
+def _encode_review(review: Review, response: dict[str, Any]) -> bytes:
     return as_json({"apiVersion": review.api_version, "kind": KIND, "response": response})

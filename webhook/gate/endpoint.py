@@ -31,7 +31,7 @@ from webhook.gate._recording.request_plan import planned_change
 from webhook.gate._recording.request_writer import RequestWriter
 from webhook.gate._request_tracker import RequestTracker
 from webhook.gate._shared_pdbs import SharedPdbs
-from webhook.gate.answer import encode
+from webhook.gate.answer import encode, encode_verdict
 from webhook.gate.cache import GateCache
 from webhook.gate.decision import (
     Answer,
@@ -99,7 +99,7 @@ class DisabledGate:
         review: Review,
         began: float,
         *,
-        read_only: bool = False,  # noqa: ARG002
+        has_secret: bool = True,  # noqa: ARG002
     ) -> PendingReview:
         """Admit the eviction. ``began`` is its arrival time, for the latency metric."""
         return _admit(review, began, GateMode.OFF, self._metrics)
@@ -166,15 +166,15 @@ class Gate:
         self._tracker.update(namespace, pod)
 
     def start_review(
-        self, review: Review, began: float, *, read_only: bool = False
+        self, review: Review, began: float, *, has_secret: bool = True
     ) -> PendingReview:
         """Start deciding an eviction call that arrived at the ``perf_counter`` time ``began``.
 
-        A ``read_only`` call gets the same answer, but is not recorded.
+        A call without the secret gets only the verdict, and is not recorded.
         """
         if _is_permission_check(review):
             return _admit(review, began, "permission-check", self._metrics)
-        call = self._read_call(review, read_only=read_only)
+        call = self._read_call(review, has_secret=has_secret)
         conclude = partial(self._conclude, call)
         respond = partial(self._respond, review, began, call)
         if (findings := self._gatherer.from_caches(call)) is not None:
@@ -193,7 +193,7 @@ class Gate:
         """Cache what the call will need once it has the pod."""
         await self._gatherer.prefetch(review.namespace, review.name, self._now())
 
-    def _read_call(self, review: Review, *, read_only: bool) -> EvictionCall:
+    def _read_call(self, review: Review, *, has_secret: bool) -> EvictionCall:
         body = read(_PolicyV1Eviction, review.raw)
         is_dry_run = review.dry_run or bool(body.delete_options.dry_run)
         return EvictionCall(
@@ -203,7 +203,7 @@ class Gate:
             classify_caller_kind(review.user, self._policy),
             self._now(),
             body.delete_options,
-            is_read_only=read_only or is_dry_run,
+            has_secret=has_secret,
             # The API server copies ?dryRun=All into the options, but not the other way round.
             is_dry_run_drain=bool(body.delete_options.dry_run) and not review.dry_run,
             is_from_descheduler=_DESCHEDULER in body.metadata.annotations.items(),
@@ -251,6 +251,8 @@ class Gate:
         self._gate_metrics.calls.labels(str(decision.answer), decision.reason).inc()
         label = _DECISION_LABELS[decision.answer]
         self._metrics.record_request(GATE, review, label, perf_counter() - began)
+        if not call.has_secret:
+            return encode_verdict(review, decision)
         active = turn if decision.answer is Answer.HOLD and turn and not turn.is_evictor else None
         responder = active.responder if active else ""
         return encode(review, decision, text, responder, annotations=_trail(call, outcome))

@@ -22,6 +22,10 @@ certificates.existingSecret.name is set, but certificates.source is {{ $v.certif
 {{- if and (ne $v.certificates.source "cert-manager") $v.certificates.certManager.issuerRef }}
 certificates.certManager.issuerRef is set, but certificates.source is {{ $v.certificates.source | quote }}. Set the source to "cert-manager", or issuerRef to {}.
 {{- end }}
+{{- $isGateAuthenticated := or $v.registration.gate.secret (include "usher.agentHasGateSecret" .) $v.webhook.clientCAConfigMap }}
+{{- if and (ne $v.gate "off") (not $isGateAuthenticated) }}
+registration.gate.secret is empty, so any client could start responders and read other tenants' messages. Without a cluster, the chart can generate none for webhook.url or for a certificates.source other than "own". Set it to 32 to 128 random lowercase letters and digits, such as the output of `openssl rand -hex 20`.
+{{- end }}
 {{- if and (not $v.serviceAccount.create) (not $v.serviceAccount.name) }}
 serviceAccount.create is false, but there is no serviceAccount.name. Set a name: otherwise the "default" ServiceAccount would bypass the guards.
 {{- end }}

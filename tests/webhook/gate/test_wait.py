@@ -335,10 +335,25 @@ def test_release_annotation_admits_the_pod_despite_an_active_responder(world, si
     eventually(lambda: is_admitted(site))
 
 
+def test_call_without_the_secret_learns_no_policy_and_starts_no_clock(world, tmp_path):
+    def answer():
+        denied = call(site)
+        causes = denied.response["status"]["details"]["causes"]
+        return denial(denied), causes, sorted(denied.response)
+
+    put_runner(world)
+    with gated(tmp_path, world, gate_secret="s" * 40) as site:
+        eventually(lambda: "start.gate.usher.dev failed" in denial(call(site)))
+        message, causes, fields = for_policy = answer()
+        advance(world, hours=48)
+        assert answer() == for_policy
+    assert "busy" not in message
+    assert (causes, fields, world.writes()) == ([], ["allowed", "status", "uid"], [])
+
+
 @pytest.mark.parametrize(
     ("fault", "cause"),
     [
-        ("no secret", "start.gate.usher.dev failed, timed out or had a wrong secret"),
         ("rejected", "cannot write the pod's EvictionHold"),
         ("slow", "still being recorded"),
     ],
@@ -347,7 +362,7 @@ def test_denial_shows_no_limit_while_the_hold_cannot_be_stored(world, tmp_path, 
     put_runner(world)
     world.failure = Forbidden("no", "create evictionholds") if fault == "rejected" else None
     world.is_slow = fault == "slow"
-    with gated(tmp_path, world, gate_secret="s" * 40 * (fault == "no secret")) as site:
+    with gated(tmp_path, world) as site:
         eventually(lambda: cause in denial(call(site)))
         first = denial(call(site))
         advance(world, hours=48)

@@ -16,7 +16,7 @@ from cluster.failures import ClusterFailure
 from cluster.recorder import Record
 from rules._drain.hold.phases import Attempt, Source, Step, decide_hold, record_attempt
 from rules._drain.hold.record import EvictionHold
-from webhook.gate._findings import EvictionCall, Findings
+from webhook.gate._findings import DRY_RUN_CAUSE, EvictionCall, Findings
 from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites
 from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import CallerKind
@@ -72,9 +72,7 @@ class HoldWriter:
             return findings
         if (decision := decide_hold(stored, findings.inputs, call.now)).holds:
             wait = decision
-        problem = (
-            call.read_only_cause if call.is_read_only else self._problems.get(hold.metadata.name)
-        )
+        problem = DRY_RUN_CAUSE if call.is_dry_run else self._problems.get(hold.metadata.name)
         return findings._replace(wait=wait.without_limit(problem or _PENDING))
 
     async def _write(
