@@ -304,7 +304,7 @@ controller:
   # Delete a finished Eviction with no requests, or with a successor, after this long. 0 keeps it.
   orphanTTL: 3600
   # Treat a drain as given up after this long without a retry. With 0, neither silence nor an
-  # uncordon gives up a drain. See docs/gate.md#when-a-drain-is-given-up.
+  # uncordon ends the gate's requests. See docs/gate.md#when-a-drain-is-given-up.
   gatePatience: 1200
   # Upper limit for a policy's `wait.atMost`. With 0, policies hold no pod.
   waitLimit: 86400

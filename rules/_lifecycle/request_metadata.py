@@ -47,7 +47,10 @@ CALLER_PREFIX: Final = "usher.dev/caller-"
 THEN_EVICT_CALL_ANNOTATION: Final = f"{CALLER_PREFIX}then-evict"
 """The time of the last call for ``--then-evict``. The gate removes it as it does a user's."""
 CORDONED_NODE_ANNOTATION: Final = "usher.dev/cordoned-node"
-"""The pod's node, if it was being drained. Uncordoning it withdraws the request."""
+"""The pod's node, if it was being drained. Uncordoning it withdraws the request.
+
+``usher drain`` writes it too, except with ``--keep-requests``.
+"""
 AUTOSCALER_ANNOTATION: Final = "usher.dev/cluster-autoscaler"
 """Present if cluster-autoscaler drained the node. It uncordons between its attempts."""
 BACKGROUND_ANNOTATION: Final = "usher.dev/background"
@@ -96,6 +99,26 @@ def drain_label(node: str) -> str:
 
 def gate_request_name(pod_uid: str) -> str:
     return f"gate-{pod_uid}"
+
+
+def drain_request_name(node: str, pod_uid: str) -> str:
+    """Return the name of the EvictionRequest that ``usher drain`` creates for a pod."""
+    return f"drain-{drain_label(node)}-{pod_uid}"
+
+
+def evict_request_name(pod_uid: str) -> str:
+    """Return the name of the EvictionRequest that ``usher evict`` creates for a pod."""
+    return f"evict-{pod_uid}"
+
+
+def node_cordoned_by_command(request: EvictionRequest) -> str:
+    """Return the node whose uncordon withdraws this request of ``usher drain``, or "".
+
+    The requester has written that name, so compare it with the pod's node before using it.
+    """
+    if request.spec.requester == GATE_REQUESTER:
+        return ""
+    return request.metadata.annotations.get(CORDONED_NODE_ANNOTATION, "")
 
 
 def is_gate_request(request: EvictionRequest) -> bool:

@@ -4,9 +4,10 @@ This is the verb ``request`` on ``evictionrequesters.lifecycle.k8s.io``, for the
 ``<domain>/*``, in the request's namespace. It covers the intent, usher.dev annotations, owner
 references and finalizers. Controllers, the garbage collector and the namespace controller may
 delete requests and change their owners and finalizers. Controllers may also update a request
-annotated ``usher.dev/slots``. Once a request is being deleted, any user with update permission may
-remove its finalizers. Writing ``usher.dev/wait-*`` or ``usher.dev/probe-*`` annotations on the
-gate's request sets a pod's clock, and needs the permission in all namespaces.
+annotated ``usher.dev/slots``, or one of ``usher drain`` with ``usher.dev/cordoned-node``.
+Once a request is being deleted, any user with update permission may remove its finalizers. Writing
+``usher.dev/wait-*`` or ``usher.dev/probe-*`` annotations on the gate's request sets a pod's clock,
+and needs the permission in all namespaces.
 
 Why: a namespace editor could otherwise impersonate a requester, or cancel a node drain by
 withdrawing its request, adding a missing owner or setting a past deadline.
@@ -38,7 +39,11 @@ Example:
 from collections.abc import Iterator
 
 from rules._lifecycle.old_hold_format import HOLD_ANNOTATIONS
-from rules._lifecycle.request_metadata import ANNOTATION_PREFIX, is_gate_request
+from rules._lifecycle.request_metadata import (
+    ANNOTATION_PREFIX,
+    is_gate_request,
+    node_cordoned_by_command,
+)
 from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._rule_parts.callers import describe_user
 from rules._rule_parts.ownership import changed_ownership
@@ -103,7 +108,7 @@ def _writes_old_hold(new: EvictionRequest, old: EvictionRequest | None) -> bool:
 def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context: Context) -> bool:
     caller = context.caller
     is_update = context.operation == Operation.UPDATE
-    is_delegated = old is not None and SLOTS_ANNOTATION in old.metadata.annotations
+    is_delegated = old is not None and _is_delegated(old)
     if caller.is_superuser or (caller.is_controller and is_delegated):
         return False
     if old is None or (is_update and _intent_and_annotations(new) != _intent_and_annotations(old)):
@@ -113,6 +118,12 @@ def _needs_permission(new: EvictionRequest, old: EvictionRequest | None, context
     if context.operation == Operation.DELETE:
         return old.metadata.deletion_timestamp is None
     return any(changed_ownership(new.metadata, old.metadata))
+
+
+def _is_delegated(request: EvictionRequest) -> bool:
+    """Whether the requester has asked the controller to change the intent."""
+    takes_slots = SLOTS_ANNOTATION in request.metadata.annotations
+    return takes_slots or bool(node_cordoned_by_command(request))
 
 
 def _intent_and_annotations(request: EvictionRequest) -> tuple[str, dict[str, str]]:

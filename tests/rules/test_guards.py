@@ -6,7 +6,12 @@ from typing import Any
 import pytest
 
 from rules._lifecycle.old_hold_format import WAIT_START_ANNOTATION
-from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
+from rules._lifecycle.request_metadata import (
+    CORDONED_NODE_ANNOTATION,
+    DELETE_OPTIONS_ANNOTATION,
+    DRAIN_REQUESTER,
+    GATE_REQUESTER,
+)
 from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules._rule_parts.callers import Caller
 from rules.api import EvictionRequest
@@ -66,6 +71,26 @@ def test_controller_skips_the_requester_check_when_it_activates_a_request_queued
     context = SimpleNamespace(caller=caller, namespace="db", operation=Operation.UPDATE)
     new, old = request("Eviction", is_delegated=True), request("Withdrawn", was_delegated)
     assert bool(list(requester_identity.RULE.asks(new, old=old, context=context))) == is_checked
+
+
+@pytest.mark.parametrize(
+    ("is_controller", "requester", "is_checked"),
+    [(True, DRAIN_REQUESTER, False), (True, GATE_REQUESTER, True), (False, DRAIN_REQUESTER, True)],
+)
+def test_controller_skips_the_requester_check_when_it_withdraws_a_drain_after_an_uncordon(
+    is_controller, requester, is_checked
+):
+    def request(intent):
+        metadata = {"annotations": {CORDONED_NODE_ANNOTATION: "node-1"}}
+        spec = {"intent": intent, "requester": requester}
+        return decode_model(EvictionRequest, {"metadata": metadata, "spec": spec})
+
+    caller = Caller(is_controller=is_controller)
+    context = SimpleNamespace(caller=caller, namespace="db", operation=Operation.UPDATE)
+    asks = requester_identity.RULE.asks(
+        request("Withdrawn"), old=request("Eviction"), context=context
+    )
+    assert bool(list(asks)) == is_checked
 
 
 def _gate_request(start, name="gate-1", **metadata):

@@ -1,10 +1,11 @@
-"""Decide when to withdraw an active gate request: when its drain has been given up."""
+"""Decide when to withdraw a request of the gate or ``usher drain``: when its drain is given up."""
 
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.eviction.planning._expired_requests import has_missed_deadline
 from rules._drain.hold.drain import WithdrawalCause, drain_of_request, give_up_cause
+from rules._drain.hold.requests import is_open
 from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
@@ -12,6 +13,7 @@ from rules._lifecycle.request_metadata import (
     is_descheduler_request,
     is_done,
     last_eviction_call_time,
+    node_cordoned_by_command,
     wants_eviction,
 )
 from rules.api import EvictionRequest
@@ -48,7 +50,9 @@ def plan_gate_request(
     If the plan names a node, ask again with that node's state. Without ``trusts_clock``, silence
     withdraws nothing, but an uncordon still does.
     """
-    if request.spec.requester != GATE_REQUESTER or not wants_eviction(request) or is_done(request):
+    if request.spec.requester != GATE_REQUESTER:
+        return _plan_command_request(request, node_state)
+    if not wants_eviction(request) or is_done(request):
         return GateRequestPlan()
     if not patience or (is_descheduler_request(request) and not has_missed_deadline(request)):
         return GateRequestPlan()
@@ -63,3 +67,17 @@ def plan_gate_request(
         return GateRequestPlan(requeue_after=remaining)
     node = request.metadata.annotations[CORDONED_NODE_ANNOTATION]
     return GateRequestPlan(requeue_after=min(NODE_CHECK_INTERVAL, remaining), node=node)
+
+
+def _plan_command_request(
+    request: EvictionRequest, node_state: NodeDrainState | None
+) -> GateRequestPlan:
+    """``usher drain`` makes no calls, so only an uncordon shows that its drain was given up."""
+    node = node_cordoned_by_command(request)
+    if not node or not is_open(request) or is_done(request):
+        return GateRequestPlan()
+    if has_missed_deadline(request):  # see time_until_withdrawal
+        return GateRequestPlan()
+    if node_state is NodeDrainState.NONE:
+        return GateRequestPlan(WithdrawalCause.UNCORDONED)
+    return GateRequestPlan(requeue_after=NODE_CHECK_INTERVAL, node=node)
