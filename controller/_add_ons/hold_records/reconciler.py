@@ -19,10 +19,22 @@ from rules._drain.hold.node import NodeState
 from rules._drain.hold.phases import HoldInputs
 from rules._drain.hold.record import EvictionHold, Phase
 from rules._drain.hold.requests import awaits_responders, has_old_hold, is_open
-from rules._drain.hold.review import Observation, OpenRequests, may_have_missed_cordon, review_hold
+from rules._drain.hold.review import (
+    Observation,
+    OpenRequests,
+    StoppedCommand,
+    may_have_missed_cordon,
+    review_hold,
+)
 from rules._drain.node import NodeDrainState
 from rules._lifecycle import old_hold_format
-from rules._lifecycle.request_metadata import is_done, last_eviction_call_time
+from rules._lifecycle.request_metadata import (
+    drain_request_name,
+    evict_request_name,
+    is_done,
+    last_eviction_call_time,
+    node_cordoned_by_command,
+)
 from rules._text.times import ZERO
 from rules.api import TERMINAL_PHASES, EvictionRequest
 
@@ -121,7 +133,17 @@ class HoldReconciler:
             requests=self._open_requests(namespace, uid),
             is_withdrawn=gate_request is not None and not is_open(gate_request),
             is_usher_paused=self._core.lead.pause is not None,
+            stopped_command=self._stopped_command(hold),
         )
+
+    def _stopped_command(self, hold: EvictionHold) -> StoppedCommand | None:
+        namespace, uid = hold.metadata.namespace, hold.spec.pod.uid
+        names = drain_request_name(hold.spec.node, uid), evict_request_name(uid)
+        entries = (self._core.view.requests.get(Key(namespace, name)) for name in names)
+        withdrawn = [entry.value for entry in entries if entry and not is_open(entry.value)]
+        if not withdrawn:
+            return None
+        return StoppedCommand(has_cordoned=all(map(node_cordoned_by_command, withdrawn)))
 
     def _open_requests(self, namespace: str, uid: str) -> OpenRequests | None:
         requests = partial(self._waits.open_requests, namespace, uid)

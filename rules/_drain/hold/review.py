@@ -53,6 +53,12 @@ class OpenRequests(NamedTuple):
     """The last call on the gate's request. None if a request needs no retry by its caller."""
 
 
+class StoppedCommand(NamedTuple):
+    """A ``usher drain`` or ``usher evict`` whose request is withdrawn. It may be run again."""
+
+    has_cordoned: bool
+
+
 class Observation(NamedTuple):
     """What the controller knows about a pod with a record."""
 
@@ -65,6 +71,7 @@ class Observation(NamedTuple):
     """Whether the gate's request has been withdrawn."""
     is_usher_paused: bool = False
     """Whether ``usher pause`` is in effect, so that no endpoint is asked."""
+    stopped_command: StoppedCommand | None = None
 
 
 class Withdrawal(NamedTuple):
@@ -151,11 +158,20 @@ def _follow_calls(hold: EvictionHold, seen: Observation, now: datetime) -> Evict
         hold = with_drain(hold, seen.inputs.node)
     may_get_request = is_recent(_REQUEST_DELAY, hold.status.last_call_time, now)
     if hold.status.phase == Phase.RESPONDING and not may_get_request:
-        if seen.is_withdrawn:
+        if seen.is_withdrawn and not _awaits_next_run(hold, seen):
             hold = _given_up(hold, "its request was withdrawn")
         else:
             hold = take_step(hold, Step.FINISH, reason=_FINISHED_REASON)
     return _with_conditions(hold, seen, now)
+
+
+def _awaits_next_run(hold: EvictionHold, seen: Observation) -> bool:
+    """Whether a stopped command counts as a caller that has stopped retrying.
+
+    Giving its drain up at once would reset a clock, and a loop of short runs would never end.
+    """
+    has_clock = any(clock.ends_with_drain for clock in hold.status.clocks.policies)
+    return has_clock and seen.stopped_command is not None
 
 
 def _with_conditions(hold: EvictionHold, seen: Observation, now: datetime) -> EvictionHold:
@@ -191,17 +207,24 @@ def _end_stopped_drain(
         return hold if is_renewed else end_pause(hold, seen.inputs, now), None
     if not hold.is_open:
         return hold, None
-    if not status.callers:
+    calls = list(status.callers.values())
+    if (command := seen.stopped_command) and _awaits_next_run(hold, seen):
+        if command.has_cordoned and not status.cordoned:
+            # Only from now on does the controller read the node uncached.
+            return hold.with_status(cordoned=True), None
+        calls.append(status.last_call_time or ZERO)
+    if not calls:
         return _given_up(hold, "its request has ended"), None
     # Retries are recorded rarely, so the last one may have come this late.
-    drain = Drain(max(status.callers.values()) + RARE_RECORD, status.cordoned, status.autoscaler)
+    drain = Drain(max(calls) + RARE_RECORD, status.cordoned, status.autoscaler)
     node = seen.inputs.node.drain
     if not patience:  # an uncordon ends nothing, but the record must not stay forever
         patience, node = LONGEST_SILENCE, None
     if (cause := give_up_cause(drain, node, patience, now)) is None:
         return hold, None
     reason = describe_withdrawal(cause, hold.spec.node, patience)
-    return _given_up(hold, reason), Withdrawal(cause, reason) if hold.is_waiting else None
+    held_caller = hold.is_waiting and bool(status.callers)
+    return _given_up(hold, reason), Withdrawal(cause, reason) if held_caller else None
 
 
 def _given_up(hold: EvictionHold, reason: str) -> EvictionHold:
