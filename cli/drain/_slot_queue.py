@@ -1,9 +1,10 @@
 """Request evictions through the leader's slot queue, as the gate does for other drain tools.
 
 A request for a pod under a PDB is written as queued. The leader activates it at once, or blocks it
-and later offers it a slot. Only a running command claims an offer, so Ctrl-C starts no more pods.
+and later offers it a slot. Only a running command claims an offer.
 """
 
+import asyncio
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -15,6 +16,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli.drain.pdb_limits import PdbLimiter, list_pdbs
 from cli.drain.spec import DrainSpec
 from cli.status.live import StatusCache
+from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning._expired_requests import has_missed_deadline
@@ -62,6 +64,10 @@ class SlotQueue:
         self._unanswered_since: dict[str, datetime] = {}
         self._limiter: PdbLimiter | None = None
         """Set once the leader has turned out not to grant slots."""
+        self._applies: dict[str, asyncio.Task[None]] = {}
+        """The last write of each pod's request."""
+        self.unconfirmed: set[str] = set()
+        """The pods for which a write has had no answer, so that the cache may not show it."""
 
     async def plan(
         self, due: Sequence[DrainedPod], leadership: Leadership | None
@@ -90,11 +96,16 @@ class SlotQueue:
             return
         is_active = stored is not None and wants_eviction(stored)
         queues = self._uses_queue and uid in self._under_pdb and not is_active
-        await self._apply(pod, stored, queues=queues)
+        write = self._applies[uid] = asyncio.create_task(self._apply(pod, stored, queues=queues))
+        await asyncio.shield(write)  # a canceled write could land after the withdrawal
         if queues and stored is not None and queued_reason(stored):
             await self._renew(pod, claims=True)  # an earlier run left it in the queue
         if queues:
             self._queued.add(uid)
+
+    def writes_in_flight(self) -> dict[str, asyncio.Task[None]]:
+        """Return the writes that a canceled :meth:`request` has left running, by pod UID."""
+        return {uid: write for uid, write in self._applies.items() if not write.done()}
 
     def restart_answer_time(self) -> None:
         """Give the leader its full time again, because the cache may have missed its answers."""
@@ -154,7 +165,7 @@ class SlotQueue:
     async def _apply(
         self, pod: DrainedPod, stored: EvictionRequest | None, *, queues: bool
     ) -> None:
-        document = self._spec.request_document(pod)
+        document = self._spec.request_document(pod, stored)
         metadata, now = document["metadata"], self._cluster.time.now()
         if self._uses_queue:
             metadata["annotations"][SLOTS_ANNOTATION] = "true"
@@ -165,7 +176,13 @@ class SlotQueue:
             metadata["annotations"] |= times
             document["spec"]["intent"] = str(Intent.WITHDRAWN)
         key = self._spec.request_key(pod)
-        written = await self._cluster.apply(EVICTION_REQUESTS, key, document, manager=self._manager)
+        try:
+            written = await self._cluster.apply(
+                EVICTION_REQUESTS, key, document, manager=self._manager
+            )
+        except TRANSIENT:
+            self.unconfirmed.add(pod.metadata.uid)
+            raise
         self._cache.cache_own_write(written)
 
     async def _renew(self, pod: DrainedPod, *, claims: bool) -> None:

@@ -1,7 +1,9 @@
 """The entry point that ``usher drain`` and ``usher evict`` share."""
 
+import asyncio
 import shlex
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -11,9 +13,11 @@ from click.core import ParameterSource
 from cli._cluster.clients import ClusterOptions, run
 from cli._forecast.reading.targets import Targets
 from cli.drain._client import DrainClient
+from cli.drain._signals import canceled_by_signals
 from cli.drain.running import DrainRun
 from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
+from rules._text.texts import pluralize, printable
 
 Find = Callable[[Cluster], Awaitable[Targets]]
 
@@ -31,16 +35,35 @@ def run_drain(
             action = course.withdraw if withdraw else course.run
             return await action(cluster, await course.attempt(partial(find, cluster)))
 
-    try:
-        return run(connect_and_run(), page="docs/draining.md")
-    finally:
-        if course.has_written and not course.is_finished:  # --timeout, Ctrl-C or an error
-            click.echo(
-                "\nThe evictions already requested will still happen.\n"
-                "To keep waiting and start queued pods, run the same command again.\n"
-                f"To stop: {_withdraw_command()}",
-                err=True,
-            )
+    async def run_and_report() -> int:
+        work = asyncio.create_task(connect_and_run())
+        with canceled_by_signals(work):
+            try:
+                return await work
+            finally:
+                with suppress(OSError):  # the terminal or the pipe may be closed
+                    for line in _describe_stop(course):
+                        click.echo(line, err=True)
+
+    return run(run_and_report(), page="docs/draining.md")
+
+
+def _describe_stop(course: DrainRun) -> Iterator[str]:
+    """Say what has become of the requests after ``--timeout``, a signal or an error."""
+    stopped, is_cut_short = course.stopped, course.has_written and not course.is_finished
+    if stopped.remaining:
+        yield "\nThese pods can still be evicted, because their requests could not be withdrawn:"
+        for pod, cause in stopped.remaining.items():
+            yield printable(f"  {'/'.join(pod)}: {cause}")
+        yield f"To stop: {_withdraw_command()}"
+    elif is_cut_short and course.keeps_requests:
+        yield "\nThe evictions already requested will still happen."
+        yield "To keep waiting and start queued pods, run the same command again."
+        yield f"To stop: {_withdraw_command()}"
+    elif is_cut_short or stopped.withdrawn:
+        yield f"\n{pluralize(stopped.withdrawn, 'request')} withdrawn."
+        yield "To continue, run the same command again."
+        yield f"To cancel, and reset the clocks: {_withdraw_command()}"
 
 
 def _withdraw_command() -> str:

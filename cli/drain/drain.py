@@ -23,6 +23,7 @@ from cli.drain._volumes import DetachWait
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainHistory, DrainProgress, RemainingPod, drain_progress, plan_drain
 from cli.drain.spec import DrainSpec
+from cli.drain.stopping import DrainStop
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster._drain.hold.store import HoldStore
@@ -87,6 +88,7 @@ class Drain:
         """By pod UID. A final failure leaves that pod on its node."""
         self._failures = FailureTracker()
         """Of all other calls. A final failure ends the drain."""
+        self.stop = DrainStop(cluster, observer, order, self._queue, self._history)
 
     async def select_pods(self) -> None:
         """Record which pods match ``--pod-selector`` now. Raises InputError or ClusterFailure.

@@ -42,6 +42,7 @@ class DrainSettings:
     parallel_nodes: int = 1
     grace_period: int | None = None
     skip_wait: timedelta | None = None
+    keeps_requests: bool = False
 
 
 class SharedDrainOptions(LeaseOptions):
@@ -80,9 +81,13 @@ class SharedDrainOptions(LeaseOptions):
     timeout: Annotated[
         timedelta,
         Option(
-            "Stop waiting after this long; requests stay active. 0 waits forever.", type=Duration()
+            "Stop after this long, and withdraw the requests. 0 waits forever.", type=Duration()
         ),
     ] = timedelta()
+    keep_requests: Annotated[
+        bool,
+        Option("Let the requested evictions go on after the command stops, or after an uncordon."),
+    ] = False
     deadline: Annotated[
         timedelta | None,
         Option(
@@ -119,6 +124,7 @@ class SharedDrainOptions(LeaseOptions):
             as_json=self.output == "json",
             grace_period=self.grace_period if self.grace_period >= 0 else None,
             skip_wait=timedelta(seconds=max(self.skip_wait_for_delete_timeout, 0)) or None,
+            keeps_requests=self.keep_requests,
         )
 
 

@@ -34,6 +34,7 @@ from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainProgress, remaining_pods
 from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec
+from cli.drain.stopping import StopResult
 from cli.drain.withdrawal import withdraw_requests
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
@@ -64,6 +65,9 @@ class DrainRun:
         self.has_written = False
         """Whether the run has changed the cluster."""
         self.is_finished = False
+        self.keeps_requests = wish.keeps_requests
+        self.stopped = StopResult()
+        """What became of the requests that were still open when the run ended."""
         self.attempt: Attempt = retry_during_startup if wish.dry_run is DryRun.NONE else once
         """Makes the calls before the first eviction. A dry run reports a refusal at once."""
 
@@ -113,7 +117,11 @@ class DrainRun:
         self._printer.print_findings(results, interruptions=interruptions)
         async with observer.run_informers():
             await drain.wait_for_watches()
-            code = await self._cordon_and_evict(drain, spec, volumes)
+            try:
+                code = await self._cordon_and_evict(drain, spec, volumes)
+            finally:
+                if not spec.keeps_requests:
+                    await drain.stop.withdraw(self.stopped)
         return VIOLATIONS if _report_unreadable_pods(observer, spec) else code
 
     async def withdraw(self, cluster: Cluster, targets: Targets) -> int:
@@ -188,6 +196,7 @@ class DrainRun:
             pod_selector=self._settings.pod_selector,
             grace_period=self._settings.grace_period,
             skip_wait=self._settings.skip_wait,
+            keeps_requests=self._settings.keeps_requests,
         )
 
     async def _preflight_context(

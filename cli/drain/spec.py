@@ -4,27 +4,28 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, Final
 
 from cli._forecast.objects.pods import DrainedPod
 from cluster.key import Key
 from controller.eviction.planning._expired_requests import has_missed_deadline
 from rules._lifecycle.request_metadata import (
+    CORDONED_NODE_ANNOTATION,
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     DRAIN_LABEL,
     DRAIN_REQUESTER,
     deadline_of,
     drain_label,
+    drain_request_name,
+    evict_request_name,
+    node_cordoned_by_command,
     wants_eviction,
 )
 from rules._text.times import format_time
 from rules.api import API_VERSION, EvictionRequest, Intent, PodReference
 
-
-def pod_request_name(uid: str) -> str:
-    """Return the name of the EvictionRequest that ``usher evict`` creates for a pod."""
-    return f"evict-{uid}"
+_OPTION_ANNOTATIONS: Final = (DEADLINE_ANNOTATION, DELETE_OPTIONS_ANNOTATION)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +47,8 @@ class DrainSpec:
     """Seconds; None uses each pod's terminationGracePeriodSeconds."""
     skip_wait: timedelta | None = None
     """Skip pods whose deletionTimestamp is older than this."""
+    keeps_requests: bool = False
+    """Whether the requests stay active after the command stops, and after an uncordon."""
 
     @property
     def delete_options(self) -> dict[str, int]:
@@ -83,21 +86,28 @@ class DrainSpec:
         """Return the key of the pod's EvictionRequest, which is the same on every run."""
         metadata = pod.metadata
         if not self.is_node_drain:
-            return Key(metadata.namespace, pod_request_name(metadata.uid))
-        node = drain_label(pod.spec.node_name)
-        return Key(metadata.namespace, f"drain-{node}-{metadata.uid}")
+            return Key(metadata.namespace, evict_request_name(metadata.uid))
+        return Key(metadata.namespace, drain_request_name(pod.spec.node_name, metadata.uid))
 
-    def request_document(self, pod: DrainedPod) -> dict[str, Any]:
-        """Build the pod's EvictionRequest for server-side apply."""
+    def request_document(
+        self, pod: DrainedPod, stored: EvictionRequest | None = None
+    ) -> dict[str, Any]:
+        """Build the pod's EvictionRequest for server-side apply, to replace ``stored``."""
         key, metadata = self.request_key(pod), pod.metadata
         labels = {DRAIN_LABEL: drain_label(pod.spec.node_name)} if self.is_node_drain else {}
+        annotations = self._option_annotations()
+        if stored is not None and self._accepts_options(pod, stored):
+            found = stored.metadata.annotations
+            annotations = {name: found[name] for name in _OPTION_ANNOTATIONS if name in found}
+        if node := self._cordoned_node(pod):
+            annotations[CORDONED_NODE_ANNOTATION] = node
         return {
             "apiVersion": API_VERSION,
             "kind": "EvictionRequest",
             "metadata": {
                 **key._asdict(),
                 "labels": labels,
-                "annotations": self._request_annotations(),
+                "annotations": annotations,
             },
             "spec": {
                 "target": {"pod": {"name": metadata.name, "uid": metadata.uid}},
@@ -107,20 +117,30 @@ class DrainSpec:
         }
 
     def is_requested(self, pod: DrainedPod, requests: Mapping[Key, EvictionRequest]) -> bool:
-        """Whether the pod has an active request with this drain's deadline and grace period.
+        """Whether the pod has an active request that this drain need not change."""
+        stored = requests.get(self.request_key(pod))
+        if stored is None or not self._accepts_options(pod, stored):
+            return False
+        return node_cordoned_by_command(stored) == self._cordoned_node(pod)
+
+    def _cordoned_node(self, pod: DrainedPod) -> str:
+        """Return the node whose uncordon should withdraw the pod's request, or ""."""
+        return pod.spec.node_name if self.is_node_drain and not self.keeps_requests else ""
+
+    def _accepts_options(self, pod: DrainedPod, stored: EvictionRequest) -> bool:
+        """Whether the request is active, with this drain's deadline and grace period.
 
         A run without options accepts the stored ones, unless that deadline has been missed.
         """
-        stored = requests.get(self.request_key(pod))
-        if stored is None or not wants_eviction(stored):
+        if not wants_eviction(stored):
             return False
         if stored.spec.target.pod != PodReference(name=pod.metadata.name, uid=pod.metadata.uid):
             return False  # another's request has the name, and the write will report that
         if has_missed_deadline(stored) and deadline_of(stored) != self.deadline:
             return False
-        return self._request_annotations().items() <= stored.metadata.annotations.items()
+        return self._option_annotations().items() <= stored.metadata.annotations.items()
 
-    def _request_annotations(self) -> dict[str, str]:
+    def _option_annotations(self) -> dict[str, str]:
         annotations = {DEADLINE_ANNOTATION: format_time(self.deadline)} if self.deadline else {}
         if self.delete_options:
             annotations[DELETE_OPTIONS_ANNOTATION] = json.dumps(self.delete_options)

@@ -67,7 +67,7 @@ async def withdraw_requests(
             )
             continue
         try:
-            if not await attempt(partial(_withdraw_request, cluster, key, dry_run)):
+            if not await attempt(partial(withdraw_request, cluster, key, dry_run)):
                 continue
         except Rejected as refused:  # usually the requester-identity guard
             result.left.append(RemainingPod.from_pod(pod, f"{remains}: {refused}"))
@@ -100,7 +100,7 @@ async def _uncordon(cluster: Cluster, name: str, dry_run: DryRun) -> bool:
     return True
 
 
-async def _withdraw_request(cluster: Cluster, key: Key, dry_run: DryRun) -> bool:
+async def withdraw_request(cluster: Cluster, key: Key, dry_run: DryRun) -> bool:
     """Return False if the request has been deleted."""
     with ignoring_missing_object(key.name):
         await _patch(cluster, EVICTION_REQUESTS, key, withdrawal_patch(), dry_run)

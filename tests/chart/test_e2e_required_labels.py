@@ -200,6 +200,6 @@ def test_objects_from_before_the_rule_stay_writable_and_lost_ones_come_back(clus
 def test_status_names_the_remedy_if_a_pod_has_a_request_but_no_hold(cluster, shop):
     shop.add("job", app="long")
     require_label(cluster, rule(["*"], "leases", "events", "evictionrequests", "evictions"))
-    shop.run(f"{EVICT_NOW} --timeout 1s job", 1)
+    shop.run(f"{EVICT_NOW} --timeout 1s --keep-requests job", 1)
     shop.wait_for_rejection("job")
     eventually(lambda: REMEDY in shop.run("usher status -A"), "the status has the remedy")

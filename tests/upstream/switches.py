@@ -40,7 +40,7 @@ class SlowPod(Node):
 
     def abandon_expired_request(self):
         """Leave a request as Usher 0.5 did: its command has ended, and then its deadline passed."""
-        assert self.start_evict("--timeout=1s").wait().code == 1
+        assert self.start_evict("--timeout=1s", "--keep-requests").wait().code == 1
         self.expire_request()
 
     def let_failure_age(self):

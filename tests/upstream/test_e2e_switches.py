@@ -2,8 +2,7 @@
 
 import pytest
 
-from cli.drain.spec import pod_request_name
-from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
+from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION, evict_request_name
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.upstream_stand_in import answering_the_probe
 from tests.gate.scene import controlled, gated
@@ -55,7 +54,7 @@ def test_then_evict_flag_keeps_renewing_its_request_while_a_pdb_blocks_the_pod(c
     subject.patch(subject.path("pods", POD), {"metadata": {"labels": {"app": "db"}}})
     subject.create_budget("db", {"app": "db"})
     run = subject.start_evict("--deadline=1s", "--then-evict")
-    name = pod_request_name(subject.pod["metadata"]["uid"])
+    name = evict_request_name(subject.pod["metadata"]["uid"])
 
     def is_renewed():
         request = subject.wait_for_reason("evictionrequests", name, "DeadlineExceeded")

@@ -153,6 +153,9 @@ def test_refusal_does_not_hide_a_policy_that_the_upstream_controller_skips(calls
 @pytest.mark.parametrize("error", REFUSALS, ids=str)
 def test_withdrawal_is_repeated_after_a_refusal(error):
     cluster = ScriptedCluster(hold=inf)
-    assert (cluster.drain(timeout=TIMEOUT), cluster.intents) == (1, ["Eviction"])
+    assert (cluster.drain(timeout=TIMEOUT, keep_requests=True), cluster.intents) == (
+        1,
+        ["Eviction"],
+    )
     cluster.faults = [Fault("patch evictionrequests", error, MOMENT)]
     assert (cluster.drain(withdraw=True), cluster.intents) == (0, ["Withdrawn"])

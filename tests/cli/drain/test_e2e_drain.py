@@ -49,10 +49,10 @@ def test_a_drain_waits_for_the_responders(bed: Bed) -> None:
     assert [line for line in lines if "/db-0" in line][-1].endswith("/db-0: gone")
 
 
-def test_interrupted_drain_shows_progress_and_resumes_without_new_requests(bed: Bed) -> None:
+def test_interrupted_drain_that_keeps_its_requests_resumes_without_new_ones(bed: Bed) -> None:
     bed.create_pod("db-0", FAILOVER)
     bed.create_pod("web-0")
-    with Terminal(bed.command("drain", bed.node, "--force")) as terminal:
+    with Terminal(bed.command("drain", bed.node, "--force", "--keep-requests")) as terminal:
         terminal.wait_for(f"waiting for {FAILOVER} (1 of 1)")
         terminal.wait_for("1 of 2 pods are gone; responders time out in 19m")
         terminal.interrupt()
@@ -72,7 +72,7 @@ def test_interrupted_drain_shows_progress_and_resumes_without_new_requests(bed: 
 
 def test_drain_can_be_withdrawn_and_started_again(bed: Bed) -> None:
     bed.create_pod("db-0", FAILOVER)
-    assert bed.drain("--timeout", "1s").returncode == 1
+    assert bed.drain("--timeout", "1s", "--keep-requests").returncode == 1
     bed.users.wait_for(
         "evictions", "pod-1-db-0", lambda e: "targetResponders" in e.get("status", {})
     )

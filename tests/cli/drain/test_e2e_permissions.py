@@ -137,7 +137,9 @@ def test_missing_permission_on_holds_is_named_and_stops_no_drain(bed: Bed) -> No
         for right in FOR_HOLDS
     }
     assert accounts.keys() == {"get", "list", "watch", "patch", "delete"}
-    output = _output_of(own, accounts["watch"], "drain", own.node, "--force", "--timeout=3s")
+    output = _output_of(
+        own, accounts["watch"], "drain", own.node, "--force", "--timeout=3s", "--keep-requests"
+    )
     assert "to watch evictionholds" in output, output
     assert own.intents() == {"db-0": "Eviction"}
     hold = {
@@ -207,15 +209,17 @@ def test_drainer_role_is_sufficient_for_drain_evict_and_status(bed: Bed) -> None
     bed.create_pod("db-0", "db.acme.io/failover")
     select = ("-l", f"{LABEL}=old", "--force")
     runs = [
-        ("drain", *select, "--timeout", "3s"),
+        ("drain", *select, "--timeout", "1s"),
+        ("drain", *select, "--timeout", "3s", "--keep-requests"),
         ("status", bed.node),
         ("drain", "--withdraw", "-l", f"{LABEL}=old"),
-        ("evict", "db-0", "-n", bed.users.namespace, "--force", "--timeout", "1s"),
+        ("evict", "db-0", "-n", bed.users.namespace, "--force", "--timeout=1s", "--keep-requests"),
         ("evict", "--withdraw", "db-0", "-n", bed.users.namespace),
         ("drain", bed.node, "--force", "--deadline", "1s", "--then-evict"),
     ]
     ended = [bed.run(*arguments, kubeconfig=account) for arguments in runs]
-    assert [each.returncode for each in ended] == [1, 0, 0, 1, 0, 0]
+    assert [each.returncode for each in ended] == [1, 1, 0, 0, 1, 0, 0]
+    assert "1 request withdrawn" in ended[0].stderr
     output = "".join(each.stdout + each.stderr for each in ended)
     assert "permission" not in output
     assert "Forbidden" not in output

@@ -24,7 +24,11 @@ from cli.drain.planning import (
 from cli.drain.spec import DrainSpec
 from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
 from cluster.key import Key
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION, DRAIN_LABEL
+from rules._lifecycle.request_metadata import (
+    CORDONED_NODE_ANNOTATION,
+    DEADLINE_ANNOTATION,
+    DRAIN_LABEL,
+)
 from rules._text.times import ZERO, format_time
 from rules.api import EVICTOR, Eviction, EvictionRequest
 from rules.decode import decode_model
@@ -208,7 +212,10 @@ def test_request_names_and_labels_differ_between_drain_and_evict() -> None:
         "namespace": "shop",
         "name": "drain-node-1-uid-of-web-0",
         "labels": {DRAIN_LABEL: "node-1"},
-        "annotations": {DEADLINE_ANNOTATION: "2026-07-01T12:10:00Z"},
+        "annotations": {
+            DEADLINE_ANNOTATION: "2026-07-01T12:10:00Z",
+            CORDONED_NODE_ANNOTATION: "node-1",
+        },
     }
     single = DrainSpec(("node-1",), frozenset({"uid-of-web-0"})).request_document(WEB)
     assert single["metadata"] == {
@@ -354,3 +361,14 @@ def test_pod_is_no_replacement_for_a_copy_with_the_same_owner_reference() -> Non
     memory = DrainHistory(NOW, asked={"copy": NOW}, seen={"copy": copy})
     original = pod(creationTimestamp=format_time(NOW))
     assert drain_state(original, memory=memory).due == (original,)
+
+
+@pytest.mark.parametrize("keeps", [False, True])
+def test_later_run_decides_whether_an_uncordon_withdraws_and_keeps_the_deadline(keeps) -> None:
+    """A request that Usher 0.15 has stored equals one of ``--keep-requests``."""
+    requests = stored(WEB, replace(DRAIN_SPEC, deadline=DEADLINE, keeps_requests=not keeps))
+    spec = replace(DRAIN_SPEC, keeps_requests=keeps)
+    assert not spec.is_requested(WEB, requests)
+    annotations = spec.request_document(WEB, *requests.values())["metadata"]["annotations"]
+    assert annotations[DEADLINE_ANNOTATION] == "2026-07-01T12:10:00Z"
+    assert (CORDONED_NODE_ANNOTATION in annotations) is not keeps
