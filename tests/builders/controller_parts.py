@@ -84,5 +84,7 @@ def build_evictor(
         now=now,
         termination_cause=partial(termination_cause, core.cluster, nodes=core.waits.nodes),
         goes_last=core.waits.goes_last,
-        uncached=UncachedCheck(core.cluster, core.view, core.learn[EVICTION_REQUESTS.name]),
+        uncached=UncachedCheck(
+            core.cluster, core.view, core.learn[EVICTION_REQUESTS.name], core.waits.nodes
+        ),
     )

@@ -25,11 +25,13 @@ from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
 from rules._drain.hold.drain import describe_withdrawal
+from rules._drain.node import NodeDrainState
 from rules._lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
+    DRAIN_REQUESTER,
 )
 from rules._text.times import format_time
 from rules.api import EvictionRequest, PodReference
@@ -121,6 +123,18 @@ EVICTED: Final = {
 )
 def test_foreign_withdrawn_and_finished_requests_are_ignored(request_: EvictionRequest) -> None:
     assert plan_request(request_) == GateRequestPlan()
+
+
+@pytest.mark.parametrize("patience", [IDLE_TIMEOUT, timedelta()], ids=str)
+@pytest.mark.parametrize("state", [*NodeDrainState, None])
+def test_only_an_uncordon_withdraws_the_request_of_usher_drain(
+    patience: timedelta, state: NodeDrainState | None
+) -> None:
+    request = request_called_ago(2 * IDLE_TIMEOUT, cordoned=True)
+    request = replace(request, spec=replace(request.spec, requester=DRAIN_REQUESTER))
+    kept = GateRequestPlan(requeue_after=NODE_CHECK_INTERVAL, node=NODE)
+    wanted = GateRequestPlan(WithdrawalCause.UNCORDONED) if state is NodeDrainState.NONE else kept
+    assert plan_gate_request(request, START, patience, state) == wanted
 
 
 class FakeCluster:

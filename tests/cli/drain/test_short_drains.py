@@ -3,7 +3,8 @@
 import pytest
 
 from cli.commands import drain
-from cli.drain.stopping import DrainStop
+from cli.drain import stopping
+from cluster.failures import Unreachable
 from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION, is_queued
 from rules.api import EvictionRequest
 from rules.decode import decode_model
@@ -52,7 +53,7 @@ def killed(monkeypatch):
     async def do_nothing(*_):
         pass
 
-    monkeypatch.setattr(DrainStop, "withdraw", do_nothing)
+    monkeypatch.setattr(stopping.DrainStop, "withdraw", do_nothing)
 
 
 @pytest.mark.parametrize("pause", [1, 30])
@@ -82,6 +83,33 @@ def test_timeout_withdraws_active_and_queued_requests():
         assert "2 requests withdrawn" in run_drain(trial, 2)
         trial.wait(60)
         assert (len(old_pods(trial)), open_requests(trial)) == (2, [])
+        assert trial.finish().violations == []
+
+
+def test_failed_withdrawal_names_the_pod_and_the_command(monkeypatch):
+    async def fail(*_):
+        raise Unreachable("connection refused")
+
+    monkeypatch.setattr(stopping, "withdraw_request", fail)
+    with started(scene(JOB, minAge="1h"), None) as trial:
+        trial.start()
+        output = run_drain(trial, 2)
+        trial.finish()
+    assert output.endswith(
+        "These pods can still be evicted, because their requests could not be withdrawn:\n"
+        f"  {ORIGINAL}/job-0: connection refused\n"
+        f"To stop: drain --withdraw {OLD_NODE}\n"
+    )
+
+
+def test_drain_right_after_an_uncordon_is_not_withdrawn():
+    with started(scene(JOB, minAge="1h", atMost="40s"), None) as trial:
+        trial.start()
+        for _ in range(5):
+            assert "1 request withdrawn" in run_drain(trial, 6)
+            uncordon(trial)
+            trial.wait(1)
+        assert "1 of 1 pods are gone" in run_drain(trial, 30)
         assert trial.finish().violations == []
 
 
