@@ -12,14 +12,14 @@ from collections.abc import Iterator
 
 from rules.api import MANAGING_PRIORITY, Pod
 from rules.field import FieldError, invalid
-from rules.pod.responder_lists import responder_lists
+from rules.pod.responder_lists import lists_for_new_pods
 from rules.rule import Context, Enforcement, Rule
 
 
 def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldError]:
     controllers = (owner for owner in new.metadata.owner_references if owner.controller)
     groups = {owner.api_version.rpartition("/")[0] for owner in controllers} - {""}
-    for declared in responder_lists(new, context.root):
+    for declared in lists_for_new_pods(new, old, context.root):
         for position, responder in enumerate(declared.responders):
             manages = responder.name.partition("/")[0] in groups
             if manages and responder.priority not in (None, MANAGING_PRIORITY):
@@ -35,6 +35,7 @@ RULE: Rule[Pod] = Rule(
     doc=__doc__,
     reads=("spec.evictionResponders", "metadata.annotations", "metadata.ownerReferences"),
     create=_check,
+    update=_check,
     guard=True,
     enforcement=Enforcement.WARN,
 )

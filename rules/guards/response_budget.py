@@ -1,6 +1,7 @@
 """A pod should not have more responders than the ``response-budget`` setting allows.
 
-Each unresponsive responder delays the eviction by 20 minutes.
+Each unresponsive responder delays the eviction by 20 minutes. The guard judges new pods and
+workloads, and each update that changes the list of a pod template.
 
 Why: a node cannot be drained faster than its slowest pod.
 Source: Usher's own guard; 20 minutes is the heartbeat deadline of the API.
@@ -13,13 +14,13 @@ from collections.abc import Iterator
 from rules._lifecycle import states
 from rules.api import Pod
 from rules.field import FieldError, forbidden
-from rules.pod.responder_lists import responder_lists
+from rules.pod.responder_lists import lists_for_new_pods
 from rules.rule import Context, Enforcement, Rule
 
 
 def _check(new: Pod, *, old: Pod | None, context: Context) -> Iterator[FieldError]:
     minutes = int(states.HEARTBEAT_DEADLINE.total_seconds()) // 60
-    for declared in responder_lists(new, context.root):
+    for declared in lists_for_new_pods(new, old, context.root):
         count = len(declared.responders)
         if count > context.response_budget:
             yield forbidden(
@@ -34,6 +35,7 @@ RULE: Rule[Pod] = Rule(
     doc=__doc__,
     reads=("spec.evictionResponders", "metadata.annotations"),
     create=_check,
+    update=_check,
     guard=True,
     enforcement=Enforcement.WARN,
 )

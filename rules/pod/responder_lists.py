@@ -38,3 +38,14 @@ def responder_lists(pod: Pod | None, root: Path) -> tuple[DeclaredResponders, De
         return native, DeclaredResponders(path, decode_responders(text))
     except DecodeError as error:
         return native, DeclaredResponders(path, (), str(error))
+
+
+def lists_for_new_pods(new: Pod, old: Pod | None, root: Path) -> list[DeclaredResponders]:
+    """Return the lists that a guard judges: those of a new object, and a template's changed ones.
+
+    If a guard admitted such a change, the rollout would remove pods whose replacements it denies.
+    """
+    if old is not None and not root:
+        return []  # a running pod's responders cannot change
+    pairs = zip(responder_lists(new, root), responder_lists(old, root), strict=True)
+    return [declared for declared, stored in pairs if declared.responders != stored.responders]

@@ -1,9 +1,11 @@
-"""An admitted update of a pod template gets a warning if the pods from it will be denied."""
+"""An update of a pod template is denied or gets a warning if the pods from it will be denied."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from rules import catalog
 from rules._admission.rollouts import rollout_warnings
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import decode_object
@@ -23,6 +25,8 @@ from tests.builders.rollouts import (
 
 INVALID = workload("StatefulSet", own=RESERVED)
 BUDGET = "response-budget"
+STRICT = Policy({BUDGET: Enforcement.DENY}, response_budget=1)
+TWO = [FAILOVER, BACKUP]
 
 
 def update(new, old):
@@ -109,7 +113,40 @@ def test_other_updates_get_no_warning(new):
 def test_guard_counts_only_if_it_denies_the_controllers_pods(settings, rules):
     policy, old = Policy(response_budget=1, **settings), workload(own=[FAILOVER, BACKUP])
     assert warned_rules(with_new_image(old), old, policy) == rules
-    assert warned_rules(old, workload(own=[FAILOVER]), policy) == rules
+
+
+def test_update_that_a_break_glass_group_takes_over_the_budget_is_warned_about():
+    policy = replace(STRICT, break_glass={"sre"})
+    assert warned_rules(workload(own=TWO), workload(own=[FAILOVER]), policy) == [BUDGET]
+
+
+def with_list(kind, responders, *, is_native):
+    document = workload(kind, own=() if is_native else responders)
+    if is_native:
+        template_of(document)["spec"]["evictionResponders"] = responders
+    return document
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("is_native", [False, True])
+@pytest.mark.parametrize(
+    ("before", "after", "rules"),
+    [(1, 2, [BUDGET]), (0, 2, [BUDGET]), (3, 2, [BUDGET]), (2, 2, []), (2, 1, []), (0, 1, [])],
+)
+def test_guard_judges_each_changed_list_of_a_template(kind, is_native, before, after, rules):
+    responders = [*TWO, {"name": "mesh.acme.io/drain", "priority": 3000}]
+    new, old = (with_list(kind, responders[:n], is_native=is_native) for n in (after, before))
+    verdict = evaluate(update(with_new_image(new), old), STRICT)
+    assert [each.rule for each in verdict.denied] == rules
+
+
+def test_guard_leaves_a_running_pods_list_to_the_rule_that_fixes_it():
+    verdict = evaluate(update(workload("Pod", own=TWO), workload("Pod")), STRICT)
+    assert [each.rule for each in verdict.violations] == ["fixed-pod-responders"]
+
+
+def test_every_rule_for_new_pods_also_judges_updates():
+    assert [rule.name for rule in catalog.POD if rule.create and not rule.update] == []
 
 
 def test_webhook_that_only_audits_denies_no_pod():
