@@ -33,7 +33,7 @@ class DenialReason(StrEnum):
     """The reason of a denial, as in ``metav1.Status``."""
 
     INVALID = "Invalid"
-    """The object is invalid for any user: HTTP 422."""
+    """The object is invalid for any user: HTTP 422. See :mod:`rules._admission.denial_reason`."""
     FORBIDDEN = "Forbidden"
     """The user lacks permission, or the write contradicts the cluster's state: HTTP 403."""
 

@@ -1,10 +1,11 @@
-"""Adds the warnings about ineffective policies and workloads to an admitted write's verdict."""
+"""Adds what is ineffective in a policy or workload to an admitted write's verdict."""
 
 from collections.abc import Iterator
 from contextlib import suppress
 
 from msgspec.structs import replace
 
+from rules._admission.ignored_responders import ignored_responders
 from rules._admission.rollouts import rollout_warnings
 from rules._drain.warnings.empty_fields import find_empty_fields
 from rules._drain.warnings.policies import (
@@ -23,8 +24,8 @@ from rules.rule import DenialReason, Enforcement
 from webhook.review import Review
 
 
-def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
-    """Return ``verdict`` with the same decision and any further warnings."""
+def with_effectiveness(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
+    """Return ``verdict`` with any further warnings, or with the denial of ignored responders."""
     request = review.request
     if request is None or request.subresource or review.is_partial:
         return verdict
@@ -36,6 +37,9 @@ def with_warnings(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
         return verdict
     if not verdict.allowed:
         return verdict
+    if error := ignored_responders(request, policy):
+        denial = Violation(rule, error, Enforcement.DENY, DenialReason.FORBIDDEN)
+        return replace(verdict, violations=(*verdict.violations, denial))
     enforcement = Enforcement.AUDIT if policy.audit_only else Enforcement.WARN
     added = (Violation(rule, each, enforcement, DenialReason.INVALID) for each in warnings)
     denied_pods = rollout_warnings(request, policy, review.raw, review.old_raw)

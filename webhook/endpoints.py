@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
 import structlog
 
+from rules._admission.denial_reason import denial_reason
 from rules._admission.reapplied import Reapplication, with_own_count
 from rules._rule_parts.patch import Document
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
@@ -19,9 +20,9 @@ from rules.request import Request
 from webhook._responder_keeper import ResponderKeeper
 from webhook._trail import request_change
 from webhook._type_errors import type_error_verdict
-from webhook._warnings import with_warnings
+from webhook._warnings import with_effectiveness
 from webhook.metrics import WebhookMetrics
-from webhook.response import decision, denial_reason, encode, encode_mutation
+from webhook.response import decision, encode, encode_mutation
 from webhook.review import Review
 
 _log = structlog.get_logger()
@@ -73,7 +74,7 @@ class ValidatingEndpoint:
         )
 
     def _decide(self, review: Review, verdict: Verdict, began: float) -> bytes:
-        verdict = with_warnings(verdict, review, self._policy)
+        verdict = with_effectiveness(verdict, review, self._policy)
         body = encode(review, verdict)
         self._metrics.record_validation(review, verdict, perf_counter() - began)
         if verdict.violations:
@@ -167,7 +168,7 @@ def _verdict_log_fields(review: Review, verdict: Verdict) -> dict[str, Any]:
         "event": {"deny": "denied", "warn": "warned"}.get(decided, "audited"),
         "rules": list({violation.rule: None for violation in shown}),
         **review_log_fields(review),
-        "reason": denial_reason(shown).value,
+        "reason": denial_reason(review.request, shown).value,
         "violations": len(shown),
         "causes": [
             {"rule": each.rule, "field": each.error.field, "message": each.error.message}

@@ -16,6 +16,7 @@ from msgspec.json import Encoder
 from cluster._installation.registration.probe import WEBHOOK_ANSWER
 from cluster.client import PROBE
 from cluster.resources import POLICIES
+from rules._admission.denial_reason import denial_reason
 from rules._rule_parts.patch import render
 from rules._text.texts import ELLIPSIS, printable, truncate, truncate_middle
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
@@ -111,16 +112,8 @@ def _mutation_annotations(result: MutationResult) -> dict[str, str]:
     return annotations
 
 
-def denial_reason(denied: Iterable[Violation]) -> DenialReason:
-    """Return the reason for a denial. As in API servers, Invalid overrides Forbidden."""
-    for violation in denied:
-        if violation.outcome == DenialReason.INVALID:
-            return DenialReason.INVALID
-    return DenialReason.FORBIDDEN
-
-
 def _denial_status(review: Review, denied: tuple[Violation, ...]) -> dict[str, Any]:
-    reason = denial_reason(denied)
+    reason = denial_reason(review.request, denied)
     shown = denied[:MAX_CAUSES]
     causes = [_status_cause(violation) for violation in shown]
     messages = list({f"{cause['field']}: {cause['message']}": None for cause in causes})

@@ -38,8 +38,8 @@ class ResponderPolicyOptions(Options):
     pod_policies: Annotated[
         bool,
         Option(
-            "Whether /mutate is registered for pods. If not, policies with responders get a "
-            "warning and a status condition."
+            "Whether /mutate is registered for pods. If not, the webhook denies new responders in "
+            "a policy, and stored policies with responders get a status condition."
         ),
     ] = True
 

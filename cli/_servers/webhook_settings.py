@@ -148,7 +148,7 @@ class ServeOptions(
     def policy(self) -> Policy:
         installation = self.installation(self._gate_mode(), self.gate_exclude_namespace)
         if self.offline or register_responders.MUTATION.name not in self.mutations:
-            installation = replace(installation, pod_policies=False)
+            installation = replace(installation, pod_policies=False, is_offline=self.offline)
         return replace(super().policy(), installation=installation)
 
     def _gate_mode(self) -> GateMode:

@@ -138,6 +138,9 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         policy needs is off, its namespace is excluded, or its atMost exceeds the cluster's limit.
         It warns too of a wait that selects every pod and has no condition.
 
+        The webhook denies a write that sets or changes responders if the chart value
+        registration.pods.policies is off, because no pod would get them.
+
         Why: such a policy is valid, so its pods would look protected.
         Source: docs/policies.md (Usher's own).
         Admitted: {atMost: 21h, windows: [{from: "02:00", for: 3h}]}

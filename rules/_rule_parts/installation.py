@@ -26,3 +26,5 @@ class Installation:
     """Whether the surge responder runs."""
     has_upstream_controller: bool = False
     """Whether Kubernetes' own controller reconciles Evictions, and so chooses their responders."""
+    is_offline: bool = False
+    """Whether the webhook runs without a cluster, and so cannot speak for an installation."""

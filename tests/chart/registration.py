@@ -78,7 +78,7 @@ def _is_in_effect(users: Users) -> bool:
     broken = users.cluster.create(users.namespace, probe)
     if broken.ok:
         users.cluster.api("DELETE", f"{users.path('pods', 'probe')}?gracePeriodSeconds=0")
-    refused = (created.code, deleted.code, broken.code) == (403, 403, 422)
+    refused = (created.code, deleted.code, broken.code) == (403, 403, 403)
     if refused:
         users.call("DELETE", f"{path}/probe")
     return refused

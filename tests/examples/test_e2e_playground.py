@@ -47,7 +47,7 @@ def test_playground_drains_a_node_and_cleans_up(binaries: None, proxy: Proxy) ->
         try:
             output = "".join(takewhile(lambda line: "Ctrl-C" not in line, playground.stdout))
             print(output)
-            assert re.search(r'Pod "invalid" is invalid.*500', output)
+            assert re.search(r'pods "invalid" is forbidden.*500', output)
             assert re.search(r"(?s)will retry.*db.acme.io/failover.*node/node-1 drained", output)
             suggested = output.partition("in another terminal:")[2]
             tried = subprocess.run(

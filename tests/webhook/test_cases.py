@@ -10,7 +10,7 @@ from rules.catalog import RULES
 from rules.rule import DenialReason
 from tests.builders.case_reviews import review
 from tests.builders.reviews import UID
-from tests.cases import Case, load_cases
+from tests.cases import Case, Wanted, load_cases
 from tests.fakes.case_lookups import CaseCluster
 from tests.webhook.running import Running, running
 
@@ -27,6 +27,17 @@ def site(tmp_path_factory: pytest.TempPathFactory, cluster: CaseCluster) -> Iter
             patch.setattr(f"cluster._admission.facts.{memory}", 0)
         with running(tmp_path_factory.mktemp("site"), cluster=cluster) as site:
             yield site
+
+
+def is_invalid_in_kubernetes(case: Case, wanted: Wanted) -> bool:
+    """Of a pod, workload or policy, Kubernetes validates only the native list of responders."""
+    rule = RULES[wanted.rule]
+    if wanted.enforcement != "deny" or rule.outcome != DenialReason.INVALID:
+        return False
+    if case.object["kind"] in ("Eviction", "EvictionRequest"):
+        return True
+    has_native_list = '"evictionResponders"' in json.dumps([case.object, case.old_object])
+    return has_native_list and not rule.guard and "annotations" not in wanted.field
 
 
 @pytest.mark.parametrize("case", load_cases(), ids=lambda case: case.id)
@@ -49,8 +60,7 @@ def test_each_case_gets_its_expected_response_over_http(
         assert all(w.rule in hint for w in case.wanted if w.enforcement == "deny")
     assert {warning.split(":")[0] for warning in warnings} == warned
     if case.denied:
-        built_in = {RULES[w.rule].outcome for w in case.wanted if w.enforcement == "deny"}
-        is_invalid = DenialReason.INVALID in built_in
+        is_invalid = any(is_invalid_in_kubernetes(case, w) for w in case.wanted)
         wanted = (422, "Invalid") if is_invalid else (403, "Forbidden")
         assert (status["code"], status["reason"]) == wanted
     audited = json.loads(response["auditAnnotations"].get("violations", "[]"))

@@ -42,7 +42,7 @@ def denied_fields(response):
 
 def test_new_policy_is_denied_with_its_name_field_and_value():
     assert respond("CREATE", policy(HUGE), name="")["status"]["message"] == (
-        f'ResponderPolicy.usher.dev "db" is invalid: {PORT}: Invalid value: {HUGE}: '
+        f'responderpolicies.usher.dev "db" is forbidden: {PORT}: Invalid value: {HUGE}: '
         "must fit the integer type of the field (rule field-types)"
     )
 

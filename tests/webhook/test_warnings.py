@@ -43,8 +43,7 @@ def policy_review(operation="CREATE", subresource="", **spec):
     ("spec", "flags", "text"),
     [
         ({}, {}, "spec: has no effect: set wait or responders"),
-        ({"responders": FAILOVER}, {"pod_policies": False}, "registration.pods.policies=true"),
-        ({"responders": FAILOVER}, {"mutations": ()}, "registration.pods.policies=true"),
+        ({"responders": FAILOVER}, {"offline": True}, "registration.pods.policies=true"),
         ({"wait": {"atMost": "7d"}}, {}, "limit of 1d; lower it"),
         ({"wait": {"atMost": "1h"}}, {"gate": "warn"}, "the gate only warns"),
         ({"wait": {"atMost": "1h"}}, {"gate_exclude_namespace": ("default",)}, "'default'"),
@@ -61,6 +60,17 @@ def test_policy_is_admitted_with_a_warning(operation, spec, flags, text):
     assert warning.endswith(" (rule effective-policy)")
 
 
+@pytest.mark.parametrize("flags", [{"pod_policies": False}, {"mutations": ()}])
+def test_ignored_responders_are_denied_unless_they_are_stored_already(flags):
+    status = respond(policy_review(responders=FAILOVER), **flags)["status"]
+    assert status["code"] == 403
+    assert "registration.pods.policies=true" in status["message"]
+    update = respond(policy_review("UPDATE", responders=FAILOVER), **flags)
+    (warning,) = update["warnings"]
+    assert update["allowed"] is True
+    assert "registration.pods.policies=true" in warning
+
+
 def test_installation_without_flags_gets_no_false_warning():
     assert "warnings" not in respond(policy_review(responders=FAILOVER, wait={"atMost": "4h"}))
 
@@ -72,11 +82,10 @@ def test_status_writes_and_audit_only_get_no_warning():
     assert response["auditAnnotations"]["rules"] == "effective-policy"
 
 
-def test_denied_policy_gets_no_warning_except_the_name_of_the_violated_rule():
+def test_denied_policy_gets_no_warning_and_its_message_names_the_violated_rule():
     response = respond(policy_review(wait={"atMost": "soon"}), gate="off")
-    assert response["warnings"] == [
-        "denied by rule well-formed-wait; see 'usher explain well-formed-wait'"
-    ]
+    assert "warnings" not in response
+    assert response["status"]["message"].endswith("(rule well-formed-wait)")
 
 
 @pytest.mark.parametrize(("template_labels", "count"), [({}, 1), (SURGE, 0)])
@@ -113,6 +122,6 @@ def test_no_pod_is_said_to_be_denied_after_scaling_in_an_audit_or_for_a_denied_u
     assert "warnings" not in respond(rollout_review(scaled, INVALID))
     new = with_new_image(INVALID)
     assert "warnings" not in respond(rollout_review(new, INVALID), audit_only=True)
-    assert respond(rollout_review(new, workload("StatefulSet")))["warnings"] == [
-        "denied by rule unreserved-priorities; see 'usher explain unreserved-priorities'"
-    ]
+    denial = respond(rollout_review(new, workload("StatefulSet")))
+    assert "warnings" not in denial
+    assert denial["status"]["message"].endswith("(rule unreserved-priorities)")
