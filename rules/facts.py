@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, TypeAlias, cast
 
 from rules._text import formats
 from rules._text.times import ZERO
-from rules.api import GROUP, Pod, PodReference
+from rules.api import GROUP, OwnerReference, Pod, PodReference
 from rules.policies import AnyPolicy
 
 EVICT_ONLY_ANNOTATION: Final = "descheduler.alpha.kubernetes.io/request-evict-only"
@@ -161,6 +161,8 @@ class PodToEvict(NamedTuple):
     """Whether it is Pending, but has started its work."""
     is_serving: bool = False
     """Whether it is a ready pod of a workload that ``keepAvailable`` can protect."""
+    controller: OwnerReference | None = None
+    """Only the API version and the kind of its controller."""
 
     @property
     def is_running(self) -> bool:

@@ -105,10 +105,12 @@ class Writer:
             response = await self._cluster.merge(BY_NAME[resource], key, patch)
         self._update_cache[resource](response)
 
-    async def evict(self, pod: Key, uid: str, options: Mapping[str, Any]) -> None:
+    async def evict(
+        self, pod: Key, uid: str, options: Mapping[str, Any], annotations: Mapping[str, str]
+    ) -> None:
         """Call the eviction subresource. Raises ClusterFailure and NotLeadingError."""
         with self.write_as_leader("pods", "eviction"):
-            await self._cluster.evict(pod, uid, options)
+            await self._cluster.evict(pod, uid, options, annotations=annotations)
 
     async def delete(self, resource: str, key: Key, metadata: ObjectMeta) -> None:
         """Delete an object, unless it has changed. Raises ClusterFailure and NotLeadingError."""

@@ -1,6 +1,6 @@
 """Runs the default evictor, which calls ``pods/eviction`` and reports in the Eviction's status."""
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -49,7 +49,7 @@ from controller.evictor.planning import (
 from controller.metrics import Metrics
 from rules._drain.disruption.pdb_counts import clarify_counts
 from rules._drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
-from rules._lifecycle.delete_options import DeleteOptions, requested_options
+from rules._lifecycle.delete_options import requested_annotations, requested_options
 from rules.api import Eviction, EvictionRequest, PodReference
 
 _ROUTINE_PDB_REFUSALS: Final = 5
@@ -149,7 +149,7 @@ class Evictor:
                     self._now(), AttemptResult.NOT_YET, reason
                 )
             else:
-                await self._evict_pod(key, eviction, plan.calls, requested_options(requests))
+                await self._evict_pod(key, eviction, plan.calls, requests)
             plan = plan_at(self._now(), self._attempts.get(uid))
         if plan.stuck is not None and plan.stuck.reason not in seen.event_reasons:
             seen.event_reasons.add(plan.stuck.reason)
@@ -219,13 +219,16 @@ class Evictor:
         return await self._termination_cause(Key(namespace, target.reference.name))
 
     async def _evict_pod(
-        self, key: Key, eviction: Eviction, pod: PodReference, options: DeleteOptions
+        self, key: Key, eviction: Eviction, pod: PodReference, requests: Sequence[EvictionRequest]
     ) -> None:
         """Call ``pods/eviction`` and record the attempt. Connection and 401 errors propagate."""
         result, message, min_delay = AttemptResult.ACCEPTED, "", 0.0
         try:
             await self._writer.evict(
-                Key(key.namespace, pod.name), pod.uid, msgspec.to_builtins(options)
+                Key(key.namespace, pod.name),
+                pod.uid,
+                msgspec.to_builtins(requested_options(requests)),
+                requested_annotations(requests),
             )
         except Unauthenticated:
             raise  # not specific to this pod

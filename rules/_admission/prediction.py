@@ -9,16 +9,20 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from msgspec import to_builtins
+from msgspec import structs, to_builtins
 
 from rules import catalog
+from rules._admission.reapplied import own_responder_count
 from rules._rule_parts.mutation import ApiMode, MutationContext
-from rules._rule_parts.patch import set_field
-from rules.api import Pod
+from rules._rule_parts.patch import compact_json, set_field
+from rules._text.hazards import RESTARTS
+from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.decode import decode_model
 from rules.evaluate import Policy, Violation, evaluate
 from rules.facts import CLUSTER_POLICIES, Facts, NamespaceLabels, PoliciesLookup
+from rules.field import Path
 from rules.mutations import register_responders
+from rules.pod.responder_lists import responder_lists
 from rules.policies import AnyPolicy
 from rules.request import Operation, Request
 from rules.rule import Enforcement
@@ -47,6 +51,12 @@ class PodAdmission(NamedTuple):
 
 STRICTEST: Final = PodAdmission(Policy(_ALL_DENY, response_budget=0), adds_responders=True)
 """Every installation admits a pod that these settings admit."""
+
+
+def has_denying_guard(policy: Policy, namespace: str) -> bool:
+    """Whether a pod with a valid list of responders can be denied in the namespace."""
+    modes = (policy.enforcement_for(each, namespace=namespace) for each in _GUARDS)
+    return Enforcement.DENY in modes
 
 
 def describe_pod_admission(policy: Policy, namespace: str) -> str:
@@ -93,6 +103,26 @@ class PodDenial(NamedTuple):
     additions: str = ""
     """The responders that policies add, if the pod would be admitted without them."""
 
+    @property
+    def cause(self) -> str:
+        text = f"(rule {self.violation.rule}: {self.violation.error})"
+        return f"{text}. Policies add {self.additions}" if self.additions else text
+
+    def remedy(self, namespace: str, *, is_job: bool) -> str:
+        """No remedy may remove the pod before its replacement would be admitted."""
+        if self.additions:
+            remedy = "change those policies before you drain or restart it"
+        elif is_job:
+            remedy = "let the Job finish, because its pod template cannot be changed"
+        else:
+            remedy = (
+                f"correct its pod template {RESTARTS}, and finish that rollout before you drain"
+            )
+        if self.violation.rule in catalog.GUARDS:
+            value = f"enforceIn.{namespace}.{self.violation.rule}"
+            return f"{remedy}. Or set the chart value {value}=warn"
+        return remedy
+
 
 def predict_denial(new: NewPod, admission: PodAdmission, now: datetime) -> PodDenial | None:
     """Return why the webhook would deny the pod's creation, or None if it would admit it."""
@@ -126,3 +156,17 @@ def with_policy_responders(new: NewPod) -> tuple[Pod, str]:
         return new.pod, ""
     document, _ = set_field(document, change.way, change.value)
     return decode_model(Pod, document), change.note.partition(": ")[2]
+
+
+def without_policy_responders(pod: Pod) -> Pod:
+    """Return a running pod as its controller has asked for it. Policies may have changed since."""
+    count = own_responder_count(pod)
+    native, annotated = responder_lists(pod, Path())
+    if count is None or annotated.problem is not None:
+        return pod
+    own = compact_json(to_builtins(annotated.responders[:count]))
+    annotations = pod.metadata.annotations | {RESPONDERS_ANNOTATION: own}
+    return Pod(
+        structs.replace(pod.metadata, annotations=annotations),
+        structs.replace(pod.spec, eviction_responders=native.responders[:count]),
+    )

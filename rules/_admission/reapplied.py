@@ -84,7 +84,7 @@ class Reapplication:
     def needed_lookups(self) -> dict[Lookup, bool]:
         """A pod from an older release lacks the count, so today's policies stand in for it."""
         shortened, namespace = self._shortened, self._request.namespace
-        if shortened is None or _own_count(shortened.stored_pod) is not None:
+        if shortened is None or own_responder_count(shortened.stored_pod) is not None:
             return {}
         lookups = (PoliciesLookup(namespace), CLUSTER_POLICIES, NamespaceLabels(namespace))
         return dict.fromkeys(lookups, False) if _REGISTER in self._enabled else {}
@@ -97,7 +97,7 @@ class Reapplication:
         return UNCHANGED
 
     def _lacks_only_additions(self, shortened: _ShortenedList, facts: Facts) -> bool:
-        own_count = _own_count(shortened.stored_pod)
+        own_count = own_responder_count(shortened.stored_pod)
         if own_count is not None:
             return shortened.length >= own_count
         lookups = self.needed_lookups().keys()
@@ -148,7 +148,8 @@ def _shortened_list(new: Pod, old: Pod) -> _ShortenedList | None:
     return _ShortenedList(old, len(written), missing, (*_ANNOTATIONS, RESPONDERS_ANNOTATION), text)
 
 
-def _own_count(pod: Pod) -> int | None:
+def own_responder_count(pod: Pod) -> int | None:
+    """Return how many responders the pod had before policies added theirs, if it says so."""
     text = pod.metadata.annotations.get(OWN_RESPONDERS, "")
     return int(text) if text in _COUNTS else None
 

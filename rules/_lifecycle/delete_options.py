@@ -1,11 +1,15 @@
-"""The ``deleteOptions`` of an eviction, and how an EvictionRequest stores them."""
+"""The options of an eviction, and how an EvictionRequest stores them."""
 
 from collections.abc import Iterable
 from contextlib import suppress
 
 import msgspec
 
-from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, allows_default_evictor
+from rules._lifecycle.request_metadata import (
+    DELETE_OPTIONS_ANNOTATION,
+    SKIP_REPLACEMENT_CHECK,
+    allows_default_evictor,
+)
 from rules.api import ApiType, EvictionRequest, Int64
 from rules.decode import DecodeError, read
 
@@ -39,3 +43,11 @@ def requested_options(requests: Iterable[EvictionRequest]) -> DeleteOptions:
             with suppress(DecodeError):
                 return msgspec.structs.replace(read(DeleteOptions, text.encode()), dry_run=())
     return DeleteOptions()
+
+
+def requested_annotations(requests: Iterable[EvictionRequest]) -> dict[str, str]:
+    """Return the annotations for the ``pods/eviction`` call that serves ``requests``."""
+    for request in filter(allows_default_evictor, requests):
+        if request.metadata.annotations.get(SKIP_REPLACEMENT_CHECK) == "true":
+            return {SKIP_REPLACEMENT_CHECK: "true"}
+    return {}

@@ -36,6 +36,9 @@ DELETE_OPTIONS_ANNOTATION: Final = "usher.dev/delete-options"
 """The ``deleteOptions`` that the default evictor sends, as JSON."""
 FILLED_UID_ANNOTATION: Final = "usher.dev/filled-uid"
 """Present if the webhook has filled in the target's UID. The request then has no TTL."""
+SKIP_REPLACEMENT_CHECK: Final = "usher.dev/skip-replacement-check"
+"""On a ``pods/eviction`` call: the gate does not ask whether Usher admits the pod's replacement.
+The default evictor copies it from a request."""
 
 # The gate's annotations. Timestamps are RFC 3339, by the API server's clock.
 CALLER_ANNOTATION: Final = "usher.dev/last-caller"
@@ -67,6 +70,7 @@ CACHED_ANNOTATIONS: Final[tuple[str, ...]] = (
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     FILLED_UID_ANNOTATION,
+    SKIP_REPLACEMENT_CHECK,
     CALL_TIME_ANNOTATION,
     THEN_EVICT_CALL_ANNOTATION,
     CORDONED_NODE_ANNOTATION,

@@ -38,7 +38,11 @@ from controller.eviction.plan import EVICTOR
 from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
-from rules._lifecycle.request_metadata import DELETE_OPTIONS_ANNOTATION, GATE_REQUESTER
+from rules._lifecycle.request_metadata import (
+    DELETE_OPTIONS_ANNOTATION,
+    GATE_REQUESTER,
+    SKIP_REPLACEMENT_CHECK,
+)
 from rules._text.times import format_time
 from rules.api import EVICTOR as EVICTOR_NAME
 from rules.api import Condition
@@ -70,8 +74,8 @@ class FakeWriter:
         self.answers = list(answers)
         self.reports: list[Document] = []
 
-    async def evict(self, _pod: Any, _uid: str, options: Document) -> None:
-        self.options = options
+    async def evict(self, _pod: Any, _uid: str, options: Document, annotations: Document) -> None:
+        self.options, self.annotations = options, annotations
         if answer := self.answers.pop(0):
             raise answer
 
@@ -335,6 +339,15 @@ async def test_delete_options_of_the_request_are_sent() -> None:
     entry.value.metadata.annotations[DELETE_OPTIONS_ANNOTATION] = '{"gracePeriodSeconds":600}'
     await trial.evictor.run(ITEM)
     assert trial.hands.options == {"gracePeriodSeconds": 600}
+    assert trial.hands.annotations == {}
+
+
+async def test_request_that_skips_the_replacement_check_says_so_to_the_gate() -> None:
+    trial = Trial(None)
+    (entry,) = trial.view.requests
+    entry.value.metadata.annotations[SKIP_REPLACEMENT_CHECK] = "true"
+    await trial.evictor.run(ITEM)
+    assert trial.hands.annotations == {SKIP_REPLACEMENT_CHECK: "true"}
 
 
 def awaiting_retry() -> Trial:

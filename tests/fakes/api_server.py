@@ -395,5 +395,5 @@ class Link(SteadyConnection):
     async def delete(self, resource: Resource, key: Key, uid: str, version: str = "") -> None:
         await self._call(lambda: self._world.delete(resource.name, key.name, uid, version))
 
-    async def evict(self, pod: Key, uid: str, _options: Any = None) -> None:
+    async def evict(self, pod: Key, uid: str, _options: Any = None, **_: Any) -> None:
         await self._call(lambda: self._world.evict(pod, uid))

@@ -55,7 +55,7 @@ class Model:
         (entry,) = write.apply["status"]["responders"]
         assert self.store.report(write.key.name, EVICTOR, entry).allowed
 
-    async def evict(self, pod: Key, uid: str, _options: Any = None) -> None:
+    async def evict(self, pod: Key, uid: str, _options: Any = None, **_: Any) -> None:
         await self._work()
         found = self.store.pods.get(pod.name)
         if found is None or found["metadata"]["uid"] != uid:

@@ -114,7 +114,7 @@ class StatefulWorld(World):
     def delete_pod(self, name):
         self.end_pod(name, timedelta(seconds=self.chance.choice([0, 1, 8])))
 
-    def evict(self, *_):
+    def evict(self, *_, **__):
         self.evictor_calls += 1
 
     def find(self, resource, name):

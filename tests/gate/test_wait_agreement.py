@@ -115,7 +115,7 @@ class Drain:
             await asyncio.sleep(RETRY)
         await self._evict()
 
-    async def _evict(self, *_):
+    async def _evict(self, *_, **__):
         self.is_evicted = True
         self._world.end_pod(POD, timedelta())
 

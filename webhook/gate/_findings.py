@@ -48,6 +48,7 @@ class EvictionCall(NamedTuple):
     is_dry_run: bool = False
     """Whether it is a dry run of either kind."""
     is_for_then_evict: bool = False
+    skips_replacement_check: bool = False
 
     @property
     def is_read_only(self) -> bool:

@@ -8,6 +8,7 @@ class WaitState(StrEnum):
 
     CLEAR = "wait-clear"
     HOLDS = "waiting"
+    """A policy holds the pod, or Usher would deny its replacement."""
     OVERRIDDEN = "overridden"
     """The pod's EvictionHold is annotated, so neither policies nor responders hold it."""
     UNKNOWN = "wait-unknown"

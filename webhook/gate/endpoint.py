@@ -17,6 +17,7 @@ from cluster.client import Cluster
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
 from rules._lifecycle.delete_options import DeleteOptions
+from rules._lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.api import ApiType, ObjectMeta, PodReference
 from rules.decode import read
 from rules.evaluate import Policy
@@ -26,9 +27,11 @@ from webhook.gate._call_warnings import emit_warnings
 from webhook.gate._explanation import explain
 from webhook.gate._findings import EvictionCall, Findings, is_still_held
 from webhook.gate._gathering import Gatherer, is_enforced
+from webhook.gate._pod_webhook import PodWebhookReader
 from webhook.gate._recording.hold_writer import HoldWriter
 from webhook.gate._recording.request_plan import planned_change
 from webhook.gate._recording.request_writer import RequestWriter
+from webhook.gate._replacements import ReplacementPredictor
 from webhook.gate._request_tracker import RequestTracker
 from webhook.gate._shared_pdbs import SharedPdbs
 from webhook.gate.answer import encode, encode_verdict
@@ -138,7 +141,17 @@ class Gate:
         self._tracker = RequestTracker(cache.progress, own, recorder.record, self._now)
         self._pdbs = SharedPdbs(cluster, own.reading_failures, cache, settings.mode)
         nodes = NodeReader(cluster, settings.reclaim_taints)
-        self._gatherer = Gatherer(settings, cluster, cache, self._policies, nodes, self._pdbs)
+        pod_webhook = PodWebhookReader(cluster, settings.leases)
+        replacements = ReplacementPredictor(policy, settings.mode, self._policies, pod_webhook)
+        self._gatherer = Gatherer(
+            settings,
+            cluster=cluster,
+            cache=cache,
+            policies=self._policies,
+            nodes=nodes,
+            pdbs=self._pdbs,
+            replacements=replacements,
+        )
         self._request_writer = RequestWriter(
             cluster, finder, cache, nodes, self._tracker, use_slots=settings.gate_slots
         )
@@ -209,6 +222,7 @@ class Gate:
             is_from_descheduler=_DESCHEDULER in body.metadata.annotations.items(),
             is_dry_run=is_dry_run,
             is_for_then_evict=THEN_EVICT_ANNOTATION in body.metadata.annotations,
+            skips_replacement_check=body.metadata.annotations.get(SKIP_REPLACEMENT_CHECK) == "true",
         )
 
     def _conclude(self, call: EvictionCall, findings: Findings) -> _Outcome:

@@ -7,11 +7,14 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
+from rules._admission.prediction import PodDenial
+from rules._drain.hold.record import RELEASE_ANNOTATION
 from rules._lifecycle.turns import ActiveResponder
 from rules._text.texts import printable, truncate
 from rules._text.time_limits import truncate_keeping_limit
 from rules._text.times import format_duration
 from rules.api import EvictionResponder
+from rules.facts import PodToEvict
 from rules.policies import SURGE_RESPONDER
 from webhook.gate.decision import ClassifiedPod, EvictionState
 from webhook.gate.progress import GateProgress
@@ -29,6 +32,8 @@ _MAX_MESSAGE: Final = 256
 """Characters shown of a responder's message, which may have 4000."""
 _MAX_SURGE_MESSAGE: Final = 600
 """The same for surge, which quotes why a replacement is not ready."""
+_MAX_DENIAL: Final = 400
+"""Characters of a violation, which can quote a whole annotation. The remedy must fit a hold."""
 
 
 def hold_message(found: ClassifiedPod, progress: GateProgress, now: datetime) -> str:
@@ -51,6 +56,17 @@ def lookup_failed_message(error: str) -> str:
 
 def pod_replaced_message(pod: str) -> str:
     return f'pods "{pod}" not found: the pod that this eviction was held for is gone'
+
+
+def replacement_denied_message(denial: PodDenial, namespace: str, target: PodToEvict) -> str:
+    is_job = target.controller is not None and target.controller.kind == "Job"
+    cause = truncate(printable(denial.cause), _MAX_DENIAL)
+    return (
+        f"Usher would deny the pod's replacement {cause}; "
+        f"{denial.remedy(namespace, is_job=is_job)}. If the template is corrected already, or to "
+        "evict the pod without a replacement and without its policies and responders: kubectl "
+        f"annotate evictionhold -n {namespace} {target.pod.uid} {RELEASE_ANNOTATION}=true"
+    )
 
 
 def waiting_message(

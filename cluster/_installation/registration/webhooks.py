@@ -1,5 +1,6 @@
 """Webhook configurations, without the paths of their webhooks, which can hold the gate secret."""
 
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
@@ -8,7 +9,7 @@ import msgspec
 from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS, Resource
 from rules.api import ApiType, ObjectMeta
-from rules.policies import LabelSelector
+from rules.policies import LabelSelector, selector_matches
 
 START_WEBHOOK: Final = "start.gate.usher.dev"
 """The gate's webhook that is called with the secret."""
@@ -16,6 +17,9 @@ KINDS: Final = {
     MUTATING_CONFIGURATIONS: "MutatingWebhookConfiguration",
     VALIDATING_CONFIGURATIONS: "ValidatingWebhookConfiguration",
 }
+
+
+POD_WEBHOOK: Final = "pods.validate.usher.dev"
 
 
 class WebhookRule(ApiType):
@@ -70,6 +74,11 @@ class Webhook(ApiType):
     def is_filtered(self) -> bool:
         """Whether a match condition or an object selector could make it skip a dry run."""
         return bool(self.match_conditions) or self.object_selector != LabelSelector()
+
+    def selects(self, labels: Mapping[str, str], namespace_labels: Mapping[str, str]) -> bool:
+        """Whether its selectors match an object. Its match conditions may still skip that."""
+        is_in_namespace = selector_matches(self.namespace_selector, namespace_labels)
+        return is_in_namespace and selector_matches(self.object_selector, labels)
 
     @property
     def belongs_to_usher(self) -> bool:

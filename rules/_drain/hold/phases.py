@@ -5,7 +5,7 @@ The gate, the controller and the commands all ask :func:`decide_hold`. Attempts 
 """
 
 from collections.abc import Mapping
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
@@ -44,12 +44,13 @@ RARE_RECORD: Final = timedelta(minutes=5)
 _FREQUENT_RECORD: Final = timedelta(seconds=30)
 """How often they are recorded while a minute without one would reset a clock, and while the
 leader uses them to decide whose turn it is."""
+_NEVER: Final = datetime.max.replace(tzinfo=UTC)
 RESPONDING_REASON: Final = "the pod waits for a slot or for its responders"
 
 
 class Step(Enum):
     HOLD = auto()
-    """A policy holds a call or a request."""
+    """A policy holds a call or a request, or Usher would deny the pod's replacement."""
     AWAIT = auto()
     """The gate denies a call until the pod has a slot and its responders have finished."""
     ADMIT = auto()
@@ -121,6 +122,8 @@ class HoldInputs(NamedTuple):
     """The pod's, if they decide whether its node is being drained. Only the controller has them."""
     trusted_since: datetime | None = None
     """When the API server's clock last jumped. No earlier time counts toward a limit."""
+    replacement_denial: str = ""
+    """Why Usher would deny the pod's replacement, with the remedy. Only the gate knows it."""
 
 
 def rests_on_pdb(hold: EvictionHold, inputs: HoldInputs) -> bool:
@@ -131,6 +134,8 @@ def rests_on_pdb(hold: EvictionHold, inputs: HoldInputs) -> bool:
 
 def decide_hold(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> WaitDecision:
     """Decide whether policies hold the pod, if it is evicted at ``now``."""
+    if (denial := inputs.replacement_denial) and not reset_clocks(hold, now).is_overridden:
+        return WaitDecision(denial, until=_NEVER, reason=denial, is_end_unknown=True)
     if inputs.pod is None:
         return WaitDecision("the pod is not running")
     now = now.replace(microsecond=0)

@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Final, Protocol
 
 from rules._drain.disruption.slots import workload_of
@@ -17,6 +18,7 @@ from rules.api import (
     TERMINAL_PHASES,
     EvictionResponder,
     ObjectMeta,
+    OwnerReference,
     Pod,
     PodSpec,
     Time,
@@ -82,6 +84,7 @@ def observe_pod(pod: _DecodedPod) -> PodToEvict:
     is_initializing = status.is_initializing(spec.init_containers)
     workload = workload_of(metadata.owner_references, metadata.labels, annotations)
     is_serving = is_service(workload, spec.restart_policy) and status.is_ready
+    owner = next((each for each in metadata.owner_references if each.controller), None)
     return PodToEvict(
         live_pod(pod),
         Pod(
@@ -98,7 +101,14 @@ def observe_pod(pod: _DecodedPod) -> PodToEvict:
         start_time=status.start_time,
         is_initializing=is_initializing,
         is_serving=is_serving and not is_initializing,
+        controller=_controller_type(owner.api_version, owner.kind) if owner else None,
     )
+
+
+@lru_cache(maxsize=256)
+def _controller_type(api_version: str, kind: str) -> OwnerReference:
+    """Thousands of cached pods share a few of these."""
+    return OwnerReference(api_version=api_version, kind=kind, controller=True)
 
 
 def is_at_work(pod: PodToEvict) -> bool:

@@ -40,7 +40,7 @@ class Phase(StrEnum):
     NONE = ""
     """The record has not been stored."""
     WAITING = "Waiting"
-    """A policy held the pod at the last attempt."""
+    """A policy held the pod at the last attempt, or its replacement would have been denied."""
     RESPONDING = "Responding"
     """The pod waits for a slot or for its responders."""
     RELEASED = "Released"

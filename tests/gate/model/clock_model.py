@@ -131,7 +131,7 @@ class Model:
         controller = self.usher.run_controller(self._evict_as_controller)
         await asyncio.gather(controller, self.usher.run_gates())
 
-    async def _evict_as_controller(self, key, _uid, _options=None):
+    async def _evict_as_controller(self, key, _uid, _options=None, **_):
         if await self._is_denied(self.judges[key.name], "usher"):
             # Unlike a real PDB's, a refusal here ends without an event that would end the backoff.
             raise TooManyRequests("denied", retry_after=None, source=TooManyRequestsCause.ADMISSION)
