@@ -380,7 +380,7 @@ class Drain:
                         pod.key,
                         uid,
                         spec.delete_options,
-                        annotations={THEN_EVICT_ANNOTATION: "true"},
+                        annotations={THEN_EVICT_ANNOTATION: "true", **spec.call_annotations(pod)},
                     )
                 except (Rejected, *TRANSIENT) as denial:
                     history.denials[uid] = printable(str(denial))

@@ -90,6 +90,8 @@ class DrainRun:
                 f"handles Evictions in this cluster. Leave {'them' if flags[1:] else 'it'} out, "
                 f"or {TURN_OFF_UPSTREAM}."
             )
+        corrected = context.gate_denials.keys() - context.denied_replacements.keys()
+        spec = replace(spec, corrected_pods=frozenset(corrected))
         volumes = DetachWait(cluster, spec.whole_nodes, self._printer.print_volume_wait)
         drain = Drain(cluster, observer, spec, context, volumes=volumes)
         await self.attempt(drain.select_pods)
@@ -197,6 +199,7 @@ class DrainRun:
             grace_period=self._settings.grace_period,
             skip_wait=self._settings.skip_wait,
             keeps_requests=self._settings.keeps_requests,
+            force=self._settings.permits.force,
         )
 
     async def _preflight_context(

@@ -15,6 +15,7 @@ from rules._lifecycle.request_metadata import (
     DELETE_OPTIONS_ANNOTATION,
     DRAIN_LABEL,
     DRAIN_REQUESTER,
+    SKIP_REPLACEMENT_CHECK,
     deadline_of,
     drain_label,
     drain_request_name,
@@ -49,6 +50,10 @@ class DrainSpec:
     """Skip pods whose deletionTimestamp is older than this."""
     keeps_requests: bool = False
     """Whether the requests stay active after the command stops, and after an uncordon."""
+    force: bool = False
+    """Whether to evict the pods whose replacements Usher would deny."""
+    corrected_pods: frozenset[Key] = frozenset()
+    """The pods that the gate would hold, although Usher admits the pods of their new templates."""
 
     @property
     def delete_options(self) -> dict[str, int]:
@@ -107,7 +112,7 @@ class DrainSpec:
             "metadata": {
                 **key._asdict(),
                 "labels": labels,
-                "annotations": annotations,
+                "annotations": annotations | self.call_annotations(pod),
             },
             "spec": {
                 "target": {"pod": {"name": metadata.name, "uid": metadata.uid}},
@@ -120,6 +125,8 @@ class DrainSpec:
         """Whether the pod has an active request that this drain need not change."""
         stored = requests.get(self.request_key(pod))
         if stored is None or not self._accepts_options(pod, stored):
+            return False
+        if not self.call_annotations(pod).items() <= stored.metadata.annotations.items():
             return False
         return node_cordoned_by_command(stored) == self._cordoned_node(pod)
 
@@ -139,6 +146,11 @@ class DrainSpec:
         if has_missed_deadline(stored) and deadline_of(stored) != self.deadline:
             return False
         return self._option_annotations().items() <= stored.metadata.annotations.items()
+
+    def call_annotations(self, pod: DrainedPod) -> dict[str, str]:
+        """Return the annotations that the gate must see on the pod's ``pods/eviction`` call."""
+        skips_check = self.force or pod.key in self.corrected_pods
+        return {SKIP_REPLACEMENT_CHECK: "true"} if skips_check else {}
 
     def _option_annotations(self) -> dict[str, str]:
         annotations = {DEADLINE_ANNOTATION: format_time(self.deadline)} if self.deadline else {}

@@ -20,7 +20,10 @@ from tools import ROOT
 
 pytestmark = pytest.mark.e2e
 
-DIFFERENCES: list[Difference] = []
+DIFFERENCES: list[Difference] = [
+    Difference("drain: denied replacement", 0, 1, "whose replacement Usher would deny"),
+    Difference("evict: denied replacement", 0, 1, "whose replacement Usher would deny"),
+]
 
 
 def with_denied_replacement(workload):

@@ -51,7 +51,7 @@ def denied_workloads(
     possible: set[str] = set()
     for each in evictions:
         denial = context.denied_replacements.get(each.pod.key)
-        if denial and not _is_kept_by_closed_pdb(each):
+        if denial and not (each.has_gate_denial or _is_kept_by_closed_pdb(each)):
             (certain if denial.is_certain else possible).add(each.subject)
     return certain, possible
 

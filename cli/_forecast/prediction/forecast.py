@@ -32,7 +32,7 @@ from cli._forecast.preflight.closed_pdbs import with_all_pods
 from cli._forecast.preflight.denials import with_denied_surges
 from cli._forecast.preflight.order import with_last_places
 from cli._forecast.preflight.results import check_pod
-from cli._forecast.state import ClusterState
+from cli._forecast.state import GATE_WEBHOOKS, ClusterState
 from cluster.key import Key
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle
@@ -161,7 +161,17 @@ def pods_with_context(
         own = replace(context, budgets=budgets.candidates(namespace, labels), policies=own_policies)
         if obstacle := _surge_obstacle(state, pod, strandings.get(pod.key)):
             own = replace(own, surge_obstacles={pod.workload_key: obstacle})
+        if pod.key in context.gate_denials and not _is_held_by_gate(state, pod):
+            own = replace(own, gate_denials={})
         yield pod, own
+
+
+def _is_held_by_gate(state: ClusterState, pod: DrainedPod) -> bool:
+    """Whether the gate would act on a denied replacement. ``usher drain`` tells it not to."""
+    is_gated = state.is_called_for(
+        GATE_WEBHOOKS, pod.metadata.namespace, has_responders=bool(pod.responders)
+    )
+    return is_gated and state.does_gate_hold and not state.context.is_requested
 
 
 def _surge_obstacle(state: ClusterState, pod: DrainedPod, stranding: Stranding | None) -> str:

@@ -44,6 +44,8 @@ class PodForecast(NamedTuple):
     """Whether surge gets a turn, as one of its responders or for ``keepAvailable``."""
     is_bypassed: bool = False
     """Whether no platform of its node makes an eviction call for it, so that nothing holds it."""
+    has_gate_denial: bool = False
+    """Whether the gate holds it because Usher would deny a copy of it."""
 
     @property
     def pod(self) -> DrainedPod:
@@ -129,15 +131,17 @@ def forecast_pod(
     needs_record = result.wait.limit and pod.metadata.uid not in context.holds
     fault = state.hold_storage.fault_in(pod.metadata.namespace) if needs_record else None
     is_blocked = is_stalled or fault or (is_gated and _is_denied_without_gate(pod, state))
+    has_gate_denial = pod.key in context.gate_denials
     return PodForecast(
         result,
-        Outcome.BLOCKED if is_blocked else _outcome(result, state, recoveries),
+        Outcome.BLOCKED if is_blocked or has_gate_denial else _outcome(result, state, recoveries),
         declared,
         selecting_policies(pod, context),
         is_excluded=state.is_registered(GATE_WEBHOOKS) and not is_gated,
         storage_fault=fault,
         has_surge=SURGE_RESPONDER in result.responders
         or bool(result.wait.limit and gets_surge(_without_responders(pod), context)),
+        has_gate_denial=has_gate_denial,
     )
 
 

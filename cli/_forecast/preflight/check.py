@@ -101,8 +101,10 @@ class PreflightContext:
     """The ``Kind/name`` that may revert changes to a workload, by workload, if known."""
     denied_replacements: Mapping[Key, DeniedReplacement] = field(default_factory=dict)
     """Why Usher's pod webhook would deny a pod's replacement, by pod."""
+    gate_denials: Mapping[Key, str] = field(default_factory=dict)
+    """Why it would deny a copy of a pod, which makes the gate hold that pod."""
     unchecked_replacements: frozenset[Key] = frozenset()
-    """The pods for which that depends on settings of the webhook that are unknown."""
+    """The pods for which a denial depends on settings of the webhook that are unknown."""
     has_hidden_policies: bool = False
     """Whether ``policies`` lacks those of a kind that the user may not list."""
     unscheduled_pods: Mapping[Key, DrainedPod] = field(default_factory=dict)

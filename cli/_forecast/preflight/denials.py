@@ -13,12 +13,9 @@ from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDeni
 from rules._admission.responders import responders_of
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._rule_parts.mutation import ApiMode
-from rules._text.hazards import RESTARTS
-from rules.catalog import GUARDS
-from rules.policies import policy_selects_pod, selector_matches
+from rules.policies import policy_selects_pod
 from rules.policy._validation import is_invalid_policy
 
-POD_WEBHOOK: Final = "pods.validate.usher.dev"
 _CHART_CONDITION: Final = "declares-responders"
 """It matches every new pod that a rule can deny."""
 
@@ -51,12 +48,7 @@ def find_candidates(
     for pod in pods:
         replacement, namespace = templates.replacement_of(pod), pod.metadata.namespace
         labels = replacement.pod.metadata.labels
-        called = [
-            each
-            for each in webhooks
-            if selector_matches(each.namespace_selector, context.labels_of(namespace))
-            and selector_matches(each.object_selector, labels)
-        ]
+        called = [each for each in webhooks if each.selects(labels, context.labels_of(namespace))]
         new = NewPod(
             replacement.pod,
             policies.candidates(namespace, labels),
@@ -95,7 +87,9 @@ def find_denials(
     for each in candidates:
         if denial := predict_denial(each.new, settings, context.now):
             doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
-            problem, remedy = _describe(denial, doubt), _remedy(each.evicted, denial)
+            is_job = each.evicted.workload.startswith("Job/")
+            problem = _describe(denial, doubt)
+            remedy = denial.remedy(each.evicted.key.namespace, is_job=is_job)
             found[each.evicted.key] = DeniedReplacement(problem, remedy, is_certain=not doubt)
     return found
 
@@ -112,25 +106,21 @@ def _has_responders(new: NewPod) -> bool:
 
 
 def _describe(denial: PodDenial, doubt: str) -> str:
-    violation = denial.violation
     outcome = "may stay down" if doubt else "would stay down"
     cause = " ".join(filter(None, ("Usher denies its replacement", doubt)))
-    text = f"{outcome}, because {cause} (rule {violation.rule}: {violation.error})"
-    return f"{text}. Policies add {denial.additions}" if denial.additions else text
+    return f"{outcome}, because {cause} {denial.cause}"
 
 
-def _remedy(pod: DrainedPod, denial: PodDenial) -> str:
-    """No remedy may remove the pod before its replacement would be admitted."""
-    if denial.additions:
-        remedy = "change those policies before you drain or restart it"
-    elif pod.workload.startswith("Job/"):
-        remedy = "let the Job finish, because its pod template cannot be changed"
-    else:
-        remedy = f"correct its pod template {RESTARTS}, and finish that rollout before you drain"
-    if denial.violation.rule in GUARDS:
-        value = f"enforceIn.{pod.key.namespace}.{denial.violation.rule}"
-        return f"{remedy}. Or set the chart value {value}=warn"
-    return remedy
+def find_gate_denials(
+    copies: Iterable[Candidate], admission: PodAdmission | None, context: PreflightContext
+) -> dict[Key, str]:
+    """Return why the gate holds pods. It reads no template, and judges ``copies`` of the pods."""
+    if admission is None:
+        return {}
+    denials = {
+        each.evicted.key: predict_denial(each.new, admission, context.now) for each in copies
+    }
+    return {key: denial.cause for key, denial in denials.items() if denial}
 
 
 def with_denied_surges(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:

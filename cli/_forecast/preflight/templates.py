@@ -8,6 +8,7 @@ from cli._forecast.objects.fields import Gap, find_gaps
 from cli._forecast.objects.pod_fields import POD_SPEC
 from cli._forecast.objects.pods import DrainedPod, DrainedPodSpec
 from cluster.resources import REPLICA_SETS, Resource
+from rules._admission.prediction import without_policy_responders
 from rules.api import ApiType, ObjectMeta, Pod, PodSpec
 from rules.decode import decode_model
 
@@ -133,7 +134,8 @@ class Templates:
 
 
 def _copy_of(pod: DrainedPod) -> Pod:
-    return Pod(pod.metadata, PodSpec(pod.spec.eviction_responders, pod.spec.scheduling_group))
+    spec = PodSpec(pod.spec.eviction_responders, pod.spec.scheduling_group)
+    return without_policy_responders(Pod(pod.metadata, spec))
 
 
 def _deployment_uid(owner: PodOwner) -> str:

@@ -4,6 +4,7 @@ This takes at most one list of each kind, and one dry run. If guards on pods hav
 namespaces, each namespace that violates such a guard takes another dry run.
 """
 
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -13,17 +14,17 @@ from cli._cluster.unreadable import list_readable, read_each
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.denials import (
-    POD_WEBHOOK,
     Candidate,
     depends_on_namespace,
     find_candidates,
     find_denials,
+    find_gate_denials,
     find_unchecked,
     gets_replacement,
 )
 from cli._forecast.preflight.templates import PodOwner, Templates, owner_resource
 from cli._forecast.state import GATE_WEBHOOKS
-from cluster._installation.registration.webhooks import Webhook, WebhookConfiguration
+from cluster._installation.registration.webhooks import POD_WEBHOOK, Webhook, WebhookConfiguration
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden
@@ -56,30 +57,43 @@ async def with_denied_replacements(
     covered = [pod for pod in replaced if _selects(pod_webhooks, pod.metadata.namespace, context)]
     templates = templates or await read_templates(cluster, covered, denials)
     candidates = list(find_candidates(covered, templates, pod_webhooks, context))
-    if not candidates:
+    copies = list(find_candidates(covered, Templates(), pod_webhooks, context))
+    if not candidates and not copies:
         return context
     ask_gate = partial(_ask_gate, cluster, webhooks, context, denials)
-    return await _with_predictions(context, candidates, ask_gate)
+    return await _with_predictions(context, candidates, copies, ask_gate)
 
 
 async def _with_predictions(
     context: PreflightContext,
     candidates: Iterable[Candidate],
+    copies: Iterable[Candidate],
     ask_gate: Callable[[Sequence[str]], Awaitable[PodAdmission | None]],
 ) -> PreflightContext:
-    by_namespace: dict[str, list[Candidate]] = {}
-    for each in candidates:
-        by_namespace.setdefault(each.evicted.metadata.namespace, []).append(each)
-    shared = await ask_gate([*sorted(by_namespace), "default", *context.namespace_labels])
-    denied, unknown = {}, []
-    for namespace, pods in by_namespace.items():
+    """``candidates`` come from the templates, and ``copies`` from the running pods."""
+    candidates_in, copies_in = _by_namespace(candidates), _by_namespace(copies)
+    namespaces = sorted({*candidates_in, *copies_in})
+    shared = await ask_gate([*namespaces, "default", *context.namespace_labels])
+    denied, held, unknown = {}, {}, []
+    for namespace in namespaces:
+        pods = [*candidates_in[namespace], *copies_in[namespace]]
         needs_own = shared is not None and depends_on_namespace(pods, shared, context)
         admission = await ask_gate([namespace]) if needs_own else shared
-        denied.update(find_denials(pods, admission, context))
+        denied.update(find_denials(candidates_in[namespace], admission, context))
+        held.update(find_gate_denials(copies_in[namespace], admission, context))
         if admission is None:
-            unknown.extend(pods)
+            unknown.extend(candidates_in[namespace])
     unchecked = find_unchecked(unknown).difference(denied)
-    return replace(context, denied_replacements=denied, unchecked_replacements=unchecked)
+    return replace(
+        context, denied_replacements=denied, gate_denials=held, unchecked_replacements=unchecked
+    )
+
+
+def _by_namespace(candidates: Iterable[Candidate]) -> defaultdict[str, list[Candidate]]:
+    grouped = defaultdict[str, list[Candidate]](list)
+    for each in candidates:
+        grouped[each.evicted.metadata.namespace].append(each)
+    return grouped
 
 
 def _selects(webhooks: Iterable[Webhook], namespace: str, context: PreflightContext) -> bool:

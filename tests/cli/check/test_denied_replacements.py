@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cli._forecast.preflight.check import AcceptedRisks
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.report.as_json import report_json
@@ -90,8 +91,8 @@ def read(*objects, settings=DENY, webhooks=(POD_WEBHOOK,), **lists):
 
 
 def summary(state):
-    """Return the workloads that stay down, and those that may go down."""
-    report = build_report(state)
+    """Return the workloads that stay down, and those that may go down, if the gate holds none."""
+    report = build_report(replace(state, context=replace(state.context, gate_denials={})))
     named = {s for p in report.problems if p.name == "replacement-denied" for s in p.subjects}
     assert named == {*report.verdict.stays_down, *report.verdict.may_go_down}
     return report.verdict.stays_down, report.verdict.may_go_down
@@ -200,11 +201,30 @@ def test_unknown_webhook_settings_leave_guards_unchecked_but_not_rules():
 
 
 @pytest.mark.parametrize("replica_sets", [[owner(WEB, *TWO)], []], ids=["certain", "uncertain"])
-def test_drain_warns_about_a_denied_replacement_and_check_fails(replica_sets):
+def test_drain_needs_force_for_a_denied_replacement_and_check_fails(replica_sets):
     state = read(owned(WEB, 0, *TWO), replicasets=replica_sets)
-    (remark,) = check_pod(state.pods[0], state.context).remarks
-    assert (remark.reason, remark.effect) == ("replacement-denied", "warn")
+    for force, effect in ((False, "refuse"), (True, "warn")):
+        context = replace(state.context, permits=AcceptedRisks(force=force))
+        (remark,) = check_pod(state.pods[0], context).remarks
+        assert (remark.reason, remark.effect) == ("replacement-denied", effect)
     assert problem(state).subjects == (WEB,)
+
+
+@pytest.mark.parametrize(
+    ("running", "template", "hangs", "stays_down"),
+    [(TWO, TWO, (DB,), ()), (TWO, TWO[:1], (DB,), ()), (TWO[:1], TWO, (), (DB,))],
+    ids=["same", "corrected", "broken-since"],
+)
+def test_gate_holds_the_pods_whose_own_lists_are_denied(running, template, hangs, stays_down):
+    state = read(owned(DB, 0, *running), statefulsets=[owner(DB, *template)])
+    verdict = build_report(state).verdict
+    assert (verdict.hangs, verdict.stays_down) == (hangs, stays_down)
+    assert problem(state).subjects == (DB,)
+
+
+def test_drain_accepts_a_pod_whose_template_has_been_corrected():
+    state = read(owned(DB, 0, *TWO), statefulsets=[owner(DB, TWO[0])])
+    assert not check_pod(state.pods[0], replace(state.context, is_requested=True)).remarks
 
 
 def read_tenants(settings, gate_selector=None):

@@ -10,12 +10,13 @@ from typing import NamedTuple
 import pytest
 
 from rules.api import RESPONDERS_ANNOTATION
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
 from tests.cli.check.users import run
 from tests.controller.program import reasons
 from tests.controller.rights import ONCALL, STRANGER
 from tests.e2e import rbac
+from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND
 from tests.gate.tools import KubectlDrain
@@ -368,8 +369,8 @@ def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, t
     rbac.grant_everywhere(bed.cluster, ONCALL, *roles["usher-drainer"]["rules"])
     drainer = ("--dry-run=client", "--kubeconfig", bed.cluster.plane.kubeconfig(ONCALL))
 
-    def stays_down(workload):
-        return bool(check("-n", workload.namespace)["verdict"]["staysDown"])
+    def hangs(workload):
+        return bool(check("-n", workload.namespace)["verdict"]["hangs"])
 
     def is_denied(workload):
         (name,) = workload.originals
@@ -382,28 +383,74 @@ def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, t
         eventually(lambda: has_failed() or workload.list("pods"), "the controller has tried")
         return has_failed()
 
-    assert not stays_down(own), "the guard only warns"
-    flags = ("--gate-mutating", "--enforce=response-budget=deny", "--response-budget=1")
-    flags += (f"--enforce-in={lenient.namespace}/response-budget=warn",)
-    with serving(bed.cluster, tmp_path, *flags, authority=bed.webhook.authority) as strict:
+    assert not hangs(own), "the guard only warns"
+    flags = ("--response-budget=1", f"--enforce-in={lenient.namespace}/response-budget=warn")
+    with _denying_budget(bed, check, tmp_path, *flags):
+        eventually(lambda: hangs(own), "the new settings are in effect")
+        (named,) = check(own.name, lenient.name)["verdict"]["hangs"]
+        assert named.startswith(f"{own.namespace}/")
+        for workload in (own, added, corrected, lenient):
+            expected = workload in (own, added)
+            assert hangs(workload) is _is_held(workload) is (workload is not lenient)
+            evict = ("evict", *workload.originals, "-n", workload.namespace)
+            for command in (("drain", workload.name), evict):
+                result = usher(*command, *drainer)
+                assert ("[replacement-denied]" in result.stdout) is expected
+                assert result.exit_code == int(expected)
+                forced = usher(*command, "--force", *drainer)
+                assert (forced.exit_code, forced.stderr) == (0, "")
+            assert is_denied(workload) is expected
+    eventually(lambda: own.list("pods") and added.list("pods"), "a guard that warns admits them")
+
+
+def test_pod_with_a_denied_replacement_goes_only_if_it_is_released_or_forced(
+    usher, bed, check, tmp_path
+):
+    """The responder of these pods completes by itself, and is one more than the budget allows."""
+    released, forced = (Workload(bed.cluster).deploy(WAIT_RESPONDER) for _ in range(2))
+    within_budget = Workload(bed.cluster).deploy()
+    kubeconfig = ("--kubeconfig", bed.cluster.plane.kubeconfig())
+    with _denying_budget(bed, check, tmp_path, "--response-budget=0"):
+        eventually(lambda: _is_held(released), "the new settings are in effect")
+        assert _evict(within_budget).ok
+
+        annotations = {RESPONDERS_ANNOTATION: json.dumps(ranked(FIRST))}
+        change = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
+        path = within_budget.path("deployments", "web")
+        update = bed.cluster.api("PATCH", path, change, content_type=MERGE_PATCH)
+        assert (update.code, "rule response-budget" in update.message) == (403, True)
+
+        command = _evict(released).message.partition("kubectl ")[2].split()
+        bed.cluster.plane.kubectl(*command, check=True)
+        eventually(lambda: _evict(released).ok, "the printed command releases the pod")
+
+        evict = ("evict", *forced.originals, "-n", forced.namespace, *kubeconfig)
+        assert usher(*evict).exit_code == 1
+        assert usher(*evict, "--force", "--timeout=60s").exit_code == 0
+
+
+@contextmanager
+def _denying_budget(bed, check, folder, *flags):
+    """Send the API server's calls to a webhook whose guard ``response-budget`` denies."""
+    flags = ("--gate-mutating", "--enforce=response-budget=deny", *flags)
+    with serving(bed.cluster, folder, *flags, authority=bed.webhook.authority) as strict:
         bed.register(lambda _, hook: _called_at(hook, f":{bed.webhook.port}", f":{strict.port}"))
         try:
-            eventually(lambda: stays_down(own), "the new settings are in effect")
-            (named,) = check(own.name, lenient.name)["verdict"]["staysDown"]
-            assert named.startswith(f"{own.namespace}/")
-            for workload in (own, added, corrected, lenient):
-                expected = workload in (own, added)
-                assert stays_down(workload) is expected
-                evict = ("evict", *workload.originals, "-n", workload.namespace)
-                for command in (("drain", workload.name), evict):
-                    result = usher(*command, *drainer)
-                    assert ("[replacement-denied]" in result.stdout) is expected
-                    assert (result.exit_code, result.stderr) == (0, "")
-                assert is_denied(workload) is expected
+            yield
         finally:
             bed.register()
-    eventually(lambda: own.list("pods") and added.list("pods"), "a guard that warns admits them")
     eventually(lambda: "gate-not-answering" not in problems(check("-n", "default")), "it is back")
+
+
+def _evict(workload, query=""):
+    (name,) = workload.originals
+    body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+    return workload.cluster.api("POST", f"{workload.path('pods', name)}/eviction{query}", body)
+
+
+def _is_held(workload):
+    answer = _evict(workload, "?dryRun=All")
+    return answer.code == 429 and "would deny the pod's replacement" in answer.message
 
 
 def test_pause_and_missing_leader_are_reported(usher, bed, check):

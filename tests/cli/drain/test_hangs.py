@@ -17,7 +17,7 @@ from cli._forecast.objects.hold_storage import REQUEST_COUNT, HoldStorage
 from cli._forecast.objects.quotas import ResourceQuota
 from cli._forecast.objects.services import Service
 from cli._forecast.prediction.forecast import forecast_drain
-from cli._forecast.preflight.check import DeniedReplacement, DrainEffect
+from cli._forecast.preflight.check import AcceptedRisks, DeniedReplacement, DrainEffect
 from cli._forecast.preflight.results import check_pod
 from cli._forecast.report.building import build_report
 from cluster._installation.registration.probe import GateAnswer, Probe
@@ -91,7 +91,8 @@ def with_denied_replacements():
     pods = [pod(WEB, n) for n in range(2)]
     denial = DeniedReplacement("would stay down", "correct its template", is_certain=True)
     state = cluster(*NODES, *pods, pdb(WEB, 2, 1))
-    return with_context(state, denied_replacements={each.key: denial for each in pods})
+    denials = {each.key: denial for each in pods}
+    return with_context(state, denied_replacements=denials, permits=AcceptedRisks(force=True))
 
 
 def with_doubtful_surge():

@@ -28,6 +28,7 @@ from rules._lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
     DEADLINE_ANNOTATION,
     DRAIN_LABEL,
+    SKIP_REPLACEMENT_CHECK,
 )
 from rules._text.times import ZERO, format_time
 from rules.api import EVICTOR, Eviction, EvictionRequest
@@ -372,3 +373,12 @@ def test_later_run_decides_whether_an_uncordon_withdraws_and_keeps_the_deadline(
     annotations = spec.request_document(WEB, *requests.values())["metadata"]["annotations"]
     assert annotations[DEADLINE_ANNOTATION] == "2026-07-01T12:10:00Z"
     assert (CORDONED_NODE_ANNOTATION in annotations) is not keeps
+
+
+def test_request_skips_the_replacement_check_only_with_force_or_for_a_corrected_pod() -> None:
+    def skips(spec: DrainSpec) -> bool:
+        return SKIP_REPLACEMENT_CHECK in spec.request_document(WEB)["metadata"]["annotations"]
+
+    assert skips(replace(DRAIN_SPEC, force=True))
+    assert skips(replace(DRAIN_SPEC, corrected_pods=frozenset({WEB.key})))
+    assert not skips(replace(DRAIN_SPEC, corrected_pods=frozenset({Key("shop", "other")})))
