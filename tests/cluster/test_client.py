@@ -57,9 +57,7 @@ class Server:
             "kind": "Config",
             "current-context": "c",
             "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
-            "clusters": [
-                {"name": "c", "cluster": cluster}
-            ],
+            "clusters": [{"name": "c", "cluster": cluster}],
             "users": [{"name": "u", "user": {"token": "secret"}}],
         }
         self._file.write_text(yaml.safe_dump(content))
