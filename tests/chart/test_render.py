@@ -33,6 +33,7 @@ from tools.generate.rendering import (
     helm_path,
     pod_specs,
     render,
+    with_gate_secret,
 )
 from webhook.gate._lookup_queue import lookup_seconds
 from webhook.review import resource_plural
@@ -113,7 +114,9 @@ def test_every_value_in_the_test_matrix_changes_the_output(case: str) -> None:
 def test_no_certificate_and_no_secret_is_rendered(case: str) -> None:
     objects = rendered(case).objects
     secrets = [each["metadata"]["name"] for each in rendered(case).all("Secret")]
-    assert secrets == (["usher-gate"] if case == "gate-secret" else [])
+    values = MATRIX[case]
+    needs_secret = "source" in values.get("certificates", {}) or "url" in values.get("webhook", {})
+    assert secrets == (["usher-gate"] if case == "gate-secret" or needs_secret else [])
     given = MATRIX[case].get("certificates", {}).get("existingSecret", {}).get("caBundle")
     bundles = {value for each in objects for name, value in _walk(each) if name == "caBundle"}
     assert bundles == ({b64encode(given.encode()).decode()} if given else set())
@@ -1216,7 +1219,7 @@ def _notes(case: str, program: str = "helm", flags: tuple[str, ...] = ()) -> str
     command = [helm_path(program), "install", RELEASE, str(CHART), "--namespace", NAMESPACE]
     done = subprocess.run(
         [*command, "--dry-run=client", "--values", "-", *flags],
-        input=json.dumps(complete(MATRIX[case])),
+        input=json.dumps(complete(with_gate_secret(MATRIX[case]))),
         capture_output=True,
         text=True,
         check=False,

@@ -158,6 +158,6 @@ def test_offline_apply_gives_the_same_status_as_the_api_server(
     for manager, status in statements:
         tried = apply(cluster, namespace, manager, status, "--dry-run=server", "--force-conflicts")
         offline = server_side_apply.apply(
-            stored, {"status": status}, schema_of("Eviction"), manager
+            stored, {"status": status}, schema_of("Eviction"), manager, "status"
         )
         assert offline["status"] == applied(tried), (manager, status)

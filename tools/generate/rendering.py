@@ -69,7 +69,7 @@ def complete(values: Values) -> Values:
     return {**values, "image": {"registry": REGISTRY, **values.get("image", {})}}
 
 
-def _with_gate_secret(values: Values) -> Values:
+def with_gate_secret(values: Values) -> Values:
     """Add a gate secret where Helm would generate one, if it had a cluster."""
     source = values.get("certificates", {}).get("source", "own")
     if source == "own" and not values.get("webhook", {}).get("url"):
@@ -90,7 +90,7 @@ def render(
     command = [helm_path(program), "template", RELEASE, str(chart), "--namespace", namespace]
     done = subprocess.run(
         [*command, "--kube-version", "1.37.0", "--values", "-", *flags],
-        input=json.dumps(complete(_with_gate_secret(values))),
+        input=json.dumps(complete(with_gate_secret(values))),
         capture_output=True,
         text=True,
         timeout=HELM_SECONDS,
