@@ -46,11 +46,19 @@ def _break(name: str) -> Callable[[World], None]:
     return act
 
 
+def _empty(index: int) -> Callable[[World], None]:
+    def act(world: World) -> None:
+        # The same goes for a bundle that has the last copy of the CA.
+        if decode(world.files).authorities or world.bundles[1 - index] is not None:
+            world.empty(index)
+
+    return act
+
+
 _DISTURBANCES: Final = [
     _delete,
     *map(_break, _FILES),
-    lambda world: world.empty(0),
-    lambda world: world.empty(1),
+    *map(_empty, (0, 1)),
 ]
 
 _steps = st.tuples(st.just("step"), _WHO)
