@@ -108,6 +108,8 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     path = scene.await_turn("web-0")
     scene.finish(path)
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/web-0"), "it is evicted")
+    unmark = ("evictionrequest", "drain-web-0", "-n", "shop", "usher.dev/filled-uid-")
+    cluster.plane.kubectl("annotate", *unmark, check=True)  # the request then has a TTL
     eventually(lambda: scene.eviction("web-0") is None, "what has ended is deleted")
 
     # Another pod is evicted through pods/eviction, as by a drain tool.

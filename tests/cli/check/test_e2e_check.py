@@ -285,7 +285,7 @@ def _called_at(hook, old, new, **fields):
         (_for_gate(lambda *_: None), "gate-not-registered", "evicted"),
         (
             _for_gate(lambda _, hook: _called_at(hook, "/gate", "/none")),
-            *("gate-not-answering", "evicted"),
+            *("gate-not-answering", "blocked"),  # a policy covers the namespace
         ),
         (
             _for_gate(
