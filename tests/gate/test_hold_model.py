@@ -55,6 +55,7 @@ from tests.gate.model import (
     node_model,
     node_schedules,
 )
+from tests.gate.model.availability_schedules import DrainSpec, Scene, WorkloadSpec
 from webhook.gate import _gathering
 
 pytestmark = pytest.mark.slow
@@ -225,8 +226,14 @@ def test_model_check_fails_if_every_missing_pod_counts_as_scaled_away(monkeypatc
 
 
 def test_model_check_fails_if_a_turn_rests_on_the_pod_cache(monkeypatch):
+    slow = WorkloadSpec("slow", "StatefulSet", ("node-0",) * 3, at_most=240, startup=100)
+    frozen = Lag(CONTROLLER, "pods", BEGIN - 5, BEGIN + 150, math.inf)
+    scene = Scene((slow,), (DrainSpec("node-0"),), lag=frozen)
+    assert availability_model.run(0, scene).violations == []
+
     monkeypatch.setattr(workload_pass, "needs_fresh_facts", lambda *_: False)
-    assert availability_model_reports(availability_judges.EARLY, "caches", (24, 2, 5, 7))
+    violations = availability_model.run(0, scene).violations
+    assert any(availability_judges.EARLY in each for each in violations)
 
 
 def test_model_check_fails_if_the_gate_leaves_a_pod_to_a_deleted_pdb(monkeypatch):
