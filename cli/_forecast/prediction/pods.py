@@ -46,6 +46,8 @@ class PodForecast(NamedTuple):
     """Whether no platform of its node makes an eviction call for it, so that nothing holds it."""
     has_gate_denial: bool = False
     """Whether the gate holds it because Usher would deny a copy of it."""
+    is_denied_without_gate: bool = False
+    """Whether the API server denies its eviction because the gate does not answer."""
 
     @property
     def pod(self) -> DrainedPod:
@@ -130,7 +132,8 @@ def forecast_pod(
     is_stalled = needs_slot and state.is_api_served and not state.can_responders_start
     needs_record = result.wait.limit and pod.metadata.uid not in context.holds
     fault = state.hold_storage.fault_in(pod.metadata.namespace) if needs_record else None
-    is_blocked = is_stalled or fault or (is_gated and _is_denied_without_gate(pod, state))
+    is_denied_without_gate = is_gated and _is_denied_without_gate(pod, state)
+    is_blocked = is_stalled or fault or is_denied_without_gate
     has_gate_denial = pod.key in context.gate_denials
     return PodForecast(
         result,
@@ -142,6 +145,7 @@ def forecast_pod(
         has_surge=SURGE_RESPONDER in result.responders
         or bool(result.wait.limit and gets_surge(_without_responders(pod), context)),
         has_gate_denial=has_gate_denial,
+        is_denied_without_gate=is_denied_without_gate,
     )
 
 

@@ -70,7 +70,7 @@ def _interruptions(forecast: Forecast) -> Iterator[Interruption]:
             continue
         if each.is_bypassed:
             yield Interruption(each.subject, JobRemedy.NONE)
-        elif awaits_work(each.result):
+        elif awaits_work(each.result) or each.is_denied_without_gate:
             continue
         elif state.is_excluded(each.pod.metadata.namespace):
             yield Interruption(each.subject, JobRemedy.NONE)

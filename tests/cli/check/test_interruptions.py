@@ -84,6 +84,13 @@ def test_policy_is_no_remedy_without_a_gate_that_holds(installation):
     assert in_check(cluster(*NODES, job(), UNTIL_IT_ENDS, **installation)) == {JOB: JobRemedy.GATE}
 
 
+def test_silent_gate_interrupts_only_the_jobs_of_namespaces_that_no_policy_covers():
+    other = "bank/Job/backup"
+    silent = GateAnswer(Probe.FAILED_OPEN)
+    state = cluster(*NODES, job(), job(other), UNTIL_IT_ENDS, gate=silent)
+    assert in_check(state) == {other: JobRemedy.GATE}
+
+
 def test_policy_is_no_remedy_in_a_namespace_that_the_gate_skips():
     name = "kube-system/Job/backup"
     assert in_check(cluster(*NODES, job(name))) == {name: JobRemedy.NONE}
