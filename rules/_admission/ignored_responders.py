@@ -1,6 +1,6 @@
 """Denies a policy whose responders this installation would add to no pod.
 
-Its pods would be evicted without them, and nobody reads a warning in a pipeline.
+Its pods would be evicted without them, and a warning does not stop an automated apply.
 """
 
 from typing import Final
