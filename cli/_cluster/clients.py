@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 import click
 
 from cli._command_line.model import Option, Options
+from cli._command_line.namespace_names import describe_missing_namespace
 from cli._terminal.exits import ClusterError, InputError
 from cluster._connection.credential_failure import CredentialsUnavailable
 from cluster._connection.kubeconfig import (
@@ -35,6 +36,7 @@ from cluster.failures import (
     TooManyRequests,
     Unauthenticated,
 )
+from rules._text.formats import is_dns_label
 from rules._text.texts import printable
 from rules.api import API_VERSION
 
@@ -111,9 +113,12 @@ class NamespaceOptions(ClusterOptions):
     ] = None
 
     def resolve_namespace(self, kubeconfig: Kubeconfig | None) -> str:
-        """Return the namespace to work in. An empty string means all namespaces."""
+        """Return the namespace to work in, or "" for all. Raises InputError."""
         own = kubeconfig.namespace if kubeconfig else own_namespace() or DEFAULT_NAMESPACE
-        return self.namespace or own
+        namespace = self.namespace or own
+        if not is_dns_label(namespace):
+            raise InputError(describe_missing_namespace(namespace))
+        return namespace
 
 
 class AllNamespacesOptions(NamespaceOptions):

@@ -1,39 +1,59 @@
-"""Tells a mistyped namespace from an empty one."""
+"""Tell a mistyped namespace from an empty one. A list in a missing namespace is merely empty."""
 
-from contextlib import suppress
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+from typing import Any
 
 import click
 
-from cluster._reads import if_permitted
-from cluster.client import Cluster
-from cluster.failures import ClusterFailure, NotFound
+from cli._command_line.namespace_names import describe_missing_namespace
+from cli._terminal.exits import InputError
+from cluster._reads import get_or_none, if_permitted
+from cluster.client import Cluster, Page
+from cluster.failures import Forbidden
 from cluster.key import Key
-from cluster.resources import NAMESPACES
-from rules._text.texts import printable
+from cluster.resources import NAMESPACES, PODS
 
 
-def describe_missing_namespace(namespace: str) -> str:
-    return printable(f"there is no namespace '{namespace}'")
+async def reject_missing_namespace(cluster: Cluster, namespace: str) -> None:
+    """Raise InputError if the user can see that there is no such namespace. "" stands for all."""
+    if namespace and await _find_namespace(cluster, namespace, []) is False:
+        raise InputError(describe_missing_namespace(namespace))
 
 
-async def warn_if_namespace_is_missing(cluster: Cluster, namespace: str) -> None:
-    """Explain an empty result. An empty ``namespace`` stands for all."""
-    if namespace and await is_namespace_missing(cluster, namespace):
-        click.echo(f"Warning: {describe_missing_namespace(namespace)}", err=True)
+async def confirm_namespace(cluster: Cluster, namespace: str, *, quiet: bool = False) -> None:
+    """Like :func:`reject_missing_namespace`, but warn if the user's permissions leave a doubt."""
+    if not namespace:
+        return
+    denials: list[Forbidden] = []
+    exists = await _find_namespace(cluster, namespace, denials)
+    if exists is False:
+        raise InputError(describe_missing_namespace(namespace))
+    if exists or quiet:
+        return
+    pods = cluster.pages(PODS, namespace, is_metadata_enough=True)
+    if not await if_permitted(_has_items(pods), denials):
+        doubt = f"cannot tell whether the namespace '{namespace}' exists"
+        click.echo(f"Warning: {doubt} without the permission to {denials[0].permission}", err=True)
 
 
-async def is_namespace_missing(cluster: Cluster, namespace: str) -> bool:
-    """Whether the API server says that there is no such namespace. False if it does not say.
+async def _find_namespace(
+    cluster: Cluster, namespace: str, denials: list[Forbidden]
+) -> bool | None:
+    """Return whether it exists, or None if the user may neither get nor list namespaces."""
 
-    A list in a missing namespace is merely empty. Roles grant ``get`` or ``list`` on namespaces,
-    and not every command requires one of them.
-    """
-    with suppress(ClusterFailure):
-        try:
-            if await if_permitted(cluster.get(NAMESPACES, Key("", namespace)), []) is not None:
-                return False
-        except NotFound:
-            return True
-        pages = cluster.encoded_pages(NAMESPACES, fields=f"metadata.name={namespace}")
-        return not [item async for page in pages for item in page.items]
+    async def can_get() -> bool:
+        return await get_or_none(cluster, NAMESPACES, Key("", namespace)) is not None
+
+    if (exists := await if_permitted(can_get(), denials)) is not None:
+        return exists
+    pages = cluster.encoded_pages(NAMESPACES, fields=f"metadata.name={namespace}")
+    return await if_permitted(_has_items(pages), denials)
+
+
+async def _has_items(pages: AsyncGenerator[Page[Any], None]) -> bool:
+    async with aclosing(pages):
+        async for page in pages:
+            if page.items:
+                return True
     return False

@@ -13,6 +13,7 @@ from typing import Final
 from cryptography import x509
 
 from certs.contents import decode_bundle
+from cli._cluster.namespaces import reject_missing_namespace
 from cli._cluster.unreadable import list_readable
 from cluster._installation.registration.client import RegistrationClient, find_namespace
 from cluster._installation.registration.faults import (
@@ -122,6 +123,8 @@ class WebhookProbe:
         try:
             has_answered = await self._client.probe_webhook(self._namespace, self._labels)
         except (NotFound, Rejected, ServerFailure) as failure:
+            if isinstance(failure, NotFound):
+                await reject_missing_namespace(self._client, self._namespace)
             report.notes.append(f"Not checked: {key}. The dry run of a policy failed: {failure}")
             return
         if has_answered:

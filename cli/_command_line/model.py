@@ -27,6 +27,7 @@ from pydantic import BaseModel, ConfigDict, TypeAdapter, ValidationError, model_
 from pydantic.fields import FieldInfo
 
 from cli._command_line.configuration import config_key_location
+from cli._command_line.namespace_names import describe_missing_namespace
 from cli._command_line.options import (
     CONTEXT_SETTINGS,
     ENVIRONMENT_PREFIX,
@@ -34,6 +35,7 @@ from cli._command_line.options import (
     common_options,
 )
 from cli._terminal.exits import InputError
+from rules._text.formats import is_dns_label
 from rules._text.texts import printable
 
 _ERRORS: Final = "usher.errors"
@@ -65,7 +67,9 @@ class Options(BaseModel):
 
     def flag_conflicts(self) -> Iterator[str]:
         """Yield a message per invalid combination of settings. Overrides must call ``super()``."""
-        yield from ()
+        namespace = getattr(self, "namespace", None)  # of each command that has --namespace
+        if namespace and not is_dns_label(namespace):
+            yield describe_missing_namespace(namespace)
 
     @model_validator(mode="after")
     def _reject_conflicts(self) -> Self:

@@ -21,6 +21,7 @@ from cli._forecast.preflight.results import PreflightFinding, PreflightResult
 from cluster.key import Key
 
 _CHECKS: Final = {each.name for each in REASONS}
+_SKIPPED_CHECKS: Final = ("not-checked", "unchecked-replacement")
 _UNEXPLAINED: Final = "predicted-hang"
 
 
@@ -45,7 +46,8 @@ class DrainRemarks:
             if finding.explains_hang and finding.name not in _CHECKS:
                 for each in dict.fromkeys(finding.find(forecast)):
                     self._causes[each.subject].append(_Cause(finding.name, each))
-        self._unchecked = list(dict.fromkeys(FINDINGS["not-checked"].find(forecast)))
+        skipped = (each for name in _SKIPPED_CHECKS for each in FINDINGS[name].find(forecast))
+        self._unchecked = list(dict.fromkeys(skipped))
         drained = {each.pod.key for each in results}
         spared = (each for each in forecast.evictions if each.pod.key not in drained)
         self._spared_pdbs = {pdb_key(pdb) for each in spared for pdb in each.result.budgets}

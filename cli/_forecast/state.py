@@ -17,7 +17,7 @@ from cli._forecast.preflight.templates import Templates
 from cli._forecast.preflight.workloads import WorkloadObjects
 from cluster._installation.patch_limits import MissingPolicy
 from cluster._installation.registration.faults import Fault
-from cluster._installation.registration.probe import GateAnswer
+from cluster._installation.registration.probe import GateAnswer, Probe
 from cluster._installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from controller._add_ons.surge.deployments import AutoscalerObject, DeploymentObject
@@ -138,6 +138,11 @@ class ClusterState:
             return None
         key = self.own_namespace, self.leadership.leader.partition("_")[0]
         return next((pod for pod in self.pods if pod.key == key), None)
+
+    @property
+    def may_gate_be_off(self) -> bool:
+        """Without the webhook configurations, a gate that is off looks like an unreachable one."""
+        return self.webhooks is None and self.gate.probe is Probe.FAILED_OPEN
 
     @property
     def does_gate_hold(self) -> bool:

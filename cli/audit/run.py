@@ -68,7 +68,7 @@ def _audit_dump(options: AuditOptions) -> Report:
 
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
     # Importing the client takes longer than reading a small dump.
-    from cli._cluster.namespaces import warn_if_namespace_is_missing  # noqa: PLC0415
+    from cli._cluster.namespaces import confirm_namespace  # noqa: PLC0415
     from cli.audit.publishing import publish  # noqa: PLC0415
     from cli.audit.reading import ClusterAudit  # noqa: PLC0415
     from cluster._own_objects import OwnObjectsClient  # noqa: PLC0415
@@ -85,9 +85,8 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
         settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
         with progress_counter("Auditing") as count:
             report.files += await ClusterAudit(cluster, namespace, settings, count).run()
-        if not (report.files or options.quiet):
-            # Not a Notice, which would change the machine-readable reports.
-            await warn_if_namespace_is_missing(cluster, namespace)
+        if not report.files:
+            await confirm_namespace(cluster, namespace, quiet=options.quiet)
         if options.report:
             await publish(cluster, report, namespace)
         return report

@@ -12,7 +12,7 @@ import click
 import msgspec
 
 from cli._cluster.clients import ClusterOptions, connect, run
-from cli._cluster.namespaces import warn_if_namespace_is_missing
+from cli._cluster.namespaces import confirm_namespace
 from cli._terminal.exits import InputError
 from cli._terminal.progress import Count, progress_counter
 from cluster._connection.kubeconfig import Kubeconfig
@@ -51,7 +51,7 @@ async def _export(
                 counts[kind] += len(documents)
                 count(advance=len(page.items))
         if not any(counts.values()):
-            await warn_if_namespace_is_missing(cluster, namespace)
+            await confirm_namespace(cluster, namespace)
     return counts
 
 

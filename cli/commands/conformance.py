@@ -7,6 +7,7 @@ import click
 
 from cli._cluster.clients import NamespaceOptions, connect, run
 from cli._cluster.leases import LeaseOptions
+from cli._cluster.namespaces import reject_missing_namespace
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option, typed_command
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
@@ -109,6 +110,7 @@ async def _run_scenarios(
         err=True,
     )
     async with connect(kubeconfig, "usher-conformance") as cluster:
+        await reject_missing_namespace(cluster, subject.namespace)
         try:
             return await run_scenarios(cluster, subject, options.leases(), print_result)
         except Rejected as denial:

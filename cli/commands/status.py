@@ -9,11 +9,7 @@ import click
 
 from cli._cluster.clients import AllNamespacesOptions, connect, run
 from cli._cluster.leases import LeaseOptions
-from cli._cluster.namespaces import (
-    describe_missing_namespace,
-    is_namespace_missing,
-    warn_if_namespace_is_missing,
-)
+from cli._cluster.namespaces import confirm_namespace, reject_missing_namespace
 from cli._command_line.model import Option, typed_command
 from cli._command_line.options import PATH
 from cli._command_line.values import Now
@@ -101,17 +97,16 @@ async def _show_cluster_status(
         await cache.list_once()
         for pod in pod_filter.pods:
             if not cache.pod_may_exist(pod):
+                await reject_missing_namespace(cluster, pod.namespace)
                 raise InputError(await _describe_missing(cluster, pod))
         if not cache.pods():
-            await warn_if_namespace_is_missing(cluster, pod_filter.namespace)
+            await confirm_namespace(cluster, pod_filter.namespace)
         await show(cache, pod_filter)
         return CLEAN if cache.has_listed_evictions else INTERNAL
 
 
 async def _describe_missing(cluster: Cluster, pod: Key) -> str:
     """Say that a name selects nothing, or that it may be a node that the user cannot get."""
-    if await is_namespace_missing(cluster, pod.namespace):
-        return describe_missing_namespace(pod.namespace)
     try:
         with suppress(NotFound):
             await cluster.get(NODES, Key("", pod.name))

@@ -57,21 +57,16 @@ def begin(users: Users, name: str = "db-0") -> None:
     users.wait_for("evictions", f"pod-1-{name}", lambda e: states(e).get(FIRST) == "Active")
 
 
-@pytest.mark.parametrize(
-    ("command", "code_if_missing"),
-    [(["status"], 0), (["audit"], 0), (["export", "-"], 0), (["check"], 2)],
-    ids=["status", "audit", "export", "check"],
-)
-def test_report_names_its_namespace_and_says_if_that_is_missing(
-    usher: Usher, users: Users, command: list[str], code_if_missing: int
+@pytest.mark.parametrize("command", ["status", "audit", "export -", "check"])
+def test_report_names_its_namespace_and_fails_if_that_is_missing(
+    usher: Usher, users: Users, command: str
 ) -> None:
     kubeconfig = ("--kubeconfig", users.cluster.plane.kubeconfig())
-    run = usher(*command, *kubeconfig, env={"USHER_NAMESPACE": users.namespace})
+    run = usher(*command.split(), *kubeconfig, env={"USHER_NAMESPACE": users.namespace})
     assert f"namespace {users.namespace}" in " ".join((run.stdout + run.stderr).split())
     assert "there is no namespace" not in run.stderr
-    mistyped = usher(*command, *kubeconfig, "-n", "mistyped")
-    assert mistyped.exit_code == code_if_missing
-    assert ": there is no namespace 'mistyped'\n" in mistyped.stderr
+    mistyped = usher(*command.split(), *kubeconfig, "-n", "mistyped")
+    assert (mistyped.exit_code, mistyped.stderr) == (2, "Error: there is no namespace 'mistyped'\n")
 
 
 @pytest.mark.parametrize("command", ["status", "evict"])

@@ -5,10 +5,13 @@ from typing import Final
 
 from cli._cluster.unreadable import UnreadableObject
 from cli._forecast.finding import Findings, Occurrence
+from cli._forecast.objects.pods import DrainedPod
+from cli._forecast.prediction.awaited import awaited_pods
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cli._forecast.scheduling.replacements import Shortage
+from cli._forecast.state import ClusterState
 
 _REPORT: Final = "This report"
 ROOM: Final = "Free room"
@@ -34,6 +37,9 @@ _TOPICS: Final = {
     "services": "which workloads need a readiness probe, or serve a webhook",
 }
 """The main thing that depends on each resource."""
+_STORAGE: Final = ("persistentvolumes", "persistentvolumeclaims", "csinodes")
+_MAKE_SURE: Final = "make sure that a replacement can start elsewhere"
+_AWAITED: Final = "The drain would wait for its replacement"
 FINDINGS: Final = Findings()
 
 
@@ -83,11 +89,39 @@ def _unchecked_room(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(ROOM, message, remedy)
 
 
-def _unchecked_replacements(forecast: Forecast) -> Iterator[Occurrence]:
+@FINDINGS.problem("unchecked-replacement")
+def _unchecked_awaited_replacements(forecast: Forecast) -> Iterator[Occurrence]:
+    """A PDB or a policy would wait for a replacement that the command could not check.
+
+    For example, the pod has pod affinity or a custom scheduler, or you may not list nodes.
+
+    Remedy: Get the missing permission. Or make sure yourself that the replacement can start on
+    another node, and then pass `--ignore unchecked-replacement=SUBJECT`.
+    See docs/forecast.md#pods-that-fit-no-other-node.
+    """
+    awaited = awaited_pods(forecast)
+    remedy = f"{_MAKE_SURE}, and then pass --ignore unchecked-replacement"
     for pod, reason in forecast.room.doubts:
-        yield Occurrence(
-            subject_of(pod), reason, "make sure that a replacement can start elsewhere"
-        )
+        if pod.key in awaited:
+            yield Occurrence(subject_of(pod), f"{reason}. {_AWAITED}", remedy)
+    for each in awaited.values():
+        if permission := _missing_for_replacement(each.pod, forecast.state):
+            message = f"was not checked without the permission to {permission}. {_AWAITED}"
+            yield Occurrence(each.subject, message, _ASK)
+
+
+def _missing_for_replacement(pod: DrainedPod, state: ClusterState) -> str:
+    """Return a missing permission without which it is unknown where a replacement fits, or ""."""
+    needed = {"nodes", "replicasets", *(_STORAGE if pod.claims else ())}
+    missing = (name for name, resource in state.unchecked.items() if resource in needed)
+    return next(missing, state.room_doubt)
+
+
+def _unchecked_replacements(forecast: Forecast) -> Iterator[Occurrence]:
+    awaited = awaited_pods(forecast)
+    for pod, reason in forecast.room.doubts:
+        if pod.key not in awaited:
+            yield Occurrence(subject_of(pod), reason, _MAKE_SURE)
     # A field that is new in Kubernetes may also take room, or keep other pods out.
     named = {subject_of(pod) for pod, _ in forecast.room.doubts}
     for pod in (each for each in forecast.state.pods if each.gaps and each.is_active):
@@ -105,8 +139,8 @@ def _needs_new_node(shortage: Shortage) -> bool:
 def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
     """The command skipped a check, and says why.
 
-    For example, a pod has pod affinity or a custom scheduler, or you may not read an object that
-    only this check needs.
+    For example, a pod has pod affinity, but the drain does not wait for its replacement. Or you may
+    not read an object that only this check needs.
 
     Remedy: Get the missing permission, or check the named point yourself before you drain.
     See docs/forecast.md.

@@ -55,6 +55,8 @@ def describe_installation(state: ClusterState) -> dict[str, str]:
 def _describe_gate(state: ClusterState) -> str:
     if not state.is_registered(GATE_WEBHOOKS):
         return "not registered"
+    if state.may_gate_be_off:
+        return "not registered, or does not answer"
     if state.gate.probe is Probe.ANSWERED:
         return f"answers in mode {state.gate.mode}; secret {state.gate.authentication}"
     return "does not answer" if state.gate.has_failed else _UNKNOWN
@@ -108,6 +110,8 @@ def _unless_intended(remedy: str, finding: str) -> str:
 def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
     """The gate is not registered, so drain tools skip all policies and responders.
 
+    If you may not list webhook configurations, the gate may also be registered and not answer.
+
     Remedy: Apply the chart with `gate=hold`. If drains are not meant to wait, pass
     `--ignore gate-not-registered`.
     See docs/gate.md#configuration.
@@ -116,6 +120,13 @@ def _unregistered_gate(forecast: Forecast) -> Iterator[Occurrence]:
         message = "is not registered, so kubectl drain ignores all policies and responders"
         remedy = _unless_intended("apply the chart with gate=hold", _GATE_NOT_REGISTERED)
         yield _gate_failure(forecast.state, message, remedy)
+    elif forecast.state.may_gate_be_off:
+        message = (
+            "did not answer a dry run. Either it is off, and kubectl drain ignores all policies "
+            "and responders, or the API server cannot call it"
+        )
+        remedy = "ask an administrator to run 'usher check', which tells the two apart"
+        yield Occurrence(GATE, message, _unless_intended(remedy, _GATE_NOT_REGISTERED))
 
 
 @FINDINGS.problem("gate-not-answering", explains_hang=True)
@@ -131,7 +142,7 @@ def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
     See docs/troubleshooting.md#the-api-server-cannot-call-the-webhook.
     """
     state = forecast.state
-    if state.gate.probe not in _PROBE_FAILURES:
+    if state.gate.probe not in _PROBE_FAILURES or state.may_gate_be_off:
         return
     message, remedy = _PROBE_FAILURES[state.gate.probe]
     first_tries = (each for each in state.webhooks or () if each.name == START_WEBHOOK)

@@ -23,7 +23,7 @@ def with_certain_delays(
     evictions: Sequence[PodForecast], state: ClusterState, *, is_pool: bool
 ) -> list[PodForecast]:
     """Mark those pods as held, and the pods that go last behind them."""
-    delayed = list(_delayed_pods(evictions, state, is_pool=is_pool))
+    delayed = list(delayed_pods(evictions, state, is_pool=is_pool))
     nodes = {each.pod.spec.node_name for each in delayed if not each.result.wait.after}
     delayed += [e for e in evictions if e.result.wait.after and e.pod.spec.node_name in nodes]
     held = {
@@ -33,7 +33,7 @@ def with_certain_delays(
     return [held.get(each.pod.key, each) for each in evictions]
 
 
-def _delayed_pods(
+def delayed_pods(
     evictions: Sequence[PodForecast], state: ClusterState, *, is_pool: bool
 ) -> Iterator[PodForecast]:
     """If a drain evicts more pods than a workload can spare, any of them can be the one to wait."""

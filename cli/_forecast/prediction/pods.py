@@ -151,7 +151,7 @@ def forecast_pod(
 
 def _is_denied_without_gate(pod: DrainedPod, state: ClusterState) -> bool:
     """Whether the gate does not answer, and the API server therefore denies the eviction."""
-    if state.gate.probe is Probe.FAILED_OPEN:
+    if state.gate.probe is Probe.FAILED_OPEN and not state.may_gate_be_off:
         return is_covered_by_policy(pod.metadata.namespace, state.context)
     return state.gate.probe is Probe.FAILED_CLOSED
 

@@ -9,11 +9,12 @@ import click
 
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.leadership import Leadership
-from cli._cluster.namespaces import describe_missing_namespace, warn_if_namespace_is_missing
+from cli._cluster.namespaces import confirm_namespace
 from cli._cluster.running_controller.choice import FoundLeases
 from cli._cluster.running_controller.search import search_leases
 from cli._cluster.unreadable import collect_unreadable, list_readable
 from cli._cluster.upstream import why_upstream_is_unknown
+from cli._command_line.namespace_names import describe_missing_namespace
 from cli._forecast.objects.hold_storage import SCHEMA_PATH, is_schema_outdated
 from cli._forecast.prediction.replicas import (
     ROLLOUTS,
@@ -81,7 +82,7 @@ class CheckClient(RegistrationClient):
 
         labels = await attempt(list_namespace_labels(self))
         if labels is None:
-            await warn_if_namespace_is_missing(self, namespace)
+            await confirm_namespace(self, namespace)
         elif namespace and namespace not in labels:
             raise InputError(describe_missing_namespace(namespace))
         is_served = await self.serves(EVICTIONS)

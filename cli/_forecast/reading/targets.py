@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from cli._cluster.namespaces import describe_missing_namespace, is_namespace_missing
+from cli._cluster.namespaces import reject_missing_namespace
 from cli._cluster.unreadable import list_readable
 from cli._forecast.objects.pods import DrainedPod
 from cli._terminal.exits import InputError
@@ -73,8 +73,7 @@ async def _get_node_or_pod(cluster: Cluster, resource: Resource, key: Key) -> Do
     if not key.name:  # an unset shell variable, whose URL would be that of the whole list
         raise InputError(f"a {resource.name[:-1]} name must not be empty")
     if (found := await get_or_none(cluster, resource, key)) is None:
-        if key.namespace and await is_namespace_missing(cluster, key.namespace):
-            raise InputError(describe_missing_namespace(key.namespace))
+        await reject_missing_namespace(cluster, key.namespace)
         where = f" in namespace '{key.namespace}'" if key.namespace else ""
         raise InputError(f"there is no {resource.name[:-1]} '{key.name}'{where}")
     return found

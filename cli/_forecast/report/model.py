@@ -1,10 +1,10 @@
 """The result of ``usher check``."""
 
 from datetime import datetime, timedelta
-from enum import StrEnum
 from typing import NamedTuple
 
 from cli._forecast.prediction.interruptions import Interruption
+from cli._forecast.prediction.outages import Outage
 from cli._forecast.prediction.outcome import Outcome, Protection
 
 
@@ -37,38 +37,6 @@ class NodeReport(NamedTuple):
     """Of the pods that are not blocked."""
     causes: tuple[str, ...]
     """The workloads that block the drain, or else the one that holds it longest."""
-
-
-class OutageRemedy(StrEnum):
-    """What would keep a workload up."""
-
-    POLICY = "policy"
-    """A policy with ``keepAvailable``, and surge for a single replica."""
-    REPLICA = "replica"
-    PDB = "pdb"
-    """A stricter one, or one in a namespace that the gate skips."""
-    NODE = "node"
-    """One that its replacements fit."""
-    EVICTION = "eviction"
-    """Usher would keep it up, if the platform of its nodes evicted its pods."""
-    ROOM = "room"
-    """A quota or a node that admits a second pod, for surge or as a second replica."""
-    NONE = "none"
-    """It cannot run twice, because of its volume, its strategy or its label."""
-    ADMISSION = "admission"
-    """A pod template that Usher admits."""
-
-
-class Outage(NamedTuple):
-    """A workload that will have no ready pod for a time."""
-
-    namespace: str
-    workload: str
-    remedy: OutageRemedy
-
-    @property
-    def subject(self) -> str:
-        return f"{self.namespace}/{self.workload}"
 
 
 class Verdict(NamedTuple):

@@ -11,10 +11,10 @@ from rich.text import Text
 
 from cli._forecast.catalog import FINDINGS
 from cli._forecast.prediction.interruptions import INTERRUPTED, describe_interruptions
+from cli._forecast.prediction.outages import OutageRemedy
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.report.model import (
     NodeReport,
-    OutageRemedy,
     Problem,
     Report,
     Scope,
@@ -28,7 +28,12 @@ from rules._text.times import format_duration
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
 _PROTECTIONS: Final = {"wait": "wait policy ", "responder": "", "pdb": "PDB "}
 _NOT_INSTALLED: Final = ("api-not-served", "gate-not-registered", "gate-not-answering", "no-leader")
-_SKIPPED_CHECKS: Final = ("not-checked", "missing-permission", "unreadable-object")
+_SKIPPED_CHECKS: Final = (
+    "not-checked",
+    "unchecked-replacement",
+    "missing-permission",
+    "unreadable-object",
+)
 _UNAPPLIED_PROTECTION: Final = (
     "excluded-namespace",
     "missing-responders",

@@ -14,13 +14,13 @@ from cli._forecast.prediction.interruptions import (
     job_remedy,
 )
 from cli._forecast.prediction.nodes import longest_drain, pods_by_node
+from cli._forecast.prediction.outages import find_outages, find_possible_outages
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.platform_drains import doubtful_holds
 from cli._forecast.prediction.pods import PodForecast, subject_of
 from cli._forecast.preflight.operators import known_operator
 from cli._forecast.preflight.surge_remedies import is_capped_by_autoscaler
 from cli._forecast.report.model import Verdict
-from cli._forecast.report.outages import find_outages, find_possible_outages
 from rules.policies import SURGE_RESPONDER
 
 

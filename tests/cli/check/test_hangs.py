@@ -158,7 +158,9 @@ def test_replacement_needs_a_node_that_offers_its_extended_resource(containers, 
     objects = (offering("node-1", old | {"cpu": "4"}), offering("node-2", new), pdb(WEB, 2, 1))
     report = build_report(cluster(*objects, *(pod(WEB, n, spec=spec) for n in range(2))))
     assert report.workloads[0].outcome == ("evicted" if fits else "blocked")
-    found = [(f"needs the resource {GPU}" in each.message, each.remedy) for each in report.problems]
+    checked = [each for each in report.problems if each.name != "unchecked-replacement"]
+    assert (len(checked) < len(report.problems)) is (not old)
+    found = [(f"needs the resource {GPU}" in each.message, each.remedy) for each in checked]
     assert found == ([] if fits else [(True, "add a node that fits")])
 
 

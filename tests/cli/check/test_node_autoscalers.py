@@ -37,9 +37,15 @@ def check(autoscalers, *objects, old=None, **changes):
     return build_report(state, [old.metadata.name])
 
 
+def predicted_problems(report):
+    return [each for each in report.problems if each.name != "unchecked-replacement"]
+
+
 def is_up(report):
     verdict = report.verdict
-    return not (report.problems or verdict.goes_down or verdict.may_go_down or verdict.outages)
+    return not (
+        predicted_problems(report) or verdict.goes_down or verdict.may_go_down or verdict.outages
+    )
 
 
 @pytest.mark.parametrize(
@@ -94,7 +100,7 @@ def test_new_node_fits_a_pod_with_a_zonal_volume_but_not_with_a_local_one():
 
 
 def outcome(report):
-    if report.problems:
+    if predicted_problems(report):
         return "down"
     return "not checked" if report.verdict.not_checked else "up"
 
@@ -140,7 +146,7 @@ def test_all_pods_that_compete_for_a_node_of_unknown_size_are_not_checked():
         *pods,
         old=sized("node-1", "16"),
     )
-    assert (report.problems, report.verdict.not_checked) == ((), (API, WEB))
+    assert (predicted_problems(report), report.verdict.not_checked) == ([], (API, WEB))
 
 
 def test_karpenter_launches_no_node_for_a_pod_that_avoids_one_by_name():
@@ -183,7 +189,7 @@ def test_new_node_in_the_same_zone_does_not_help_surge_past_anti_affinity():
 def test_older_karpenter_is_detected_by_label_and_its_room_is_unchecked():
     report = check(NodeAutoscalers(node_pools=None), pod(WEB))
     assert is_up(report)
-    assert "was not checked in NodePool/main" in messages(report, "not-checked")[WEB]
+    assert "was not checked in NodePool/main" in messages(report, "unchecked-replacement")[WEB]
 
 
 def test_unreadable_autoscaler_is_named_only_if_a_node_is_missing():

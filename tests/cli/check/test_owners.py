@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
+from cli._forecast.prediction.outages import Outage, OutageRemedy
 from cli._forecast.report.building import build_report
-from cli._forecast.report.model import Outage, OutageRemedy
 from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from tools.generate.check_scene import HOSTNAME, cluster, node, pod, policy
 

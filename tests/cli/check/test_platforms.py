@@ -121,7 +121,8 @@ def test_check_says_that_rancher_may_remove_a_protected_pod_without_an_eviction(
     }[protection]
     found = report(RANCHER, *objects, pod(JOB))
     (note,) = found.notes
-    assert (found.problems, note.name, note.subjects) == ((), "never-evicted", (DB,))
+    assert (note.name, note.subjects) == ("never-evicted", (DB,))
+    assert [each.name for each in found.problems] == ["preventable-outage"] * (protection == "wait")
     assert "Rancher removes its node without evicting it" in note.message
     assert "drainBeforeDelete" in note.message
     assert found.verdict.may_go_down == (DB,)
@@ -179,7 +180,7 @@ def test_one_suggested_wait_limit_fits_every_workload_and_node():
     assert [each.subjects for each in found] == [(DNS, JOB), (DB,)]
     assert {re.search(r"waitLimit=(\w+)", each.remedy)[1] for each in found} == {"9m"}
     assert "platform-limit" not in names(KOPS, *pods, *others, *policies, wait_limit="9m")
-    text = render(report(KOPS, *pods, *others, *policies)).plain
+    text = render(report(KOPS, *pods, *others, *policies)._replace(problems=())).plain
     assert (text.count("Note: platform-limit"), text.count("Remedy:")) == (1, 1)
 
 

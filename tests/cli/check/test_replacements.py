@@ -116,7 +116,8 @@ def test_problem_names_the_constraint_that_rules_out_the_other_node(spec, other,
 def test_pod_that_tolerates_the_cordon_returns_and_is_not_checked_if_its_node_is_removed(budgets):
     pods = [pod(WEB, n, spec={"tolerations": [{"operator": "Exists"}]}) for n in range(2)]
     assert verdict(OLD, *pods, *budgets, nodes=()) == FITS
-    assert verdict(OLD, *pods, *budgets) == ("evicted", ["not-checked"])
+    finding = "unchecked-replacement" if budgets else "not-checked"
+    assert verdict(OLD, *pods, *budgets) == ("evicted", [finding])
 
 
 @pytest.mark.parametrize(
@@ -359,7 +360,7 @@ def test_replacement_fits_only_nodes_that_match_its_volumes_affinity_or_zone_lab
 
 def test_pods_of_another_scheduler_are_not_checked():
     pods = [pod(WEB, n, spec={"schedulerName": "fargate-scheduler"}) for n in range(2)]
-    assert verdict(OLD, *pods, pdb(WEB, 2, 1)) == ("evicted", ["not-checked"])
+    assert verdict(OLD, *pods, pdb(WEB, 2, 1)) == ("evicted", ["unchecked-replacement"])
 
 
 def test_per_node_pod_of_a_custom_controller_is_not_reported():

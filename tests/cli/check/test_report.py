@@ -23,6 +23,8 @@ from tools.generate.status_scene import FAILOVER, LEASE, NOW, lease
 
 DB, JOB, WEB = "shop/StatefulSet/db", "shop/Job/export", "shop/Deployment/web"
 PROTECTED = (pod(DB, 0, FAILOVER), pod(JOB), policy(JOB, wait={"atMost": "4h"}))
+SPARE = pod(WEB, 9, node="node-9", labels={"pod-template-hash": "5f7c"})
+"""A replica that no policy selects. It keeps its workload up."""
 RESPONDERS = [{"name": FAILOVER, "priority": 5000}]
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
@@ -76,6 +78,18 @@ def test_predicted_outcomes_follow_the_installations_settings(change, problems, 
     assert all(f"### {name}\n" in page("findings.md") for name in problems)
 
 
+def test_user_who_may_not_list_webhooks_is_told_that_a_silent_gate_may_be_off():
+    report = build_report(cluster(*PROTECTED, webhooks=None, gate=GateAnswer(Probe.FAILED_OPEN)))
+    (problem,) = report.problems
+    assert problem.name == "gate-not-registered"
+    assert "Either it is off" in problem.message
+    assert "firewall" not in problem.remedy
+    assert report.installation["gate"] == "not registered, or does not answer"
+    assert report.verdict.hangs == ()
+    closed = cluster(*PROTECTED, webhooks=None, gate=GateAnswer(Probe.FAILED_CLOSED))
+    assert names(closed) == ["gate-not-answering"]
+
+
 def test_gate_secret_is_valid_if_either_webhook_sends_it():
     def warning(secret):
         return f'299 - "Usher\'s gate answered: no such pod (mode=hold secret={secret})"'
@@ -87,11 +101,12 @@ def test_gate_secret_is_valid_if_either_webhook_sends_it():
 
 def test_pod_that_lacks_its_policys_responders_is_reported_once_with_the_root_cause():
     objects = (pod(DB, 0), pod(DB, 1), pod(DB, 2, FAILOVER), policy(DB, responders=RESPONDERS))
+    objects += (pod(DB, 3, FAILOVER, node="node-2"),)
     assert names(cluster(*objects)) == ["missing-responders"]
     assert names(cluster(*objects, webhooks=WEBHOOKS[:1])) == ["pod-webhook-off"]
     elsewhere = Webhook("pods.mutate.usher.dev", LabelSelector({"team": "other"}))
     assert names(cluster(*objects, webhooks=(WEBHOOKS[0], elsewhere))) == ["excluded-namespace"]
-    assert f"{FAILOVER} (1 pod)" in printed(build_report(cluster(*objects)))
+    assert f"{FAILOVER} (2 pods)" in printed(build_report(cluster(*objects)))
 
 
 def test_misspelled_responder_is_reported_where_it_was_written():
@@ -101,7 +116,7 @@ def test_misspelled_responder_is_reported_where_it_was_written():
         ((source,), "shop/ResponderPolicy/web", ""),
         ((), WEB, " Make the change in the pod template (restarts the pods)"),
     ):
-        (problem,) = build_report(cluster(pod(WEB, 0, typo), *objects)).problems
+        (problem,) = build_report(cluster(pod(WEB, 0, typo), SPARE, *objects)).problems
         assert (problem.name, problem.subjects) == ("unknown-responder", (subject,))
         assert problem.remedy == f"did you mean '{SURGE_RESPONDER}'?{caution}"
 
@@ -132,9 +147,9 @@ def test_do_not_disrupt_annotation_is_a_problem_without_a_while_annotated_policy
 ):
     annotated = pod(WEB, annotations=annotations)
     other = policy(WEB, wait={"atMost": "1h", "minAge": "1m"})
-    assert names(cluster(annotated, other)) == ["ignored-annotation"] * is_active
+    assert names(cluster(annotated, SPARE, other)) == ["ignored-annotation"] * is_active
     report = build_report(
-        cluster(annotated, policy(WEB, wait={"atMost": "1h", "whileAnnotated": True}))
+        cluster(annotated, SPARE, policy(WEB, wait={"atMost": "1h", "whileAnnotated": True}))
     )
     assert report.problems == ()
     assert report.workloads[0].outcome == ("held" if is_active else "evicted")
@@ -373,7 +388,7 @@ def test_namespace_label_is_the_remedy_for_a_pod_that_does_not_fail_closed():
 )
 def test_annotation_value_that_protects_nothing_is_a_problem(key, value, is_invalid):
     honoring = policy(WEB, wait={"atMost": "1h", "whileAnnotated": True})
-    state = cluster(pod(WEB, annotations={key: value}), honoring)
+    state = cluster(pod(WEB, annotations={key: value}), SPARE, honoring)
     assert names(state) == ["invalid-annotation"] * is_invalid
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from cli._forecast.objects.quotas import ResourceQuota, usage
 from cli._forecast.report.building import build_report
+from cli._forecast.report.ignoring import ignore
 from controller._add_ons.surge.deployments import DeploymentObject
 from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
@@ -113,7 +114,9 @@ def test_healthy_cluster_with_70_single_replicas_fits_one_screen():
     nodes = [node(f"node-{n}") for n in range(10)]
     everything = policy(WEB, wait=KEEP, podSelector={})
     found = build_report(cluster(*nodes, *pods, everything, **owned("web-1", "web-2", "web-3")))
-    text = printed(found)
+    (outage,) = found.problems
+    assert (outage.name, len(outage.subjects)) == ("preventable-outage", 10)
+    text = printed(ignore(found, [outage.name]))
     assert len(text.splitlines()) <= 40
     assert "and 58 more. Surge starts the new pod" in " ".join(text.split())
     assert "goes-last (-o wide shows 9 more)" in text

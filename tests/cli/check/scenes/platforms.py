@@ -27,5 +27,6 @@ def report(platform, *objects, limit=None, wait_limit="24h"):
 
 
 def findings(*arguments, **options):
-    found = report(*arguments, **options)
-    return [each for each in (*found.problems, *found.notes) if each.name != "daemon-set-pod"]
+    """Return the findings that depend on the platform."""
+    found, on_any_platform = report(*arguments, **options), ("daemon-set-pod", "preventable-outage")
+    return [each for each in (*found.problems, *found.notes) if each.name not in on_any_platform]

@@ -1,19 +1,51 @@
 """Find the workloads that will have no ready pod for a time. No I/O."""
 
 from collections.abc import Iterator, Sequence
-from typing import Final
+from enum import StrEnum
+from typing import Final, NamedTuple
 
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.outcome import Outcome
 from cli._forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli._forecast.preflight.predicted_protection import keeps_available, predict_protection
 from cli._forecast.preflight.workloads import can_add_replica
-from cli._forecast.report.model import Outage, OutageRemedy
 from cluster.key import Key
 from rules._drain.disruption.surge import ObstacleReason
 from rules._drain.disruption.workload_protection import Protection, can_surge, opts_out_of_surge
 
 _LACKS_ROOM: Final = (ObstacleReason.QUOTA, ObstacleReason.PLACEMENT)
+
+
+class OutageRemedy(StrEnum):
+    """What would keep a workload up."""
+
+    POLICY = "policy"
+    """A policy with ``keepAvailable``, and surge for a single replica."""
+    REPLICA = "replica"
+    PDB = "pdb"
+    """A stricter one, or one in a namespace that the gate skips."""
+    NODE = "node"
+    """One that its replacements fit."""
+    EVICTION = "eviction"
+    """Usher would keep it up, if the platform of its nodes evicted its pods."""
+    ROOM = "room"
+    """A quota or a node that admits a second pod, for surge or as a second replica."""
+    NONE = "none"
+    """It cannot run twice, because of its volume, its strategy or its label."""
+    ADMISSION = "admission"
+    """A pod template that Usher admits."""
+
+
+class Outage(NamedTuple):
+    """A workload that will have no ready pod for a time."""
+
+    namespace: str
+    workload: str
+    remedy: OutageRemedy
+
+    @property
+    def subject(self) -> str:
+        return f"{self.namespace}/{self.workload}"
 
 
 def find_outages(forecast: Forecast) -> Iterator[Outage]:
