@@ -23,6 +23,16 @@ pytestmark = pytest.mark.e2e
 DIFFERENCES: list[Difference] = [
     Difference("drain: denied replacement", 0, 1, "whose replacement Usher would deny"),
     Difference("evict: denied replacement", 0, 1, "whose replacement Usher would deny"),
+    Difference("check: held", 0, 1, "`preventable-outage`"),
+    Difference("check: unchecked replacement", 0, 1, "`unchecked-replacement`"),
+    *(
+        Difference(f"{command}: missing namespace", 0, 2, "namespace that does not exist")
+        for command in ("status", "audit", "export")
+    ),
+    *(
+        Difference(f"{command}: malformed namespace", 3, 2, "namespace that does not exist")
+        for command in ("status", "audit", "export")
+    ),
 ]
 
 
@@ -34,6 +44,22 @@ def with_denied_replacement(workload):
     annotations = {RESPONDERS_ANNOTATION: json.dumps([{"name": FIRST, "priority": 500}])}
     change = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
     workload.patch(f"{path}/{replica_set['metadata']['name']}", change)
+    return workload
+
+
+def with_unchecked_replacement(workload):
+    """Give a template another scheduler. Its PDB waits for the first of two replacements."""
+    workload.deploy(replicas=2).budget(minAvailable=1)
+    change = {"spec": {"template": {"spec": {"schedulerName": "volcano"}}}}
+    workload.patch(workload.path("deployments", "web"), change)
+
+    def has_rolled_out():
+        schedulers = [pod["spec"]["schedulerName"] for pod in workload.list("pods")]
+        budget = workload.get("poddisruptionbudgets", "web")["status"]
+        return (schedulers, budget["disruptionsAllowed"]) == (["volcano"] * 2, 1)
+
+    eventually(has_rolled_out, "both pods name the scheduler")
+    workload.originals = {pod["metadata"]["name"] for pod in workload.list("pods")}
     return workload
 
 
@@ -49,6 +75,7 @@ def commands(tmp_path_factory):
                 "held": Workload(cluster).deploy().policy(wait={"atMost": "5m"}),
                 "closed PDB": Workload(cluster).deploy(replicas=2).budget(minAvailable=2),
                 "denied replacement": denied,
+                "unchecked replacement": with_unchecked_replacement(Workload(cluster)),
             }
             kubeconfig = ["--kubeconfig", cluster.plane.kubeconfig()]
             found = []
@@ -61,6 +88,10 @@ def commands(tmp_path_factory):
                     ["evict", *sorted(workload.originals), *namespace, "--dry-run=server"],
                 )
                 found += [(f"{each[0]}: {scene}", ROOT, [*each, *kubeconfig]) for each in lines]
+            for scene, name in (("missing", "mistyped"), ("malformed", "namespace/default")):
+                for each in (["check"], ["status"], ["audit"], ["export", "-"]):
+                    words = [*each, "-n", name, *kubeconfig]
+                    found.append((f"{each[0]}: {scene} namespace", ROOT, words))
             healthy = [found[0][1:]]
             eventually(lambda: exit_codes(ROOT, healthy) == [0], "the gate is in effect")
             yield found

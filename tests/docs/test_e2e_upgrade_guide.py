@@ -171,7 +171,8 @@ def test_guide_keeps_a_single_replica_up_and_needs_force_for_a_bare_pod(pool, gu
     new = pool.add_node(pool="new")
 
     guide.run(APPLY_POLICY)
-    report = guide.run(CHECK).replace(pool.namespace, "shop")
+    report = guide.run(CHECK, exit_codes=(1,)).replace(pool.namespace, "shop")
+    guide.run(f"{CHECK.strip()} --ignore preventable-outage={pool.namespace}/StatefulSet/db")
     assert " ".join(OUTAGE_LINE.split()) in " ".join(report.split())
     verification = Answer("keep-available.md", "3. Verify")
     verification.assert_explains(report, "Will briefly run twice", "No ready pod for a time")

@@ -132,6 +132,8 @@ PLANTED = {
     ),
 }
 CASES = HEALTHY | PLANTED
+ACCEPT_OUTAGES = "--ignore=preventable-outage"
+"""Most of these workloads have all pods on one node, and a policy that does not keep them up."""
 
 
 def build(cluster, cases):
@@ -161,9 +163,10 @@ def scene(bed):
     earlier.request(earlier.run_pod("db-0", FIRST), "drain")
     eventually(lambda: earlier.respond() or not earlier.list("pods"), "the responder has reported")
     workloads = build(cluster, HEALTHY)
-    healthy = run(cluster, "check", "--limit", "61m")
+    flags = ("--limit", "61m", ACCEPT_OUTAGES)
+    healthy = run(cluster, "check", *flags)
     workloads |= build(cluster, PLANTED)
-    return Scene(workloads, healthy, run(cluster, "check", "--limit", "61m", "-o", "json"))
+    return Scene(workloads, healthy, run(cluster, "check", *flags, "-o", "json"))
 
 
 @pytest.fixture
@@ -172,7 +175,7 @@ def check(usher, bed, scene):
 
     def checked(*arguments, identity="admin"):
         kubeconfig = bed.cluster.plane.kubeconfig(identity)
-        result = usher("check", *arguments, "-o", "json", "--kubeconfig", kubeconfig)
+        result = usher("check", *arguments, ACCEPT_OUTAGES, "-ojson", "--kubeconfig", kubeconfig)
         assert SECRET not in result.stdout + result.stderr
         report = json.loads(result.stdout)
         assert result.exit_code == bool(report["problems"])
@@ -188,7 +191,7 @@ def problems(report):
 def test_healthy_cluster_exits_with_0(scene):
     assert (scene.healthy.returncode, scene.healthy.stderr) == (0, ""), scene.healthy.stdout
     lines = scene.healthy.stdout.splitlines()
-    assert lines[-1] == "No problem found, but pods go down."
+    assert lines[-1] == "No other problem found, but pods go down."
     assert max(map(len, lines)) <= 80
 
 

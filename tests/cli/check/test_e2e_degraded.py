@@ -51,7 +51,8 @@ def command(usher, bed):
 
 def check(command, workload):
     """Return the names of the problems, and the workload's outcome and limit."""
-    report = json.loads(command("check", "-n", workload.namespace, "-o", "json").stdout)
+    flags = ("-n", workload.namespace, "--ignore=preventable-outage")  # of its only pod
+    report = json.loads(command("check", *flags, "-o", "json").stdout)
     (row,) = report["workloads"]
     return [each["name"] for each in report["problems"]], row["outcome"], row["longestSeconds"]
 

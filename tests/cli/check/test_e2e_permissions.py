@@ -203,7 +203,7 @@ def test_readiness_probes_are_checked_only_with_the_permission_to_list_services(
     def check(user, rules):
         rbac.grant_everywhere(cluster, account(user), *rules)
         flags = ("-o", "json", "--kubeconfig", kubeconfig_of(cluster, user))
-        run = usher("check", "-n", web.namespace, *flags)
+        run = usher("check", "-n", web.namespace, "--ignore=preventable-outage", *flags)
         # Another test leaves a node pool that must grow.
         notes = (each for each in json.loads(run.stdout)["notes"] if each["name"] != "new-node")
         return run.exit_code, {each["name"]: each["message"] for each in notes}

@@ -215,7 +215,8 @@ def simplify(scene, app):
 
 def read_report(usher, scene, *, has_usher):
     """Return the report and its problems. Under load, Usher itself may be reported for a time."""
-    pool, ignored = scene.pool, () if has_usher else NOT_INSTALLED
+    # An outage does not excuse a drain that fails to end.
+    pool, ignored = scene.pool, ("preventable-outage",) if has_usher else NOT_INSTALLED
     arguments = ("-n", pool.namespace, *(scene.nodes if scene.is_selected else ()), "-o", "json")
 
     def read():

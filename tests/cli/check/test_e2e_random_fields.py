@@ -189,8 +189,9 @@ def predict(usher, scene):
     pool = scene.pool
     flags = ("-n", pool.namespace, "-o", "json", "--kubeconfig", pool.cluster.plane.kubeconfig())
     report = json.loads(usher("check", *scene.nodes, *flags).stdout)
-    notes = (each for each in report["notes"] if each["name"] == "not-checked")
-    named = {subject: "not checked" for each in notes for subject in each["subjects"]}
+    findings, names = report["problems"] + report["notes"], ("unchecked-replacement", "not-checked")
+    skipped = (each for each in findings if each["name"] in names)
+    named = {subject: "not checked" for each in skipped for subject in each["subjects"]}
     assert sorted(named) == report["verdict"]["notChecked"]
     named |= dict.fromkeys(report["verdict"]["goesDown"] + report["verdict"]["mayGoDown"], "down")
     return {subject.rpartition("/")[2]: claim for subject, claim in named.items()}

@@ -43,6 +43,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.exhaustive]
 
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 SSD = {"nodeSelector": {"disk": "ssd"}}
+TOGETHER = {"affinity": {"podAffinity": apart("web", "disk")["affinity"]["podAntiAffinity"]}}
 SURGE = {"labels": {"usher.dev/surge": "true"}}
 PROBE = {"atMost": "1m", "until": {"httpGet": {"port": 80}}}
 KARPENTER_TOLERATION = {"key": "karpenter.sh/disrupted", "operator": "Exists"}
@@ -52,6 +53,8 @@ WEBHOOKS = f"{REGISTRATION}/validatingwebhookconfigurations"
 NOTES = ("never-evicted", "spot-node")
 """The notes that ``CASES`` treats like problems."""
 HOLD = {"wait": {"atMost": "1m"}}
+ACCEPT_OUTAGES = "--ignore=preventable-outage"
+"""Many cases have a policy for an only pod. That problem has a test of its own."""
 
 
 def web(replicas=1, pod=None, *, pdb=None, policy=None, metadata=None, **options):
@@ -427,7 +430,7 @@ INSTALLATION = [
 
 
 def problems(cluster, *arguments):
-    report = json.loads(run(cluster, "check", "-o", "json", *arguments).stdout)
+    report = json.loads(run(cluster, "check", "-o", "json", ACCEPT_OUTAGES, *arguments).stdout)
     return report["problems"] + [each for each in report["notes"] if each["name"] in NOTES]
 
 
@@ -641,6 +644,27 @@ def test_pod_that_lacks_room_gets_a_node_of_the_named_size(bed, tmp_path):
     pool.wait_for_workload("web")
 
 
+def test_outage_of_a_selected_workload_fails_the_check_until_the_policy_keeps_it_up(bed):
+    pool = new_pool(bed, web(1, policy=HOLD))
+    failed = run(bed, "check", "-n", pool.namespace, "-o", "json")
+    (problem,) = json.loads(failed.stdout)["problems"]
+    assert (failed.returncode, problem["name"]) == (1, "preventable-outage")
+    assert problem["remedy"].endswith("a policy that sets wait.keepAvailable")
+    set_policy(wait={"atMost": "1m", "keepAvailable": True})(pool)
+    passed = run(bed, "check", "-n", pool.namespace, "-o", "json")
+    assert (passed.returncode, json.loads(passed.stdout)["outages"]) == (0, [])
+
+
+def test_awaited_replacement_with_an_unchecked_field_fails_the_check_until_it_is_accepted(bed):
+    pool = new_pool(bed, web(2, SSD | TOGETHER, pdb={"minAvailable": 1}))
+    pool.add_node(disk="ssd")
+    (problem,) = problems(bed, pool.nodes[0])
+    assert problem["name"] == "unchecked-replacement"
+    flag = re.search(r"--ignore \S+", problem["remedy"])[0].split()
+    assert run(bed, "check", pool.nodes[0], *flag).returncode == 0
+    pool.call("DELETE", pool.path("deployments", "web"))
+
+
 def test_remedies_for_a_terminating_pod_and_a_not_ready_node_unblock_the_drain(bed, tmp_path):
     pool = new_pool(bed, web(1, SSD, metadata={"finalizers": ["acme.io/backup"]}))
     pool.add_node(disk="ssd")
@@ -682,6 +706,7 @@ def test_every_problem_that_check_can_report_has_a_test_of_its_remedy():
     elsewhere |= {"leftover-annotation", "leftover-taint"}  # tests/autoscaler removes them
     elsewhere |= {"invalid-policy", "hold-not-stored", "outdated-crd"}  # test_e2e_degraded.py
     elsewhere |= {"eviction-quota"}  # tests/gate/test_e2e_outages.py
+    elsewhere |= {"preventable-outage", "unchecked-replacement"}  # in own tests
     elsewhere |= {"no-remaining-node", "no-room", "stuck-pod", "node-not-ready"}  # in own tests
     covered = {case.problem for case in CASES}.union(*INSTALLATION, {"excluded-namespace"})
     elsewhere |= {"upstream-skips-wait", "upstream-ignores-deadline"}  # tests/upstream
@@ -715,7 +740,7 @@ def test_advised_wait_limit_lets_a_drain_finish_within_the_platforms_timeout(
 
     def check():
         arguments = ("-n", pool.namespace, "-o", "json", "--kubeconfig", bed.plane.kubeconfig())
-        return usher("check", *arguments)
+        return usher("check", ACCEPT_OUTAGES, *arguments)
 
     def remedies():
         notes = json.loads(check().stdout)["notes"]
