@@ -109,3 +109,118 @@ def test_missing_namespace_is_a_usage_error_or_a_doubt_without_the_permission(
     assert doubted == ([] if verb else [empty, "mistyped"])
     quiet = run_audit(usher, cluster, "-n", "mistyped", "-q", identity=identity)
     assert quiet.stderr == ("Error: there is no namespace 'mistyped'\n" if verb else "")
+    assert run_audit(usher, cluster, "-n", "mistyped", "-q", identity=identity).stderr == ""
+
+
+def test_progress_is_shown_on_a_terminal(cluster: Cluster, namespace: str) -> None:
+    kubeconfig = str(cluster.plane.kubeconfig())
+    command = [*usher_command(), "audit", "--kubeconfig", kubeconfig]
+    with Terminal([*command, "-n", namespace]) as terminal:
+        terminal.wait_for(f"1 kind, 1 object in namespace {namespace}: 0 errors")
+        assert "Auditing 1" in terminal.text
+
+
+@pytest.mark.parametrize("make", [eviction, request], ids=["eviction", "request"])
+def test_object_that_calls_a_live_pod_evicted_is_reported(
+    usher: Usher, cluster: Cluster, make: Any
+) -> None:
+    namespace = cluster.new_namespace()
+    uid = cluster.create(namespace, pod()).body["metadata"]["uid"]
+    document = make()
+    document["spec"]["target"]["pod"]["uid"] = uid
+    assert cluster.create(namespace, document).ok
+    gone = condition("TargetEvicted", "True", "PodDeleted")
+    set_status(cluster, namespace, document, {"observedGeneration": 1, "conditions": [gone]})
+    run = run_audit(usher, cluster, "-n", namespace, "-o", "json")
+    assert run.exit_code == 1
+    (found,) = json.loads(run.stdout)["findings"]
+    assert (found["rule"], found["object"]["name"]) == (
+        "target-truth",
+        document["metadata"]["name"],
+    )
+    assert f"while pod 'web-0' with UID '{uid}' exists" in found["message"]
+    assert cluster.api("DELETE", path_of(pod(), namespace, "web-0")).ok
+    eventually(
+        lambda: run_audit(usher, cluster, "-n", namespace).exit_code == 0,
+        "nothing is wrong any more",
+    )
+
+
+def test_documented_permissions_are_necessary_and_sufficient(
+    usher: Usher, cluster: Cluster, namespace: str, reports: str
+) -> None:
+    role = yaml.safe_load(role_example("audit"))
+    stranger = "controller" if "openreports" in reports else "viewer"  # has no permissions yet
+    kept: list[Any] = []
+    for rule in role["rules"]:
+        if not {*rule["apiGroups"]} <= {*reports.split("/")} | SERVED:
+            continue  # of the other API for reports
+        run = run_audit(usher, cluster, "--report", identity=stranger)
+        assert run.exit_code == 3
+        assert re.search(rf"to list ({'|'.join(rule['resources'])}) of API group", run.stderr)
+        kept.append(rule)
+        rbac.grant_everywhere(cluster, stranger, *kept)
+    assert run_audit(usher, cluster, "--report", identity=stranger).exit_code == 0
+
+
+SERVED: Final = {group for group, _, _ in KIND_SCHEMAS}
+
+
+# --- reports ------------------------------------------------------------------------------------
+
+
+@pytest.fixture(params=list(KINDS))
+def reports(request: pytest.FixtureRequest, cluster: Cluster) -> Iterator[str]:
+    """The path of the PolicyReport API."""
+    version = request.param
+    definitions = report_definitions(version)
+    for definition in definitions:
+        assert cluster.api("POST", CRDS, definition).ok
+    for kind in KINDS[version]:
+        path = f"/apis/{version}/{kind.lower()}s"
+        eventually(partial(_is_served, cluster, path), f"{path} is served")
+    yield f"/apis/{version}"
+    for definition in definitions:
+        assert cluster.api("DELETE", f"{CRDS}/{definition['metadata']['name']}").ok
+    eventually(lambda: not _is_served(cluster, path), f"{path} is not served any more")
+
+
+def _is_served(cluster: Cluster, path: str) -> bool:
+    return cluster.api("GET", path).ok
+
+
+def test_policy_reports_are_created_updated_and_deleted_with_the_objects(
+    usher: Usher, cluster: Cluster, namespace: str, reports: str
+) -> None:
+    kind = "reports" if "openreports" in reports else "policyreports"
+    path = f"{reports}/namespaces/{namespace}/{kind}/{NAME}"
+    set_status(cluster, namespace, eviction(), unstarted())
+    assert run_audit(usher, cluster, "--report", "--common-labels=team=ops").exit_code == 0
+    report = cluster.api("GET", path).body
+    assert report["metadata"]["labels"] == {"team": "ops", "app.kubernetes.io/managed-by": NAME}
+    assert report["summary"] == {"pass": 0, "fail": 1, "warn": 0, "error": 0, "skip": 0}
+    (result,) = report["results"]
+    assert (result["rule"], result["result"]) == ("start-times", "fail")
+    (about,) = result["resources"]
+    assert (about["kind"], about["namespace"], about["name"]) == (
+        "Eviction",
+        namespace,
+        "pod-1-web-0",
+    )
+
+    set_status(cluster, namespace, eviction(), initial_status())
+    assert run_audit(usher, cluster, "--report", "-n", namespace).exit_code == 0
+    report = cluster.api("GET", path).body
+    assert (report["summary"]["pass"], report.get("results", [])) == (1, [])
+
+    assert cluster.api("DELETE", path_of(eviction(), namespace, "pod-1-web-0")).ok
+    assert run_audit(usher, cluster, "--report").exit_code == 0
+    assert cluster.api("GET", path).code == 404
+
+
+def test_report_flag_exits_3_without_a_policy_report_api(
+    usher: Usher, cluster: Cluster, namespace: str
+) -> None:
+    run = run_audit(usher, cluster, "--report", "-n", namespace)
+    assert run.exit_code == 3
+    assert "serves neither openreports.io/v1alpha1 nor wgpolicyk8s.io/v1alpha2" in run.stderr
