@@ -109,7 +109,6 @@ def test_missing_namespace_is_a_usage_error_or_a_doubt_without_the_permission(
     assert doubted == ([] if verb else [empty, "mistyped"])
     quiet = run_audit(usher, cluster, "-n", "mistyped", "-q", identity=identity)
     assert quiet.stderr == ("Error: there is no namespace 'mistyped'\n" if verb else "")
-    assert run_audit(usher, cluster, "-n", "mistyped", "-q", identity=identity).stderr == ""
 
 
 def test_progress_is_shown_on_a_terminal(cluster: Cluster, namespace: str) -> None:
