@@ -9,15 +9,19 @@ from cli._command_line.model import Option
 from cli._command_line.values import Now
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli._terminal.progress import progress_counter, with_progress_bar
-from cli.manifests.sources import find_sources
+from cli.manifests.dumps import read_dump, warn_of_unseen_namespace
+from cli.manifests.objects import read_content
+from cli.manifests.sources import Source, find_sources
 from cli.validation._output.destinations import ReportOptions, write_report
-from cli.validation.admission import ValidationSettings
-from cli.validation.findings import FileReport, Report
+from cli.validation.admission import ValidationSettings, validate_manifest
+from cli.validation.findings import DocumentReport, FileReport, Report
 from cli.validation.notices import notices
 from cli.validation.options import GuardOptions
-from cli.validation.run import validate_file
+from cli.validation.reporting import report_unreadable
 from cluster import clock
 from cluster._connection.kubeconfig import Kubeconfig
+from cluster.files.content import MAX_DUMP_BYTES
+from cluster.files.documents import UnreadableDocument
 
 
 class AuditOptions(ClusterOptions, GuardOptions, ReportOptions, CommonLabelsOptions):
@@ -56,14 +60,25 @@ def _audit_dump(options: AuditOptions) -> Report:
     report = Report(options.now or clock.now(), fails_on_warnings=options.fail_on_warnings)
     settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
     for source in with_progress_bar(find_sources(options.files), "Auditing"):
-        file = validate_file(source, settings, is_only=False)
-        if options.namespace:
-            kept = (options.namespace, "")  # an unreadable document has no namespace
-            documents = tuple(each for each in file.documents if each.object.namespace in kept)
-            file = FileReport(file.name, documents)
-        report.files.append(file)
+        with source.raise_as_input_error():
+            documents = tuple(_audit_documents(source, settings, options.namespace))
+        report.files.append(FileReport(source.name, documents))
+    seen = (each.object.namespace == options.namespace for each in report.documents)
+    if options.namespace and not (options.quiet or any(seen)):
+        warn_of_unseen_namespace(options.namespace)
     report.notices += notices(report, [], expects_objects=True)
     return report
+
+
+def _audit_documents(
+    source: Source, settings: ValidationSettings, namespace: str | None
+) -> Iterator[DocumentReport]:
+    data = read_content(source, MAX_DUMP_BYTES)
+    for part in [data] if isinstance(data, UnreadableDocument) else read_dump(source.name, data):
+        if isinstance(part, UnreadableDocument):
+            yield report_unreadable(part)
+        elif not namespace or part.name.namespace in (namespace, ""):
+            yield validate_manifest(part, settings, alone=False)
 
 
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:

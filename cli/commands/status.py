@@ -14,7 +14,7 @@ from cli._command_line.model import Option, typed_command
 from cli._command_line.options import PATH
 from cli._command_line.values import Now
 from cli._terminal.exits import CLEAN, INTERNAL, InputError
-from cli.manifests._dumps import COMMAND
+from cli.manifests._snapshots import COMMAND
 from cli.manifests.sources import Source
 from cli.status._nodes import NodeStatusCache
 from cli.status.from_dump import overview_of_dump

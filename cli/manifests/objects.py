@@ -4,21 +4,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Final
-from unicodedata import normalize
+from typing import Any
 
-import click
-
-from cli._terminal.exits import InputError
 from cli.manifests._object_name import ObjectName
 from cli.manifests.sources import STANDARD_INPUT, Source
+from cluster.files.content import MAX_BYTES
 from cluster.files.documents import Document, UnreadableDocument, read_documents
 from cluster.files.positions import SourcePosition, locate_field_path
 from cluster.files.yaml_values import DocumentError
-from rules._text.texts import printable
 from rules.decode import KIND_SCHEMAS, KindSchema
-
-_DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "EvictionRequest")
 
 
 @dataclass(frozen=True)
@@ -33,7 +27,7 @@ class Manifest:
 
     def field_position(self, path: str) -> SourcePosition:
         """Return the line and column of the field ``path``, or of its nearest existing parent."""
-        prefix = "" if self.item is None else f"items[{self.item}]"
+        prefix = "" if self.item is None else f"items[{self.item - self.document.first_item}]"
         return locate_field_path(locate_field_path(self.document.position, prefix), path)
 
     @cached_property
@@ -67,45 +61,38 @@ def read_manifest_file(
     source: Source, *, nulls: bool = False
 ) -> Iterator[Manifest | UnreadableDocument]:
     """Yield a file's manifests and parse errors in order, keeping null fields if ``nulls``."""
+    data = read_content(source)
+    if isinstance(data, UnreadableDocument):
+        yield data
+    else:
+        yield from read_manifests(source.name, data, nulls=nulls)
+
+
+def read_content(source: Source, limit: int = MAX_BYTES) -> bytes | UnreadableDocument:
     try:
-        data = source.read()
+        data = source.read(limit)
     except OSError as error:
-        yield UnreadableDocument(1, f"could not be read: {error.strerror}")
-        return
-    if source.path == STANDARD_INPUT and not data.strip():
-        yield UnreadableDocument(1, "is empty; did the command before the pipe fail?")
-        return
-    yield from read_manifests(source.name, data, nulls=nulls)
+        return UnreadableDocument(1, f"could not be read: {error.strerror}")
+    if source.path == STANDARD_INPUT and (not data or data.isspace()):
+        return UnreadableDocument(1, "is empty; did the command before the pipe fail?")
+    return data
 
 
 def read_manifests(
     name: str, data: bytes, *, nulls: bool = False
 ) -> Iterator[Manifest | UnreadableDocument]:
     """Parse YAML or JSON into manifests and parse errors, keeping null fields if ``nulls``."""
-    for document in read_documents(name, data, nulls=nulls):
+    return unpack_lists(read_documents(name, data, nulls=nulls))
+
+
+def unpack_lists(
+    documents: Iterable[Document | UnreadableDocument],
+) -> Iterator[Manifest | UnreadableDocument]:
+    for document in documents:
         if isinstance(document, UnreadableDocument):
             yield document
         else:
             yield from _unpack_list_items(document)
-
-
-def valid_manifests(name: str, data: bytes) -> Iterator[Manifest]:
-    """Yield the objects in a file. Raises InputError at its first error."""
-    for part in read_manifests(name, data):
-        if isinstance(part, UnreadableDocument) or part.problems:
-            error = part if isinstance(part, UnreadableDocument) else part.problems[0]
-            raise InputError(printable(f"{name}:{error.line}: {error.message}"))
-        if part.name.api_version and _is_mistyped_kind(part.name.kind):
-            where = f"{name}:{part.field_position('kind').line}"
-            click.echo(f"Warning: {where}: ignoring the unknown kind {part.name.kind!a}", err=True)
-        yield part
-
-
-def _is_mistyped_kind(kind: str) -> bool:
-    """Detect a missing or mistyped kind. A pod skipped for that would look deleted."""
-    if kind in _DUMP_KINDS:
-        return False
-    return normalize("NFKC", kind).strip(" .").lower() in ("", *map(str.lower, _DUMP_KINDS))
 
 
 def _unpack_list_items(document: Document) -> Iterator[Manifest]:
@@ -117,7 +104,7 @@ def _unpack_list_items(document: Document) -> Iterator[Manifest]:
     problems = _errors_by_list_item(document.problems)
     api_version = _string_field(document.value, "apiVersion")
     kind = list_kind.removesuffix("List")
-    for position, item in enumerate(items):
+    for position, item in enumerate(items, document.first_item):
         value = item
         if kind and isinstance(item, dict):
             # API servers omit apiVersion and kind from the items of typed lists.

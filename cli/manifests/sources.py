@@ -53,9 +53,13 @@ class Source:
         if self.content is not None:
             return self.content
         with self.open() as file:
-            if self.path != STANDARD_INPUT and os.fstat(file.fileno()).st_size > limit:
-                raise OSError(errno.EFBIG, size_limit_message(limit))
-            return read_stream(file, limit)
+            return self.read_opened(file, limit)
+
+    def read_opened(self, file: IO[bytes], limit: int) -> bytes:
+        """Like :meth:`read`, for the file that :meth:`open` has returned."""
+        if self.path != STANDARD_INPUT and os.fstat(file.fileno()).st_size > limit:
+            raise OSError(errno.EFBIG, size_limit_message(limit))
+        return read_stream(file, limit)
 
     def loaded(self) -> "Source":
         """Return a source that can be read several times, even if this one is a pipe."""

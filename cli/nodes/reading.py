@@ -7,11 +7,11 @@ from typing import Any, Final
 
 from cli._terminal.exits import InputError
 from cli._terminal.progress import with_progress_bar
-from cli.manifests.objects import nested_value, valid_manifests
+from cli.manifests.dumps import valid_manifests
+from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.pdbs import PdbBlockedPod, PodWithReadiness, find_blocked_pods
 from cluster.files.content import MAX_DUMP_BYTES
-from cluster.files.documents import MAX_ELEMENTS
 from cluster.key import Key
 from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
@@ -20,7 +20,7 @@ from controller._add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, 
 from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
 from rules._text.texts import printable
 from rules.api import GROUP, EvictionRequest
-from rules.decode import DecodeError, decode_model, load
+from rules.decode import DecodeError, decode_model
 
 DEFAULT_TOLERATION: Final = timedelta(seconds=300)
 """The toleration that the DefaultTolerationSeconds admission plugin gives to pods."""
@@ -142,28 +142,9 @@ def _add_by_kind(value: Any, builder: ClusterStateBuilder) -> None:
 
 def _read_objects(source: Source) -> Iterator[dict[str, Any]]:
     with source.raise_as_input_error():
-        data = source.read(MAX_DUMP_BYTES)
-        is_json = data.lstrip().startswith(b"{")
-        if is_json and len(data) > MAX_ELEMENTS:  # It may exceed the limits for manifests.
-            try:
-                yield from _unpack_list(load(data))
-            except DecodeError as error:
-                raise InputError(printable(f"{source.name}: {error}")) from None
-            return
-        for manifest in valid_manifests(source.name, data):
+        for manifest in valid_manifests(source.name, source.read(MAX_DUMP_BYTES)):
             if isinstance(manifest.value, dict):
                 yield manifest.value
-
-
-def _unpack_list(value: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    kind = str(value.get("kind", ""))
-    items = value.get("items")
-    if not kind.endswith("List") or not isinstance(items, list):
-        yield value
-        return
-    # API servers omit apiVersion and kind from the items of typed lists.
-    typed = {"apiVersion": value.get("apiVersion"), "kind": kind.removesuffix("List")}
-    yield from (typed | item for item in items if isinstance(item, dict))
 
 
 def _placeholder_pod(node: Node) -> NodePod:

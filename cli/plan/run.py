@@ -11,12 +11,13 @@ import msgspec
 from cli._terminal.exits import BAD_INPUT, CLEAN, InputError
 from cli._terminal.progress import progress_bar_if_piped
 from cli._terminal.suggestions import did_you_mean
-from cli.manifests._dumps import COMMAND, is_dump, read_dump
 from cli.manifests._json_lines import JsonLine, read_lines, warn_empty_file
+from cli.manifests._snapshots import COMMAND, DumpedSnapshot, read_snapshot
+from cli.manifests.dumps import is_dump
 from cli.manifests.sources import Source
 from cli.plan.as_json import PlanInput, PodsAndPdbs, plan_as_json
 from cli.plan.index import DumpIndex
-from cluster.files.content import read_stream
+from cluster.files.content import MAX_DUMP_BYTES
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot
@@ -59,9 +60,8 @@ def _plans_from_file(source: Source, now: datetime) -> Iterator[dict[str, Any]]:
         reader = BufferedReader(cast("RawIOBase", file))  # for peek()
         try:
             if is_dump(reader.peek(1)):
-                yield from _plans_from_dump(
-                    source.name, read_stream(reader), now.replace(microsecond=0)
-                )
+                dump = read_snapshot(source.name, source.read_opened(reader, MAX_DUMP_BYTES))
+                yield from _plans_from_dump(dump, now.replace(microsecond=0))
                 return
             for line in read_lines(source.name, reader):
                 try:
@@ -72,20 +72,17 @@ def _plans_from_file(source: Source, now: datetime) -> Iterator[dict[str, Any]]:
             reader.detach()  # Otherwise it would close standard input.
 
 
-def _plans_from_dump(name: str, data: bytes, now: datetime) -> Iterator[dict[str, Any]]:
-    dump = read_dump(name, data)
+def _plans_from_dump(dump: DumpedSnapshot, now: datetime) -> Iterator[dict[str, Any]]:
+    snapshot = dump.decode(Snapshot)
     if not dump.due:
-        raise InputError(f"{name}: holds no Eviction and no EvictionRequest; use {COMMAND}")
-    try:
-        index = DumpIndex(decode_model(Snapshot, dump.value), _decode_pdbs(dump.value))
-    except DecodeError as error:
-        raise InputError(printable(f"{name}: {error}")) from None
+        raise InputError(f"{dump.file}: holds no Eviction and no EvictionRequest; use {COMMAND}")
+    index = DumpIndex(snapshot, dump.decode(PodsAndPdbs) if _BUDGETS in dump.lists else None)
     for number, (sync, key) in enumerate(dump.due, 1):
         try:
             plan_input = index.plan_input_for(sync, _parse_object_key(key))
             yield {"sync": sync, "key": key} | plan_as_json(plan_input, now)
         except DecodeError as error:
-            yield {"file": name, "line": number, "error": str(error)}
+            yield {"file": dump.file, "line": number, "error": str(error)}
 
 
 def _plan_from_json_line(line: JsonLine) -> dict[str, Any]:

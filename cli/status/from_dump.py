@@ -5,13 +5,13 @@ from datetime import datetime
 from typing import Final
 
 from cli._terminal.exits import InputError
-from cli.manifests._dumps import read_dump
-from cli.manifests.objects import nested_value
+from cli.manifests._snapshots import read_snapshot
+from cli.manifests.dumps import has_kubernetes_kind, warn_of_unseen_namespace
 from cli.manifests.sources import Source
 from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
-from cluster.files.documents import Document, read_documents
+from cluster.files.content import MAX_DUMP_BYTES
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
 from rules._drain.hold.clock import is_silent
@@ -19,7 +19,6 @@ from rules._drain.hold.decoding import in_current_format
 from rules._drain.hold.record import EvictionHold
 from rules._text.texts import printable
 from rules.api import ApiType
-from rules.decode import DecodeError, decode_model
 
 _NO_HOLDS: Final = (
     f"{HELD_PODS}: the dump has no EvictionHolds; there are none, or "
@@ -43,19 +42,18 @@ def overview_of_dump(
 
     ``names`` are pods or nodes. Empty ``names`` or an empty ``namespace`` select all.
     """
-    try:
-        data = source.read()
-        value = read_dump(source.name, data).value
-        snapshot, dumped = decode_model(Snapshot, value), decode_model(_Dumped, value)
-    except OSError as error:
-        raise InputError(f"{source.name}: {error.strerror}") from None
-    except DecodeError as error:
-        raise InputError(printable(f"{source.name}: {error}")) from None
-    if not value and not _has_object_or_list(source.name, data):
+    with source.raise_as_input_error():
+        data = source.read(MAX_DUMP_BYTES)
+        dump = read_snapshot(source.name, data)
+        snapshot, dumped = dump.decode(Snapshot), dump.decode(_Dumped)
+    if not dump.lists and not has_kubernetes_kind(source.name, data):
         problem = "holds no Kubernetes object; did the command that wrote it fail?"
         raise InputError(printable(f"{source.name}: {problem}"))
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
     pods = dict(zip(keys, map(summarize_pod, dumped.pods), strict=True))
+    objects = (*snapshot.pods, *snapshot.evictions, *snapshot.eviction_requests)
+    if namespace and all(each.metadata.namespace != namespace for each in objects):
+        warn_of_unseen_namespace(namespace)
     known_nodes = {pod.node for pod in pods.values()}
     nodes = {name for name in names if name.startswith(NODE) or name in known_nodes}
     pod_filter = split_pods_and_nodes(names, nodes, namespace)
@@ -78,12 +76,6 @@ def overview_of_dump(
         namespace=namespace,
     )
     return with_unlisted(overview._replace(selection=pod_filter), holds=has_old_holds)
-
-
-def _has_object_or_list(name: str, data: bytes) -> bool:
-    """Whether ``data`` is kubectl's output, which is an empty List if nothing was found."""
-    documents = (each for each in read_documents(name, data) if isinstance(each, Document))
-    return any(nested_value(each.value, "kind") for each in documents)
 
 
 def _dump_has_pod(pod: Key, pods: Collection[Key]) -> bool:

@@ -1,27 +1,14 @@
-"""Read and validate whole files, for ``usher validate`` and ``usher audit``."""
+"""Read the existing objects that ``usher validate --old`` names."""
 
 from collections.abc import Iterable
 
-from cli.manifests.objects import Manifest, read_manifest_file
+from cli.manifests.objects import read_manifest_file
 from cli.manifests.sources import Source
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.validation._parts import read_parts
-from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
+from cli.validation.admission import report_malformed
 from cli.validation.findings import FileReport, Report
 from cli.validation.reporting import report_unreadable
 from cluster.files.documents import UnreadableDocument
-
-
-def validate_file(source: Source, terms: ValidationSettings, *, is_only: bool) -> FileReport:
-    """Validate a file. ``is_only`` means that it is the only one on the command line."""
-    parts, alone = read_parts(source, terms, is_only=is_only)
-    documents = (
-        validate_manifest(part, terms, alone=alone)
-        if isinstance(part, Manifest)
-        else report_unreadable(part)
-        for part in parts
-    )
-    return FileReport(source.name, tuple(documents))
 
 
 def read_old_objects(sources: Iterable[Source], report: Report, *, is_file: bool) -> StoredObjects:

@@ -2,19 +2,25 @@
 
 import codecs
 import errno
+import re
+from io import BytesIO
 from pathlib import Path
 from typing import IO, Final
 
 from rules._text.texts import printable
 
 MAX_BYTES: Final = 32 * 2**20
-"""The default size limit. A List of 5,000 pods takes about 25 MiB."""
+"""The size limit of manifests and other ordinary files."""
 MAX_DUMP_BYTES: Final = 2**30
-"""The limit for JSON that covers a whole cluster: node and pod dumps, and exports."""
+"""The limit of what covers a whole cluster: dumps and exports."""
 BOM: Final = "\ufeff"
 _CHUNK_BYTES: Final = 64 * 1024
 """Python allocates all that read() is asked for, which takes longer than parsing a small file."""
 _ENCODINGS: Final = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+_is_compressed: Final = re.compile(
+    rb"(?P<gzip>\x1f\x8b)|(?P<zstd>\x28\xb5\x2f\xfd)|(?P<xz>\xfd7zXZ)|(?P<bzip2>BZh\d1AY)"
+    rb"|(?P<zip>PK\x03\x04)"
+).match
 
 
 class FileError(ValueError):
@@ -35,18 +41,23 @@ def read_file(path: Path) -> bytes:
 
 def read_stream(stream: IO[bytes], limit: int = MAX_BYTES) -> bytes:
     """Read a stream to its end. Raises OSError if that fails or it exceeds ``limit`` bytes."""
-    chunks: list[bytes] = []
-    size = 0
+    content = BytesIO()
     while chunk := stream.read(_CHUNK_BYTES):
-        size += len(chunk)
-        if size > limit:
+        content.write(chunk)
+        if content.tell() > limit:
             raise OSError(errno.EFBIG, size_limit_message(limit))
-        chunks.append(chunk)
-    return b"".join(chunks)
+    return content.getvalue()
 
 
 def size_limit_message(limit: int) -> str:
-    return f"may not be larger than {limit >> 20} MiB"
+    way_out = "split it by namespace" if limit == MAX_DUMP_BYTES else "split it, or name another"
+    return f"may not be larger than {limit >> 20} MiB; {way_out}"
+
+
+def describe_compression(start: bytes) -> str:
+    """Return the error for a file that starts like a compressed one, or ""."""
+    found = _is_compressed(start)
+    return f"is compressed with {found.lastgroup}; decompress it first" if found else ""
 
 
 def encoding_of(start: bytes) -> str:

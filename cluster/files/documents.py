@@ -8,9 +8,17 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Any, Final
 
+import msgspec
 import yaml
 
-from cluster.files.content import BOM, MAX_BYTES, FileError, encoding_of, size_limit_message
+from cluster.files.content import (
+    BOM,
+    MAX_BYTES,
+    FileError,
+    describe_compression,
+    encoding_of,
+    size_limit_message,
+)
 from cluster.files.plain_yaml import read_values
 from cluster.files.positions import SourcePosition, json_positions
 from cluster.files.scalars import parse_yaml_scalar
@@ -38,7 +46,8 @@ _GIT_CONFLICT_MARKER = re.compile(r"^(<{7}|={7}|>{7})(?= |$)", re.MULTILINE)
 _leading_bom = re.compile(rf"^{BOM}+|(?<=\}}){BOM}(?=\{{)", re.MULTILINE)
 """The byte order mark of a file, or of each of several files that were concatenated."""
 _unseparated_bom = re.compile(rf"(?<=[^\n}}]){BOM}|(?<=\n)(?<!---\n)(?<!---\r\n){BOM}(?!---|\{{)")
-_whole_float = re.compile(r"(?:\.0+|[eE]\+?\d+)\s*[,}\]]")
+_has_float = re.compile(rb"[.e]\d+[,}\]]").search
+"""For compact JSON. It also finds some strings."""
 _unusual_space = re.compile(r"[\xa0\u2000-\u200b\u202f\u3000]")
 _HELM_SOURCE_COMMENT = re.compile(r"^# Source: (\S.*)\n(?:[ \t]*(?:#.*)?\n)*", re.MULTILINE)
 """The comment in which Helm names the template of each rendered document."""
@@ -67,6 +76,8 @@ class Document:
         places: Callable[[], SourcePosition],
         problems: tuple[DocumentError, ...] = (),
         template: str = "",
+        *,
+        first_item: int = 0,
     ) -> None:
         self.number = number
         """Counted from 1; empty documents do not count."""
@@ -75,6 +86,8 @@ class Document:
         """Errors that did not stop the parser, such as duplicate keys."""
         self.template = template
         """The Helm template that produced the document, if any."""
+        self.first_item = first_item
+        """How many items of a List come before those that ``value`` holds."""
         self._compute_position = places
 
     @cached_property
@@ -101,15 +114,16 @@ def read_document(name: str, data: bytes, *, as_text: bool = False) -> Document:
 
 
 def read_documents(
-    name: str, data: bytes, *, nulls: bool = False, as_text: bool = False
+    name: str, data: bytes, *, nulls: bool = False, as_text: bool = False, is_dump: bool = False
 ) -> Iterator[Document | UnreadableDocument]:
     """Yield the documents of a file and its unreadable parts, in order.
 
     As in kubectl, text that starts with a brace is tried as a sequence of JSON objects first, and
     everything else is YAML. ``name`` only decides which of the two formats an error refers to.
     ``nulls`` keeps fields that are null. ``as_text`` leaves every scalar a string, as in a flag.
+    ``is_dump`` lifts the limits on size and elements.
     """
-    text = _decode(data)
+    text = _decode(data, is_dump=is_dump)
     if isinstance(text, UnreadableDocument):
         yield text
         return
@@ -123,17 +137,19 @@ def read_documents(
         yield _with_error_hint(part, hint) if hint else part
 
 
-def _decode(data: bytes) -> str | UnreadableDocument:
-    if len(data) > MAX_BYTES:
+def _decode(data: bytes, *, is_dump: bool) -> str | UnreadableDocument:
+    if len(data) > MAX_BYTES and not is_dump:
         return UnreadableDocument(1, size_limit_message(MAX_BYTES))
+    if compression := describe_compression(data):
+        return UnreadableDocument(1, compression)
     try:
         text = data.decode(encoding_of(data))
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         return UnreadableDocument(1, f"must be text in UTF-8; byte {error.start} is not", line)
-    if sum(map(text.count, ("\n", ",", "- ", "[", "{"))) > MAX_ELEMENTS:
+    if not is_dump and sum(map(text.count, ("\n", ",", "- ", "[", "{"))) > MAX_ELEMENTS:
         return UnreadableDocument(
-            1, f"may not have more than {MAX_ELEMENTS} lines, items and collections"
+            1, f"may not have more than {MAX_ELEMENTS} lines, items and collections; split it"
         )
     return text
 
@@ -157,9 +173,12 @@ def _parse(
         return
     try:
         yield from _read_json(
-            text, _load_json_as_text if as_text else partial(_load_json, nulls=nulls)
+            text, _load_json_as_text if as_text else partial(load_json, nulls=nulls)
         )
     except DecodeError as error:
+        if has_brace and "EOF while parsing" in error.detail:  # It is no valid YAML either.
+            yield _json_error(1, error)
+            return
         found = list(_read_yaml(text, nulls=nulls, as_text=as_text))
         is_yaml = found and all(
             isinstance(part, Document) and part.value is not None for part in found
@@ -180,9 +199,10 @@ def _scalars_as_text(value: Any) -> Any:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def _load_json(text: str, *, nulls: bool) -> Any:
+def load_json(text: str, *, nulls: bool = False) -> Any:
+    """Parse one JSON value as kubectl does. Raises DecodeError."""
     value = load(text.encode())
-    if nulls or _whole_float.search(text):
+    if nulls or _has_float(msgspec.json.encode(value)):
         # kubectl re-encodes what it reads, so the API server receives 11000.0 as 11000.
         return json.loads(
             text, parse_float=parse_yaml_scalar, object_hook=None if nulls else _drop_nulls

@@ -1,16 +1,16 @@
 """Read ``kubectl get -o yaml|json`` output as a controller snapshot."""
 
-import re
-from typing import Any, Final, NamedTuple
+from collections import defaultdict
+from typing import Final, NamedTuple, TypeVar
+
+import msgspec
 
 from cli._terminal.exits import InputError
-from cli.manifests.objects import valid_manifests
-from cluster.files.content import BOM, encoding_of
+from cli.manifests.dumps import valid_manifests
 from controller.eviction.plan import EVICTOR, ReconcileKind
-from controller.eviction.planning.snapshot import Snapshot
 from rules._text.texts import printable
 from rules.api import GROUP
-from rules.decode import DecodeError, decode_model
+from rules.decode import DecodeError, read
 from rules.policies import POLICY_GROUP
 
 COMMAND: Final = "kubectl get pods,evictions,evictionrequests,evictionholds -o yaml"
@@ -29,39 +29,35 @@ _RECONCILE_KINDS: Final = {
 }
 
 
-_begins_an_object = re.compile(
-    r'\s*(\{\s*"(apiVersion|kind|items|metadata|spec|status)"|[^{\[\s])'
-).match
+_ModelT = TypeVar("_ModelT")
 
 
-def is_dump(beginning: bytes) -> bool:
-    """Whether a file's first bytes look like ``kubectl get`` output rather than JSON Lines."""
-    text = beginning.decode(encoding_of(beginning), "replace").removeprefix(BOM)
-    return _begins_an_object(text) is not None
+class DumpedSnapshot(NamedTuple):
+    """The pods, Evictions, EvictionRequests, EvictionHolds and PDBs in a kubectl dump."""
 
-
-class Dump(NamedTuple):
-    """The pods, Evictions, EvictionRequests and PDBs in a kubectl dump."""
-
-    value: dict[str, Any]
-    """The lists of a snapshot, as JSON."""
+    file: str
+    lists: dict[str, list[msgspec.Raw]]
+    """The lists of a snapshot. Encoded objects take a fifth of the memory of parsed ones."""
     due: tuple[tuple[str, str], ...]
     """Each sync to plan, with the ``namespace/name`` of its object."""
 
+    def decode(self, model: type[_ModelT]) -> _ModelT:
+        """Decode the lists into the fields of ``model``. Raises InputError."""
+        try:
+            return read(model, msgspec.json.encode(self.lists))
+        except DecodeError as error:
+            raise InputError(printable(f"{self.file}: {error}")) from None
 
-def read_dump(name: str, data: bytes) -> Dump:
+
+def read_snapshot(name: str, data: bytes) -> DumpedSnapshot:
     """Parse a dump, ignoring unrelated kinds. Raises InputError."""
-    value: dict[str, Any] = {}
+    lists = defaultdict[str, list[msgspec.Raw]](list)
     due: list[tuple[str, str]] = []
     for manifest in valid_manifests(name, data):
         kind = _LISTS.get((manifest.group_version[0], manifest.name.kind))
         if kind is None:
             continue
-        value.setdefault(kind, []).append(manifest.value)
+        lists[kind].append(msgspec.Raw(msgspec.json.encode(manifest.value)))
         key = f"{manifest.name.namespace}/{manifest.name.name}"
         due += ((sync, key) for sync in _RECONCILE_KINDS.get(kind, ()))
-    try:
-        decode_model(Snapshot, value)
-    except DecodeError as error:
-        raise InputError(printable(f"{name}: {error}")) from None
-    return Dump(value, tuple(due))
+    return DumpedSnapshot(name, dict(lists), tuple(due))

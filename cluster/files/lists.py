@@ -1,0 +1,164 @@
+"""Parse kubectl's Lists item by item, so that a dump needs little more memory than its text.
+
+This module only cuts the text. Each piece must be valid by itself, which also proves the cut right.
+"""
+
+import re
+from codecs import BOM_UTF8
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from itertools import pairwise
+from typing import Any, Final, NamedTuple
+
+import msgspec
+import yaml
+
+from cluster.files.content import encoding_of
+from cluster.files.documents import Document, load_json
+from cluster.files.plain_yaml import read_values
+from cluster.files.positions import SourcePosition, json_positions
+from rules.decode import DecodeError
+
+_starts_with_brace: Final = re.compile(rb"\s*\{").match
+_is_blank: Final = re.compile(rb"(---)?(\s|#[^\n]*+)*+").fullmatch
+_YAML_SEPARATOR: Final = re.compile(rb"\n(?=---\s)")
+_YAML_ITEMS: Final = re.compile(rb"^items:[ \t]*\r?\n(?=( *)- )", re.MULTILINE)
+
+
+class NeedsWholeText(Exception):  # noqa: N818 - a signal, not an error
+    """The text has an error, or a feature such as an alias that reaches beyond one piece."""
+
+
+class _Pieces(NamedTuple):
+    """One document of a file."""
+
+    start: int
+    head: bytes
+    """Its text, with an empty list in place of ``items``."""
+    items: Sequence[slice] = ()
+
+
+class _Parsed(NamedTuple):
+    value: Any
+    places: Callable[[], SourcePosition]
+
+
+class _JsonList(msgspec.Struct):
+    items: msgspec.Raw = msgspec.Raw()
+
+
+class _Cursor:
+    """Turns ascending offsets into lines and columns, and reads each byte only once."""
+
+    def __init__(self, data: bytes) -> None:
+        self._data, self._offset = data, 0
+        self.line = self.column = 1
+
+    def move_to(self, offset: int) -> "_Cursor":
+        passed = self._data[self._offset : offset]
+        _, line_break, last_line = passed.rpartition(b"\n")
+        self.line += passed.count(b"\n")
+        self.column = (1 if line_break else self.column) + len(last_line.decode())
+        self._offset = offset
+        return self
+
+
+def read_item_by_item(data: bytes) -> Iterator[Document]:
+    """Yield each document, and a List once for each item. Raises NeedsWholeText at any point."""
+    try:
+        if encoding_of(data) != "utf-8":
+            data = data.decode(encoding_of(data)).encode()
+        yield from _read_pieces(data.removeprefix(BOM_UTF8))
+    except (UnicodeError, RecursionError, DecodeError, msgspec.DecodeError, yaml.YAMLError):
+        raise NeedsWholeText from None
+
+
+def _read_pieces(data: bytes) -> Iterator[Document]:
+    if BOM_UTF8 in data:  # Files were joined.
+        raise NeedsWholeText
+    is_json = _starts_with_brace(data) is not None
+    cut, parse = (_cut_json, _parse_json) if is_json else (_cut_yaml, _parse_yaml)
+    cursor = _Cursor(data)
+    documents = (each for each in cut(data) if not _is_blank(each.head))
+    for number, pieces in enumerate(documents, 1):
+        head = parse(pieces.head, cursor.move_to(pieces.start))
+        if not pieces.items:
+            yield Document(number, head.value, head.places)
+        elif not _is_empty_list(head.value):
+            raise NeedsWholeText
+        for index, span in enumerate(pieces.items):
+            text = data[span] if is_json else data[span].replace(b"-", b" ", 1)
+            item = parse(text, cursor.move_to(span.start))
+            places = partial(_places_in_list, item.places)
+            yield Document(number, head.value | {"items": [item.value]}, places, first_item=index)
+
+
+def _is_empty_list(value: Any) -> bool:
+    has_no_items = isinstance(value, dict) and value.get("items") == []
+    return has_no_items and str(value.get("kind")).endswith("List")
+
+
+def _places_in_list(item: Callable[[], SourcePosition]) -> SourcePosition:
+    place = item()
+    items = SourcePosition(place.line, place.column, [place])
+    return SourcePosition(place.line, place.column, {"items": items})
+
+
+def _cut_json(data: bytes) -> Iterator[_Pieces]:
+    # Despite its name, decode_lines accepts any white space within and between values.
+    values = msgspec.json.Decoder(msgspec.Raw).decode_lines(data)
+    for value, whole in zip(values, _find_spans(data, values, 0), strict=True):
+        items = msgspec.json.decode(value, type=_JsonList).items
+        if bytes(memoryview(items)[:1]) != b"[":
+            yield _Pieces(whole.start, data[whole])
+            continue
+        (array,) = _find_spans(data, [items], whole.start)
+        head = data[whole.start : array.start] + b"[]" + data[array.stop : whole.stop]
+        spans = _find_spans(data, msgspec.json.decode(items, type=list[msgspec.Raw]), array.start)
+        yield _Pieces(whole.start, head, list(spans))
+
+
+def _find_spans(data: bytes, parts: Sequence[msgspec.Raw], offset: int) -> Iterator[slice]:
+    """Locate consecutive ``parts`` of ``data``, because a Raw does not tell its offset."""
+    for part in map(memoryview, parts):
+        start = data.index(part[:1], offset)
+        while not data.startswith(part, start):
+            start = data.index(part[:1], start + 1)
+        offset = start + len(part)
+        yield slice(start, offset)
+
+
+def _parse_json(data: bytes, start: _Cursor) -> _Parsed:
+    text = data.decode()
+    return _Parsed(load_json(text), partial(json_positions, text, start.line, start.column))
+
+
+def _cut_yaml(data: bytes) -> Iterator[_Pieces]:
+    if not _YAML_ITEMS.search(data):
+        raise NeedsWholeText  # which reads one document at a time
+    separators = (found.end() for found in _YAML_SEPARATOR.finditer(data))
+    for start, end in pairwise([0, *separators, len(data)]):
+        if (key := _YAML_ITEMS.search(data, start, end)) is None:
+            yield _Pieces(start, data[start:end])
+            continue
+        bounds = list(_item_bounds(data, key, end))
+        head = data[start : key.start()] + b"items: []\n" + data[bounds[-1] : end]
+        yield _Pieces(start, head, [slice(*each) for each in pairwise(bounds)])
+
+
+def _item_bounds(data: bytes, key: re.Match[bytes], end: int) -> Iterator[int]:
+    """Yield where each item's first line starts, and finally where the last item ends."""
+    indentation = key[1]
+    outer_lines = re.compile(rb"\n( {0,%d}[^\s#]\S?)" % len(indentation))
+    for line in outer_lines.finditer(data, key.end() - 1, end):
+        yield line.start(1)
+        if line[1] != indentation + b"-":
+            return
+    yield end
+
+
+def _parse_yaml(data: bytes, start: _Cursor) -> _Parsed:
+    match list(read_values(data.decode(), start.line - 1)):
+        case [document] if not (document.problems or document.expanded):
+            return _Parsed(document.value, document.places)
+    raise NeedsWholeText
