@@ -5,7 +5,7 @@ from typing import Final
 
 import click
 
-from cli.validation._output._log_lines import inert_with_position
+from cli._terminal.log_lines import inert_with_position
 from cli.validation._output.positions import format_position
 from cli.validation.findings import Report, Severity
 
