@@ -10,8 +10,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any, Final, NamedTuple, TypeVar
 
-import click
-
+from cli._terminal.log_lines import echo_inert
 from cluster._caches.store import decode_metadata
 from cluster.client import Cluster
 from cluster.resources import Resource
@@ -49,7 +48,7 @@ def try_read(
 
 
 def _warn(unreadable: UnreadableObject) -> None:
-    click.echo(f"Unknown: {unreadable}", err=True)
+    echo_inert(f"Unknown: {unreadable}", err=True)
 
 
 _report: Final[ContextVar[Callable[[UnreadableObject], None]]] = ContextVar("report", default=_warn)

@@ -14,6 +14,7 @@ from click.core import ParameterSource
 from cli._command_line.group import usher
 from cli._command_line.map_options import takes_nested_map
 from cli._terminal.exits import InputError
+from cli._terminal.log_lines import echo_inert
 from cli._terminal.suggestions import did_you_mean
 
 if TYPE_CHECKING:
@@ -84,7 +85,7 @@ def _apply_as_defaults(ctx: click.Context, file: str, document: "Document") -> N
         try:
             if warning := _warn_or_reject_key(ctx, key, value, option):
                 located = file_error(file, [field_error(document, (key,), warning)])
-                click.echo(f"Warning: {located}", err=True)
+                echo_inert(f"Warning: {located}", err=True)
         except ValueError as error:
             errors.append(field_error(document, (key,), str(error)))
             if len(errors) > _MAX_ERRORS:

@@ -19,6 +19,7 @@ from cli._replay.recordings import (
     summarize_response,
 )
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS, InputError
+from cli._terminal.log_lines import echo_inert
 from cli._terminal.progress import progress_bar_if_piped
 from cli.manifests._json_lines import JsonLine
 from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
@@ -74,7 +75,7 @@ def replay(options: ReplayOptions) -> int:
     responses = (_replay_line(line, policy, authorizer, now, counts) for line in lines)
     if options.diff is None:
         for replayed in responses:
-            click.echo(msgspec.json.encode(replayed.content, enc_hook=str))
+            echo_inert(msgspec.json.encode(replayed.content, enc_hook=str).decode())
     else:
         _print_response_diffs(responses, responses_file, counts)
     if counts.unanswered:
@@ -155,7 +156,7 @@ def _replay_line(
         verdict = validation.verdict(facts)
     # The summary names the skipped guards.
     for warning in unjudged_warnings(review, Verdict(verdict.violations)):
-        click.echo(f"{line}: warning: {printable(warning)}", err=True)
+        echo_inert(f"{line}: warning: {printable(warning)}", err=True)
     counts.answered += 1
     counts.denied += not verdict.allowed
     counts.unanswered.update(verdict.unanswered)
@@ -164,7 +165,7 @@ def _replay_line(
 
 def _report_bad_line(line: JsonLine, error: DecodeError, counts: _ReplayCounts) -> None:
     counts.bad += 1
-    click.echo(f"{line}: {printable(str(error))}", err=True)
+    echo_inert(f"{line}: {printable(str(error))}", err=True)
 
 
 def _print_response_diffs(
@@ -186,7 +187,7 @@ def _print_response_diffs(
             found = _response_diffs(replayed, line, counts)
         for difference in found:
             location = replayed.line if replayed is not None else line
-            click.echo(printable(f"{location}: {difference}").encode())
+            echo_inert(printable(f"{location}: {difference}"))
         counts.different += bool(found)
 
 

@@ -6,6 +6,7 @@ from typing import Final
 import click
 
 from cli._terminal.exits import BAD_INPUT, INTERNAL
+from cli._terminal.log_lines import inert_lines
 
 _NOT_ON_WINDOWS: Final = ("fcntl", "resource", "uvloop")
 """Modules that only the servers and the certificate commands need."""
@@ -14,6 +15,7 @@ _NOT_ON_WINDOWS: Final = ("fcntl", "resource", "uvloop")
 def report_error(error: Exception) -> int:
     """Print the error that ended a command, and return its exit code."""
     if isinstance(error, click.ClickException):
+        error.message = inert_lines(error.message)
         error.show()
         return error.exit_code
     if isinstance(error, ModuleNotFoundError) and error.name in _NOT_ON_WINDOWS:

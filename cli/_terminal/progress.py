@@ -14,9 +14,10 @@ def with_progress_bar(items: Iterable[ItemT], description: str) -> Iterable[Item
         return items
     # rich is imported lazily here and below: loading it takes longer than validating a file.
     from rich.console import Console  # noqa: PLC0415
+    from rich.markup import escape  # noqa: PLC0415
     from rich.progress import track as bar  # noqa: PLC0415
 
-    return bar(items, description, console=Console(stderr=True), transient=True)
+    return bar(items, escape(description), console=Console(stderr=True), transient=True)
 
 
 def progress_bar_if_piped(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
@@ -38,7 +39,7 @@ def progress_counter(description: str, total: float | None = None) -> Iterator[C
     from rich.progress import BarColumn, Progress, TextColumn  # noqa: PLC0415
 
     done = TextColumn("{task.completed:,.0f}") if total is None else BarColumn()
-    columns = (TextColumn("{task.description}"), done)
+    columns = (TextColumn("{task.description}", markup=False), done)
     with Progress(*columns, console=Console(stderr=True), transient=True) as progress:
         yield partial(progress.update, progress.add_task(description, total=total))
 
@@ -49,6 +50,7 @@ def spinner(description: str) -> Iterator[None]:
         yield
         return
     from rich.console import Console  # noqa: PLC0415
+    from rich.text import Text  # noqa: PLC0415
 
-    with Console(stderr=True).status(description):
+    with Console(stderr=True).status(Text(description)):
         yield

@@ -12,6 +12,7 @@ import click
 
 from cli._cluster.clients import ClusterOptions, connect, explain_failure, run
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli._terminal.log_lines import echo_inert
 from cli._terminal.progress import progress_bar_if_piped
 from cli.backup.export import ROLE_PAGE
 from cli.manifests._json_lines import read_lines, warn_empty_file
@@ -59,7 +60,7 @@ def restore(file: str, output: str, options: ClusterOptions, *, dry_run: bool) -
 
     def print_outcome(item: _ExportedLine, outcome: RestoreOutcome, reason: str) -> None:
         counts[outcome] += 1
-        click.echo(show(item, outcome, printable(reason)))
+        echo_inert(show(item, outcome, printable(reason)))
 
     source = Source(file)
     with source.raise_as_input_error():

@@ -20,6 +20,7 @@ from cli._forecast.report.ignoring import ignore, ignore_error
 from cli._forecast.report.model import Report, Scope
 from cli._forecast.report.text import render
 from cli._terminal.exits import CLEAN, VIOLATIONS
+from cli._terminal.log_lines import echo_inert
 
 _EPILOG: Final = """\b
 Examples:
@@ -80,7 +81,7 @@ def command(options: _CheckOptions) -> int:
     options.configure_logs(quiet=True)
     report, scope = run(_check_cluster(options), page="docs/check.md")
     if options.output == "json":
-        click.echo(json.dumps(report_json(report), indent=2))
+        echo_inert(json.dumps(report_json(report), indent=2))
     else:
         console = Console(soft_wrap=True)
         console.print(render(report, console.width, is_wide=options.output == "wide", scope=scope))

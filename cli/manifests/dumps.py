@@ -8,6 +8,7 @@ from unicodedata import normalize
 import click
 
 from cli._terminal.exits import InputError
+from cli._terminal.log_lines import echo_inert
 from cli.manifests.objects import Manifest, nested_value, unpack_lists
 from cluster.files.content import BOM, encoding_of
 from cluster.files.documents import Document, UnreadableDocument, read_documents
@@ -53,7 +54,7 @@ def valid_manifests(name: str, data: bytes) -> Iterator[Manifest]:
             raise InputError(printable(f"{name}:{error.line}: {error.message}"))
         if part.name.api_version and _is_mistyped_kind(part.name.kind):
             where = f"{name}:{part.field_position('kind').line}"
-            click.echo(f"Warning: {where}: ignoring the unknown kind {part.name.kind!a}", err=True)
+            echo_inert(f"Warning: {where}: ignoring the unknown kind {part.name.kind!a}", err=True)
         yield part
 
 

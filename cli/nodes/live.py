@@ -5,11 +5,10 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
-import click
-
 from cli._cluster.clients import connect, explain_failure, run
 from cli._cluster.running_controller.search import search_leases
 from cli._terminal.exits import ClusterError, InputError
+from cli._terminal.log_lines import echo_inert
 from cli._terminal.progress import progress_counter
 from cli.nodes.reading import ClusterState, ClusterStateBuilder
 from cluster._connection.kubeconfig import Kubeconfig
@@ -119,4 +118,4 @@ def _rate_limit_state(lease: Document) -> StoredBuckets | None:
 
 
 def _warn(message: str) -> None:
-    click.echo(message, err=True)
+    echo_inert(message, err=True)

@@ -13,6 +13,7 @@ from cli._command_line.model import Option
 from cli._command_line.options import PATH, is_on_command_line
 from cli._command_line.values import Now
 from cli._terminal.exits import InputError
+from cli._terminal.log_lines import echo_inert
 from cli._terminal.progress import progress_counter
 from cli.nodes import as_json, svg, text
 from cli.nodes.forecast import NodeForecast
@@ -76,10 +77,10 @@ def show_nodes(options: NodesOptions) -> None:
     except TimelineError as error:
         raise InputError(printable(f"{simulate}: {error}")) from None
     if output == "json":
-        click.echo(as_json.render(forecast))
+        echo_inert(as_json.render(forecast))
     else:
         lines = svg.render(forecast) if output == "svg" else text.render(forecast)
-        click.echo("\n".join(lines))
+        echo_inert("\n".join(lines))
     if forecast.is_paused:
         click.echo(_PAUSED, err=output != "text")
     if not forecast.knows_pods:

@@ -1,12 +1,9 @@
 """Compute the controller's writes for one Eviction or EvictionRequest, and format them as JSON."""
 
-from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import DrainEffect, PreflightContext
-from cli._forecast.preflight.results import check_pod
+from cli.plan.blockers import Blockers
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind, plan
 from controller.eviction.planning.extensions import PlanningOptions, apply_deadline_and_retry_delay
@@ -18,22 +15,13 @@ from controller.evictor.planning import (
     recover_attempts,
     responder_status_write,
 )
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules.api import ApiType, PodReference
-
-
-class PodsAndPdbs(ApiType):
-    """PDBs, and the pods decoded with the fields that a PDB check needs."""
-
-    pods: tuple[DrainedPod, ...] = ()
-    pod_disruption_budgets: tuple[DisruptionBudget, ...] = ()
+from rules.api import PodReference
 
 
 class PlanInput(NamedTuple):
     sync: str
     key: Key
     snapshot: Snapshot
-    budgets: PodsAndPdbs | None = None
     refusal: str = ""
     """The API server's response to the evictor. Empty if it accepts the eviction."""
 
@@ -48,7 +36,7 @@ class PlanInput(NamedTuple):
         return found.spec.target.pod if found is not None else None
 
 
-def plan_as_json(given: PlanInput, now: datetime) -> dict[str, Any]:
+def plan_as_json(given: PlanInput, now: datetime, blockers: Blockers | None) -> dict[str, Any]:
     key, snapshot = given.key, given.snapshot
     if given.sync == EVICTOR:
         content = _plan_evictor(snapshot, key, now, given.refusal)
@@ -59,8 +47,8 @@ def plan_as_json(given: PlanInput, now: datetime) -> dict[str, Any]:
             sync, planned, key, snapshot, now, PlanningOptions()
         )
         content = _encode_plan(planned)
-    if given.budgets is not None:
-        content["blockedBy"] = list(_eviction_blockers(given, given.budgets, now))
+    if blockers is not None:
+        content["blockedBy"] = blockers.of_pod(key.namespace, given.target)
     return content
 
 
@@ -75,19 +63,6 @@ def _plan_evictor(snapshot: Snapshot, key: Key, now: datetime, refusal: str) -> 
         planned = plan_evictor(key, snapshot, now, attempts)
     writes = (responder_status_write(key, planned.report),) if planned.report is not None else ()
     return evicts | _encode_plan(Plan(writes, planned.requeue_after))
-
-
-def _eviction_blockers(
-    given: PlanInput, budgets: PodsAndPdbs, now: datetime
-) -> Iterator[dict[str, str]]:
-    """Yield the reasons, such as PDBs, why the API server would refuse to evict the target pod."""
-    context = PreflightContext(now, budgets=budgets.pod_disruption_budgets)
-    for pod in budgets.pods:
-        reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
-        if pod.metadata.namespace == given.key.namespace and reference == given.target:
-            for finding in check_pod(pod, context).remarks:
-                if finding.effect is DrainEffect.BLOCK or finding.reason == "operator-budget":
-                    yield {"reason": finding.reason, "message": f"The pod {finding.text}."}
 
 
 def _encode_plan(planned: Plan) -> dict[str, Any]:

@@ -7,9 +7,7 @@ from datetime import datetime, timedelta
 from functools import cache
 from typing import Final, Generic, TypeVar
 
-from cli._forecast.objects.pdb_index import pdb_index
-from cli._forecast.objects.pods import DrainedPod
-from cli.plan.as_json import PlanInput, PodsAndPdbs
+from cli.plan.as_json import PlanInput
 from cluster.key import Key
 from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.plan import ReconcileKind
@@ -23,19 +21,17 @@ _NAME_PREFIX: Final = 200
 """How much of a pod's name survives in an Eviction's name, which is cut to 253 characters."""
 _generated_name = re.compile(r"pod-[0-9]+-(.*)", re.DOTALL).fullmatch
 
-_ObjectT = TypeVar("_ObjectT", TargetPod, DrainedPod, Eviction, EvictionRequest)
+_ObjectT = TypeVar("_ObjectT", TargetPod, Eviction, EvictionRequest)
 
 
 class DumpIndex:
     """Selects the objects of a dump that are needed to plan one Eviction or EvictionRequest."""
 
-    def __init__(self, snapshot: Snapshot, budgets: PodsAndPdbs | None) -> None:
+    def __init__(self, snapshot: Snapshot) -> None:
         self._pods = _ObjectIndex(snapshot.pods)
         self._evictions = _ObjectIndex(snapshot.evictions)
         self._requests = _ObjectIndex(snapshot.eviction_requests)
         self._first_requests = cache(self._find_first_requests)
-        self._pdbs = pdb_index(budgets.pod_disruption_budgets) if budgets else None
-        self._budget_pods = _ObjectIndex(budgets.pods if budgets else ())
 
     def plan_input_for(self, sync: str, key: Key) -> PlanInput:
         namespace, own = key.namespace, ("name", key.name)
@@ -55,15 +51,7 @@ class DumpIndex:
             evictions=self._evictions.find_objects(namespace, own, by_target, by_prefix),
             eviction_requests=requests,
         )
-        if self._pdbs is None:
-            return PlanInput(sync, key, snapshot)
-        pods = self._budget_pods.find_objects(namespace, by_name)
-        pdbs = {
-            id(pdb): pdb
-            for each in pods
-            for pdb in self._pdbs.candidates(namespace, each.metadata.labels)
-        }
-        return PlanInput(sync, key, snapshot, PodsAndPdbs(pods, tuple(pdbs.values())))
+        return PlanInput(sync, key, snapshot)
 
     def _find_first_requests(self, namespace: str, target: Hashable) -> tuple[EvictionRequest, ...]:
         """Return as many of a pod's requests as the controller reads, the active ones first."""

@@ -9,13 +9,15 @@ import click
 import msgspec
 
 from cli._terminal.exits import BAD_INPUT, CLEAN, InputError
+from cli._terminal.log_lines import echo_inert
 from cli._terminal.progress import progress_bar_if_piped
 from cli._terminal.suggestions import did_you_mean
 from cli.manifests._json_lines import JsonLine, read_lines, warn_empty_file
 from cli.manifests._snapshots import COMMAND, DumpedSnapshot, read_snapshot
 from cli.manifests.dumps import is_dump
 from cli.manifests.sources import Source
-from cli.plan.as_json import PlanInput, PodsAndPdbs, plan_as_json
+from cli.plan.as_json import PlanInput, plan_as_json
+from cli.plan.blockers import Blockers, PodsAndPdbs
 from cli.plan.index import DumpIndex
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.key import Key
@@ -44,10 +46,10 @@ def print_plans(source: Source, now: datetime) -> int:
     for content in progress_bar_if_piped(_plans_from_file(source, now), "Planning"):
         if "error" in content:
             bad += 1
-            click.echo(printable("{file}:{line}: {error}".format_map(content)), err=True)
+            echo_inert(printable("{file}:{line}: {error}".format_map(content)), err=True)
         else:
             planned += 1
-        click.echo(msgspec.json.encode(content))
+        echo_inert(msgspec.json.encode(content).decode())
     if not planned and not bad:
         warn_empty_file(source)
     unread = f"; {pluralize(bad, 'line')} could not be read" if bad else ""
@@ -76,11 +78,12 @@ def _plans_from_dump(dump: DumpedSnapshot, now: datetime) -> Iterator[dict[str, 
     snapshot = dump.decode(Snapshot)
     if not dump.due:
         raise InputError(f"{dump.file}: holds no Eviction and no EvictionRequest; use {COMMAND}")
-    index = DumpIndex(snapshot, dump.decode(PodsAndPdbs) if _BUDGETS in dump.lists else None)
+    index = DumpIndex(snapshot)
+    blockers = Blockers(dump.decode(PodsAndPdbs), now) if _BUDGETS in dump.lists else None
     for number, (sync, key) in enumerate(dump.due, 1):
         try:
             plan_input = index.plan_input_for(sync, _parse_object_key(key))
-            yield {"sync": sync, "key": key} | plan_as_json(plan_input, now)
+            yield {"sync": sync, "key": key} | plan_as_json(plan_input, now, blockers)
         except DecodeError as error:
             yield {"file": dump.file, "line": number, "error": str(error)}
 
@@ -96,18 +99,11 @@ def _plan_from_json_line(line: JsonLine) -> dict[str, Any]:
         raise DecodeError("now: must be the timestamp to plan at")
     if snapshot.sync not in (*ReconcileKind, EVICTOR):
         raise DecodeError(f"sync: must be one of {', '.join((*ReconcileKind, EVICTOR))}")
-    given = PlanInput(
-        snapshot.sync,
-        _parse_object_key(snapshot.key),
-        snapshot,
-        _decode_pdbs(value),
-        snapshot.refusal,
-    )
-    return plan_as_json(given, snapshot.now)
-
-
-def _decode_pdbs(value: dict[str, Any]) -> PodsAndPdbs | None:
-    return decode_model(PodsAndPdbs, value) if _BUDGETS in value else None
+    given = PlanInput(snapshot.sync, _parse_object_key(snapshot.key), snapshot, snapshot.refusal)
+    if _BUDGETS not in value:
+        return plan_as_json(given, snapshot.now, None)
+    blockers = Blockers(decode_model(PodsAndPdbs, value), snapshot.now)
+    return plan_as_json(given, snapshot.now, blockers)
 
 
 def _parse_object_key(text: str) -> Key:

@@ -9,6 +9,7 @@ from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions
 from rich.text import Text
 
+from cli._terminal.log_lines import inert
 from cli.status import formatting
 from cli.status.overview import Phase, PodEviction
 from rules._text.texts import ELLIPSIS, printable
@@ -65,16 +66,18 @@ class PodTable:
         yield _render_row(PodRow("POD", "AGE", Text("STATE")), name_width, "bold")
         for row, lines in zip(rows, notes, strict=True):
             yield _render_row(row, name_width, can_wrap=room is None)
-            yield from (Text(_INDENT + n, "dim", no_wrap=True, overflow="ellipsis") for n in lines)
+            yield from (
+                Text(_INDENT + inert(n), "dim", no_wrap=True, overflow="ellipsis") for n in lines
+            )
         if hidden := len(self.rows) - len(rows):
             yield Text(f"and {hidden} more", "dim")
 
 
 def _escape_row(row: PodRow) -> PodRow:
     """Escape control characters. In a dump, even names can have them."""
-    state = Text(printable(row.state.plain), row.state.style)
+    state = Text(inert(printable(row.state.plain)), row.state.style)
     details = tuple(map(printable, row.details))
-    return PodRow(printable(row.pod), row.age, state, printable(row.message), details)
+    return PodRow(inert(printable(row.pod)), row.age, state, printable(row.message), details)
 
 
 def _name_column_width(rows: Sequence[PodRow], width: int) -> int:

@@ -8,6 +8,7 @@ import click
 from rich.console import Console
 from rich.live import Live
 
+from cli._terminal.log_lines import echo_inert
 from cli.status._scope import describe_scope
 from cli.status._summary import scope_of
 from cli.status.as_json import change_json, overview_json
@@ -31,12 +32,12 @@ async def show_once(observer: StatusCache[Any], selection: PodFilter, *, as_json
 def show(overview: Overview, *, as_json: bool) -> None:
     console = Console()
     if as_json:
-        click.echo(json.dumps(overview_json(overview), indent=2))
+        echo_inert(json.dumps(overview_json(overview), indent=2))
     elif _is_interactive(console):
         console.print(render(overview))
         _explain_hazards(overview)
     else:
-        click.echo("\n".join(overview_lines(overview)))
+        echo_inert("\n".join(overview_lines(overview)))
         if overview.evictions:  # otherwise the lines have a summary
             _print_scope(scope_of(overview))
         _explain_hazards(overview)
@@ -68,7 +69,7 @@ async def _watch_as_lines(cache: StatusCache[Any], selection: PodFilter, *, as_j
     while True:
         after = cache.overview(selection)
         for change in changes(before, after):
-            click.echo(json.dumps(change_json(change)) if as_json else change_line(change))
+            echo_inert(json.dumps(change_json(change)) if as_json else change_line(change))
         if before is None or before.unknown != after.unknown:
             _print_read_errors(after)
         before = after
@@ -82,7 +83,7 @@ def _is_interactive(console: Console) -> bool:
 
 def _print_scope(scope: PodFilter) -> None:
     if where := describe_scope(scope):
-        click.echo(f"Showing only the evictions{where}.", err=True)
+        echo_inert(f"Showing only the evictions{where}.", err=True)
 
 
 def _explain_hazards(overview: Overview) -> None:
@@ -95,4 +96,4 @@ def _explain_hazards(overview: Overview) -> None:
 
 def _print_read_errors(overview: Overview) -> None:
     for reason in overview.unknown:
-        click.echo(f"unknown: {reason}", err=True)
+        echo_inert(f"unknown: {reason}", err=True)

@@ -8,10 +8,10 @@ from contextlib import contextmanager
 import click
 
 from cli._command_line.options import is_on_command_line
+from cli._terminal.log_lines import inert_with_position
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
 from cli.manifests.stored import StoredObjects
 from cli.validation._acceptance import accept_unchecked
-from cli._terminal.log_lines import inert_with_position
 from cli.validation._output.destinations import write_report
 from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
 from cli.validation._rbac.reading import RbacManifests

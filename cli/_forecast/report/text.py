@@ -21,6 +21,7 @@ from cli._forecast.report.model import (
     Verdict,
     WorkloadReport,
 )
+from cli._terminal.log_lines import inert
 from rules._text.hazards import IF_IT_CAN_RUN_TWICE, SURGE_DOCS, Hazard, find_hazards
 from rules._text.texts import pluralize, printable
 from rules._text.times import format_duration
@@ -77,7 +78,7 @@ class _Layout(NamedTuple):
     def wrap(self, text: str, first: str = "", rest: str = "  ", style: str = "") -> list[Text]:
         """Also escape text from the cluster, so that it is no markup or control sequence."""
         lines = _split(printable(text), self.width, initial_indent=first, subsequent_indent=rest)
-        return [Text(line, style) for line in lines]
+        return [Text(inert(line), style) for line in lines]
 
     def labeled(self, label: str, style: str, text: str) -> list[Text]:
         lines = self.wrap(f"{label} {text}")
@@ -334,7 +335,7 @@ def _columns(report: WorkloadReport | NodeReport) -> str:
 
 
 def _details(row: _Row) -> str:
-    return printable(", ".join(row.details)) or "-"
+    return inert(printable(", ".join(row.details))) or "-"
 
 
 def _name_width(least: int, cells: Sequence[tuple[str, str, str]], width: int) -> int:

@@ -77,16 +77,22 @@ class SpreadCounts:
     domain_of: Mapping[str, str]
     """The domain of each node that counts."""
     domains: int
-    pods: Counter[str] = field(default_factory=Counter)
+    pods: Counter[str]
     """By domain, without the empty ones."""
-    least: int = 0
+    least: int = field(init=False, default=0)
     """The number of pods in the emptiest domain."""
+
+    def __post_init__(self) -> None:
+        self._update_least()
 
     def add(self, node: str) -> None:
         if (domain := self.domain_of.get(node)) is not None:
             self.pods[domain] += 1
-            if len(self.pods) == self.domains:
-                self.least = min(self.pods.values())
+            self._update_least()
+
+    def _update_least(self) -> None:
+        if len(self.pods) == self.domains:
+            self.least = min(self.pods.values(), default=0)
 
 
 @dataclass(slots=True)

@@ -63,10 +63,10 @@ class Placement:
         constraints = read_constraints(state, pods, self.demands)
         self.constraints = dict(zip((pod.key for pod in pods), constraints, strict=True))
         self.marks = self.count_marks(self.pods)
-        self.counted_pods: defaultdict[PodSelector, list[DrainedPod]] = defaultdict(list)
+        self._counted_pods: defaultdict[PodSelector, list[DrainedPod]] = defaultdict(list)
         for pod in self.pods:
             for selector in self.constraints[pod.key].counted_by:
-                self.counted_pods[selector].append(pod)
+                self._counted_pods[selector].append(pod)
         self.daemons: defaultdict[str, list[DrainedPod]] = defaultdict(list)
         for pod in (each for each in self.pods if each.stays_on_node):
             self.daemons[pod.spec.node_name].append(pod)
@@ -76,6 +76,7 @@ class Placement:
         self.new_nodes = cache(self._new_nodes)
         self.open_node_groups = cache(self._open_node_groups)
         self.domains = cache(self._domains)
+        self.counted_by_domain = cache(self._counted_by_domain)
 
     def node_of(self, pod: DrainedPod) -> NodeInfo:
         """A pod can outlast its node."""
@@ -119,6 +120,12 @@ class Placement:
         nodes = (each for each in self._candidates(scope.affinity) if counts_as_domain(scope, each))
         of_node = {node.name: node.labels[scope.topology_key] for node in nodes}
         return Domains(of_node, Counter(of_node.values()))
+
+    def _counted_by_domain(self, selector: PodSelector, scope: SpreadScope) -> Counter[str]:
+        """Count the pods that a spread constraint counts today, in each of its domains."""
+        of_node = self.domains(scope).of_node
+        nodes = (pod.spec.node_name for pod in self._counted_pods[selector])
+        return Counter(of_node[node] for node in nodes if node in of_node)
 
     def _candidates(self, selectors: Iterable[NodeSelector]) -> Collection[NodeInfo]:
         """Narrow a search to the nodes with the rarest label that ``selectors`` require."""

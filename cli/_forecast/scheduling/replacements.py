@@ -83,6 +83,10 @@ class Drain:
                 self._with_mark[mark].append(pod)
             for selector in own.counted_by | _selectors(own):
                 self._with_selector[selector].append(pod)
+        self._counted_here: defaultdict[PodSelector, list[DrainedPod]] = defaultdict(list)
+        for pod in (*pods, *(each for node in nodes for each in placement.daemons.get(node, ()))):
+            for selector in placement.constraints[pod.key].counted_by:
+                self._counted_here[selector].append(pod)
         self._drained_domains = cache(self._find_drained_domains)
         self._joint_trial = cache(self._simulate_peers)
 
@@ -245,12 +249,15 @@ class Drain:
         domains = self._placement.domains(scope)
         skipped = self.nodes if _skips_cordoned_nodes(scope) else ()
         lost = self._drained_domains(scope) if skipped else ()
-        counts = SpreadCounts(domains.of_node, len(domains.sizes) - len(lost))
-        for pod in self._placement.counted_pods[spread.selector]:
-            stays = pod.key not in self._moving or pod.key in staying_keys
-            if stays and pod.spec.node_name not in skipped:
-                counts.add(pod.spec.node_name)
-        return counts
+        pods = self._placement.counted_by_domain(spread.selector, scope).copy()
+        for pod in self._counted_here[spread.selector]:
+            is_evicted = pod.key in self._moving and pod.key not in staying_keys
+            domain = domains.of_node.get(pod.spec.node_name)
+            if domain is not None and (is_evicted or skipped):
+                pods[domain] -= 1
+                if not pods[domain]:
+                    del pods[domain]
+        return SpreadCounts(domains.of_node, len(domains.sizes) - len(lost), pods)
 
     def _find_drained_domains(self, scope: SpreadScope) -> frozenset[str]:
         """Return the domains that have only drained nodes."""

@@ -9,8 +9,8 @@ from click.shell_completion import CompletionItem
 
 from cli._command_line.model import Option, Options
 from cli._terminal.exits import InputError
-from cli.validation._output import FOR_PEOPLE, FORMATS, render
 from cli._terminal.log_lines import inert
+from cli.validation._output import FOR_PEOPLE, FORMATS, render
 from cli.validation.findings import Report
 
 

@@ -107,7 +107,13 @@ def plan_node_health(
     ``now`` must be the API server's time, because it is compared with the timestamps of nodes and
     stored buckets.
     """
-    status = assess_zones(snapshot.nodes.values(), limits)
+    return plan_nodes(snapshot, assess_zones(snapshot.nodes.values(), limits), now, timing)
+
+
+def plan_nodes(
+    snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, timing: EvictionTiming
+) -> NodeHealthPlan:
+    """Plan for the nodes of ``snapshot``, which may be fewer than ``status`` counts."""
     outage = update_outage(snapshot.outage, now, is_down=status.is_down)
     snapshot = replace(snapshot, outage=outage)
     tainted, next_tainted = _pods_to_evict_for_taints(snapshot, status, now, timing.lead)
@@ -162,21 +168,28 @@ def request_name(pod_uid: str) -> str:
 def _nodes_to_evict(
     snapshot: NodeHealthSnapshot, status: ClusterStatus, now: datetime, lead_time: timedelta
 ) -> tuple[dict[Zone, list[WaitingNode]], timedelta | None]:
-    """Return by zone the failed nodes with pods to evict, and the time until more pods are due.
-
-    Tolerations start with the node's taint. Only in a partly disrupted zone, where Kubernetes
-    hardly taints nodes, does the zone's rate apply to the other failed nodes too.
-    """
+    """Return by zone the failed nodes with pods to evict, and the time until more pods are due."""
     due: dict[Zone, list[WaitingNode]] = {zone: [] for zone in status.zones}
     upcoming: list[datetime] = []
     for node in snapshot.nodes.values():
-        if node.awaits_taint and status.zones[node.zone].state is not ZoneState.PARTIAL:
-            continue
-        times = [time for time, _ in _request_times(node, snapshot, lead_time)]
+        times = [time for time, _ in failure_request_times(node, snapshot, status, lead_time)]
         upcoming += [time for time in times if time > now]
         if times and (first := min(times)) <= now:
             due[node.zone].append(WaitingNode(first, node.name))
     return due, min(upcoming) - now if upcoming else None
+
+
+def failure_request_times(
+    node: Node, snapshot: NodeHealthSnapshot, status: ClusterStatus, lead_time: timedelta
+) -> Iterator[tuple[datetime, NodePod]]:
+    """Yield when each pod is due because its node has failed.
+
+    Tolerations start with the node's taint. Only in a partly disrupted zone, where Kubernetes
+    hardly taints nodes, does the zone's rate apply to the other failed nodes too.
+    """
+    if node.awaits_taint and status.zones[node.zone].state is not ZoneState.PARTIAL:
+        return iter(())
+    return _request_times(node, snapshot, lead_time)
 
 
 def _pods_to_evict(
@@ -231,17 +244,23 @@ def _pods_to_evict_for_taints(
     for node in snapshot.nodes.values():
         if not node.taints or status.is_down:
             continue
-        due = [
-            (_not_before_kubernetes(time, pod, node, snapshot, lead_time), pod)
-            for pod in snapshot.pods.by_node.get(node.name, ())
-            if pod.uid not in snapshot.requests
-            and (time := taint_eviction_time(pod, node, lead_time)) is not None
-        ]
+        due = list(taint_request_times(node, snapshot, lead_time))
         times += [time for time, _ in due if time > now]
         pods = tuple(pod for time, pod in due if time <= now)
         if pods:
             batches.append(PodBatch(node, pods))
     return tuple(batches), min(times) - now if times else None
+
+
+def taint_request_times(
+    node: Node, snapshot: NodeHealthSnapshot, lead_time: timedelta
+) -> Iterator[tuple[datetime, NodePod]]:
+    """Yield when each pod without a request is due for its node's custom NoExecute taints."""
+    for pod in snapshot.pods.by_node.get(node.name, ()) if node.taints else ():
+        if pod.uid in snapshot.requests:
+            continue
+        if (time := taint_eviction_time(pod, node, lead_time)) is not None:
+            yield _not_before_kubernetes(time, pod, node, snapshot, lead_time), pod
 
 
 def _obsolete_requests(

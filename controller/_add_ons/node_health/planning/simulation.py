@@ -13,16 +13,19 @@ from typing import Annotated, Final, NamedTuple
 
 from msgspec import Meta
 
+from controller._add_ons.node_health.planning.agenda import Agenda
 from controller._add_ons.node_health.planning.plan import (
     EvictionTiming,
     NodeHealthPlan,
     NodeHealthSnapshot,
     plan_node_health,
+    plan_nodes,
     request_key,
 )
 from controller._add_ons.node_health.planning.pods import NodeHealthRequest
 from controller._add_ons.node_health.planning.token_bucket import CAPACITY, ZoneBucket
 from controller._add_ons.node_health.planning.zones import (
+    ClusterStatus,
     Health,
     Node,
     Zone,
@@ -141,11 +144,12 @@ def simulate(
         if has_changed:
             run.taint_failed_nodes(now)
         watch(now - start)
-        wait = run.tick(now)
+        wait = run.tick(now, has_changed=has_changed)
         times = [change.time for change in pending[-1:]]
         if wait is not None and wait <= run.result.end - now:
             times.append(now + wait)
         now = min(times, default=None)
+    run.count_waiting_nodes()
     return run.result
 
 
@@ -166,6 +170,8 @@ class _Simulation:
         self._buckets = snapshot.budgets
         self._outage = snapshot.outage
         self._zone_statuses: dict[Zone, ZoneStatus] = {}
+        self._status = ClusterStatus({}, is_down=False)
+        self._agenda: Agenda | None = None
 
     def apply_change(self, change: NodeChange) -> None:
         """Set the health of the named nodes. Those already in that state keep their timestamp."""
@@ -189,12 +195,13 @@ class _Simulation:
                 since = max(node.since, now)
                 self._nodes[name] = replace(node, since=since, down_since=None, awaits_taint=False)
 
-    def tick(self, now: datetime) -> timedelta | None:
+    def tick(self, now: datetime, *, has_changed: bool) -> timedelta | None:
         """Simulate one reconciliation at ``now``, and return the delay until the next one."""
-        snapshot = NodeHealthSnapshot(
-            self._nodes, self._pods, self._requests, self._buckets, outage=self._outage
-        )
-        plan = plan_node_health(snapshot, now, self._limits, self._timing)
+        if has_changed or self._status.is_down:  # A total outage keeps restarting tolerations.
+            plan = plan_node_health(self._snapshot(), now, self._limits, self._timing)
+            self._status, self._agenda = plan.status, None
+        else:
+            plan = plan_nodes(self._next_part(now), self._status, now, self._timing)
         self._buckets, self._outage = plan.budgets, plan.outage
         self._record_zones(plan, now)
         for node, pods in plan.turns + plan.tainted:
@@ -203,8 +210,31 @@ class _Simulation:
                 self._requests[pod.uid] = request
             self.result.departures.append(SimulatedEviction(now, node.zone, node.name, len(pods)))
         self._withdraw_requests(plan, now)
+        waits = (plan.requeue_after, self._agenda.time_until_due(now) if self._agenda else None)
+        return min((wait for wait in waits if wait is not None), default=None)
+
+    def count_waiting_nodes(self) -> None:
+        plan = plan_node_health(self._snapshot(), self.result.end, self._limits, self._timing)
         self.result.waiting = {zone: len(queue) for zone, queue in plan.queues.items()}
-        return plan.requeue_after
+        for turn in plan.turns:
+            self.result.waiting[turn.node.zone] += 1
+
+    def _snapshot(self) -> NodeHealthSnapshot:
+        return NodeHealthSnapshot(
+            self._nodes, self._pods, self._requests, self._buckets, outage=self._outage
+        )
+
+    def _next_part(self, now: datetime) -> NodeHealthSnapshot:
+        """Return the part of the cluster that the plan at ``now`` depends on."""
+        whole = self._snapshot()
+        self._agenda = self._agenda or Agenda(whole, self._status, self._timing.lead)
+        names = self._agenda.nodes_to_plan(now, self._buckets)
+        uids = (pod.uid for name in names for pod in self._pods.by_node[name])
+        return replace(
+            whole,
+            nodes={name: self._nodes[name] for name in names},
+            requests={uid: self._requests[uid] for uid in uids if uid in self._requests},
+        )
 
     def _record_zones(self, plan: NodeHealthPlan, now: datetime) -> None:
         for zone, status in plan.status.zones.items():
@@ -230,9 +260,8 @@ def _selected_nodes(event: TimelineEvent, nodes: list[Node], where: str) -> tupl
     zones = {str(node.zone) for node in nodes}
     if event.zone is not None and event.zone not in zones:
         raise TimelineError(f"{where}.zone: must be one of {', '.join(sorted(zones))}")
+    named = set(event.nodes) or names
     chosen = [
-        node.name
-        for node in nodes
-        if (not event.nodes or node.name in event.nodes) and event.zone in (None, str(node.zone))
+        node.name for node in nodes if node.name in named and event.zone in (None, str(node.zone))
     ]
     return tuple(chosen[: round(event.fraction * len(chosen))])
