@@ -237,7 +237,7 @@ def test_nodes_and_pods_can_come_from_separate_files(usher: Usher) -> None:
             dump([]),
             "the input must contain nodes; create a dump with 'kubectl get nodes,pods -A -o json'",
         ),
-        ("{", "<stdin>:1: must be valid YAML"),
+        ("{", "<stdin>:1: must be valid JSON: EOF"),
         ("a: [", "<stdin>:1: must be valid YAML"),
         (dump([{"kind": "Node", "metadata": {"name": 1}}]), "must be a string"),
         (dump([{"kind": "Pod", "metadata": {"name": "p"}, "spec": 1}]), "Pod 'p': spec: must be"),

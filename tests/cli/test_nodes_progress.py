@@ -14,13 +14,16 @@ from tests.builders.node_dump import NODES, NOW, PODS, dump
 
 pytestmark = pytest.mark.slow
 
-COMMAND: Final = [sys.executable, "-m", "cli.main", "nodes", "cluster.json", *NOW]
+FILE: Final = "x[/tmp]/cluster [prod].json"
+"""As markup, this name would be invalid."""
+COMMAND: Final = [sys.executable, "-m", "cli.main", "nodes", FILE, *NOW]
 ROOT: Final = Path(__file__).parents[2]
 
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    (tmp_path / "cluster.json").write_text(dump([*NODES, *PODS]))
+    (tmp_path / FILE).parent.mkdir(parents=True)
+    (tmp_path / FILE).write_text(dump([*NODES, *PODS]))
     return tmp_path
 
 
@@ -42,7 +45,7 @@ def test_progress_is_shown_on_a_terminal(folder: Path) -> None:
         printed, _ = process.communicate()
     os.close(ours)
     assert process.returncode == 0
-    assert b"reading cluster.json" in shown
+    assert f"reading {FILE}".encode() in shown
     assert b"simulating" in shown
     assert printed.startswith(b"ZONE")
     assert b"simulating" not in printed

@@ -1,28 +1,39 @@
 """Timelines: what they may say, and what would be evicted when."""
 
+from dataclasses import replace
 from datetime import timedelta
+from random import Random
 from typing import Any, Final
 
 import pytest
 
+from cluster.key import Key
 from controller._add_ons.node_health.planning.plan import (
     TIMING,
     NodeHealthSnapshot,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.pods import PodIndex
+from controller._add_ons.node_health.planning.pods import CompactToleration, NodePod, PodIndex
 from controller._add_ons.node_health.planning.simulation import (
     NodeChange,
     SimulationResult,
     Timeline,
     TimelineError,
+    _Simulation,
     resolve_timeline,
     simulate,
     with_full_token_buckets,
 )
-from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Node, ZoneState
+from controller._add_ons.node_health.planning.zones import (
+    DEFAULTS,
+    CustomTaint,
+    Health,
+    Node,
+    ZoneState,
+)
 from rules.decode import DecodeError, decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request, snapshot
+from tests.counted_calls import count_calls
 
 HOUR: Final = timedelta(hours=1)
 CLUSTER: Final = [*nodes(A, 40), *nodes(B, 40), *nodes(C, 40)]
@@ -208,3 +219,43 @@ def test_large_cluster_plan_has_the_expected_evictions_and_withdrawals(
     plan = plan_node_health(large(unhealthy, requested=requested), START + HOUR, DEFAULTS, TIMING)
     assert len(plan.turns) == (0 if requested else turns)
     assert len(plan.withdrawals) == (LARGE_NODES * PODS_PER_NODE if requested and not turns else 0)
+
+
+def test_outage_of_a_zone_costs_ten_times_as_much_in_a_cluster_ten_times_as_large() -> None:
+    def calls(size: int) -> int:
+        cluster = [*nodes(A, size), *nodes(B, size)]
+        failure = {"zone": "eu-1/a", "state": "unreachable"}
+        assert len(simulate_timeline(failure, of=cluster).departures) == size
+        return count_calls(lambda: simulate_timeline(failure, of=cluster))
+
+    assert calls(300) < 11 * calls(30)
+
+
+def test_simulation_gives_the_turns_that_plans_of_the_whole_cluster_give(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def turns(seed: int) -> SimulationResult:
+        random = Random(seed)
+        taints = (CustomTaint("maintenance", since=START),)
+        cluster = [
+            replace(
+                node,
+                health=random.choice(list(Health)),
+                since=START - random.choice([0, 30]) * SECOND,
+                taints=taints if random.random() < 0.2 else (),
+            )
+            for node in (*nodes(A, 8), *nodes(B, 8))
+        ]
+        pods = []
+        for number in range(50):
+            grace = random.choice([0, 300, 310, random.randrange(900)]) * SECOND
+            tolerances = (CompactToleration("maintenance", "Exists", "", 2 * grace),)
+            key, node = Key("shop", f"web-{number}"), random.choice(cluster).name
+            pods.append(NodePod(key, key.name, node, grace, grace, tolerances=tolerances))
+        state = NodeHealthSnapshot({n.name: n for n in cluster}, PodIndex.from_pods(pods))
+        return simulate(state, (), START, HOUR, DEFAULTS, TIMING, lambda _: None)
+
+    found = [turns(seed) for seed in range(20)]
+    assert all(each.departures for each in found)
+    monkeypatch.setattr(_Simulation, "_next_part", lambda run, _: run._snapshot())
+    assert found == [turns(seed) for seed in range(20)]

@@ -10,6 +10,7 @@ from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import with_status
 from tests.builders.realistic_cluster import LONGHORN, claim, custom_pod
 from tests.cli.check.scenes.replacements import DB, OTHER, WEB, verdict
+from tests.counted_calls import count_calls
 from tools.generate.check_scene import (
     HOSTNAME,
     REQUIRED,
@@ -405,3 +406,13 @@ def test_finished_or_terminating_pod_takes_no_room_and_needs_none(state):
     assert verdict(*nodes, running, leaving(WEB, "node-1")) == FITS
     (workload,) = build_report(cluster(*nodes, running, leaving(WEB, "node-1"))).workloads
     assert workload.pods == 1
+
+
+def test_large_deployment_with_a_zone_spread_costs_in_proportion_to_its_replicas():
+    def calls(size):
+        nodes = [node(f"node-{n}", {ZONE: "abc"[n % 3]}) for n in range(size)]
+        spec = spread("web", ZONE, maxSkew=2)
+        pods = [pod(WEB, n, node=f"node-{n % size}", spec=spec) for n in range(2 * size)]
+        return count_calls(build_report, cluster(*nodes, *pods))
+
+    assert calls(300) < 11 * calls(30)
