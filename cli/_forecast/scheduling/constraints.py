@@ -101,6 +101,11 @@ class Constraints(NamedTuple):
         """The marks that keep the pod out of a domain."""
         return self.port_conflicts | self.affinity_conflicts
 
+    @property
+    def topology_keys(self) -> frozenset[str]:
+        keys = frozenset(spread.scope.topology_key for spread in self.spreads)
+        return keys | {mark.topology_key for mark in self.conflicts}
+
     def depends_on(self, other: "Constraints") -> bool:
         """Whether the ``other`` pod can keep this one out of a domain."""
         is_counted = any(each.selector in other.counted_by for each in self.spreads)

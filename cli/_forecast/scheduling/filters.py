@@ -104,6 +104,8 @@ class Occupancy:
     placed: MarkedDomains = field(default_factory=Counter)
     spreads: Mapping[Spread, SpreadCounts] = field(default_factory=dict)
     """The topology spread constraints to evaluate."""
+    receivers: dict[str, NodeInfo] = field(init=False, default_factory=dict)
+    """The nodes on which replacements were placed, by name."""
     _by_selector: dict[PodSelector, list[SpreadCounts]] = field(init=False, default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -111,6 +113,7 @@ class Occupancy:
             self._by_selector.setdefault(spread.selector, []).append(counts)
 
     def place(self, pod: Constraints, node: NodeInfo) -> None:
+        self.receivers[node.name] = node
         self.placed.update(marked_domains(pod.marks, node))
         for selector in pod.counted_by:
             for counts in self._by_selector.get(selector, ()):

@@ -4,7 +4,7 @@ Equal pods share each search, so that the time stays linear in a large cluster.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import NamedTuple
 from zlib import crc32
@@ -13,6 +13,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.requests import Demand, read_demand
 from cli._forecast.scheduling.constraints import (
     NODE_NAME,
+    Constraints,
     NodeRules,
     NodeSelector,
     PodSelector,
@@ -20,6 +21,7 @@ from cli._forecast.scheduling.constraints import (
     read_constraints,
 )
 from cli._forecast.scheduling.filters import (
+    PER_NODE_KEYS,
     MarkedDomains,
     NodeInfo,
     counts_as_domain,
@@ -75,6 +77,8 @@ class Placement:
         self.open_nodes = cache(self._open_nodes)
         self.new_nodes = cache(self._new_nodes)
         self.open_node_groups = cache(self._open_node_groups)
+        self.open_nodes_by_domain = cache(self._open_nodes_by_domain)
+        self.alike_nodes = cache(self._alike_nodes)
         self.domains = cache(self._domains)
         self.counted_by_domain = cache(self._counted_by_domain)
 
@@ -115,6 +119,27 @@ class Placement:
             if not filter_by_taints(rules.tolerations, node):
                 groups[tuple(node.labels.get(key) for key in keys)].append(node)
         return list(groups.values())
+
+    def _alike_nodes(self, own: Constraints) -> Collection[list[list[NodeInfo]]]:
+        """Join the groups of open nodes that today's pods make equally fit or unfit for a pod."""
+
+        def state(node: NodeInfo, key: str) -> Hashable:
+            domain = node.labels.get(key)
+            if domain is None or key not in PER_NODE_KEYS or self._with_label[key, domain][1:]:
+                return domain
+            counts = (self.counted_by_domain(each.selector, each.scope) for each in own.spreads)
+            marks = (self.marks[each, domain] for each in own.conflicts)
+            return *(each[domain] for each in counts), *marks
+
+        alike: defaultdict[Hashable, list[list[NodeInfo]]] = defaultdict(list)
+        keys = own.topology_keys
+        for group in self.open_node_groups(own.node_rules, keys):
+            alike[tuple(state(group[0], key) for key in keys)].append(group)
+        return alike.values()
+
+    def _open_nodes_by_domain(self, rules: NodeRules, key: str) -> dict[str, list[NodeInfo]]:
+        groups = self.open_node_groups(rules, frozenset({key}))
+        return {each[0].labels[key]: each for each in groups if key in each[0].labels}
 
     def _domains(self, scope: SpreadScope) -> Domains:
         nodes = (each for each in self._candidates(scope.affinity) if counts_as_domain(scope, each))

@@ -6,8 +6,8 @@ The order of evictions and the scheduler's choices are unknown, so the result is
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cache
-from itertools import islice
-from typing import NamedTuple
+from itertools import chain, islice
+from typing import Final, NamedTuple
 
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.scheduling.constraints import (
@@ -37,6 +37,9 @@ from cli._forecast.scheduling.needs import NodeNeed, describe_need
 from cli._forecast.scheduling.placement import Placement
 from cli._forecast.scheduling.pools import NewNode, Pool
 from rules.policies import LabelRequirement
+
+_LONG_SEARCH: Final = 16
+"""After this many nodes, it pays to find out from samples whether any node fits."""
 
 
 class Shortage(NamedTuple):
@@ -121,13 +124,13 @@ class Drain:
     def _serves(self, pod: DrainedPod, pool: Pool, new: NewNode) -> bool:
         """Whether the pool grows for the pod, and the new node is in its topology domains."""
         is_served = pool.least_priority is None or pod.spec.priority >= pool.least_priority
-        keys = _topology_keys(self._constraints(pod))
+        keys = self._constraints(pod).topology_keys
         return is_served and all(key in new.node.labels or key in new.node.choices for key in keys)
 
     def _keeps_domains(self, pod: DrainedPod, new: NodeInfo) -> bool:
         """Under anti-affinity or spread, only the zone that the pod leaves is sure to admit it."""
         old = self._placement.node_of(pod).labels
-        keys = _topology_keys(self._constraints(pod)).difference(PER_NODE_KEYS)
+        keys = self._constraints(pod).topology_keys.difference(PER_NODE_KEYS)
         return all(
             key in old and meets(LabelRequirement(key, "In", (old[key],)), new) for key in keys
         )
@@ -201,9 +204,7 @@ class Drain:
         if taken:
             return Shortage(pods, least, len(pods), need, may_fail_early=True)
         may_fail_early = any(
-            self._placement.node_of(pod).labels.get(key) in self._open_domains(own, key)
-            for key in _topology_keys(own)
-            for pod in pods
+            self._is_domain_open(pod, own, key) for key in own.topology_keys for pod in pods
         )
         return Shortage(pods, min(least, most), most, need, may_fail_early)
 
@@ -239,8 +240,7 @@ class Drain:
         for spread in spreads:
             kept, key = staying, spread.scope.topology_key
             if only_open:
-                domains = self._open_domains(only_open, key)
-                kept = [p for p in kept if self._placement.node_of(p).labels.get(key) in domains]
+                kept = [pod for pod in kept if self._is_domain_open(pod, only_open, key)]
             counts[spread] = self._spread_counts(spread, kept)
         return Occupancy(self._placement.marks, self._evicted, spreads=counts)
 
@@ -312,15 +312,35 @@ class Drain:
 
         Nodes that share all of the pod's topology domains are interchangeable, so one is enough.
         """
-        for group in self._placement.open_node_groups(own.node_rules, _topology_keys(own)):
+        for group in self._placement.open_node_groups(own.node_rules, own.topology_keys):
             yield from islice(self._remaining(own, group), 1)
 
-    def _open_domains(self, own: Constraints, key: str) -> set[str]:
-        return {node.labels[key] for node in self._open_nodes(own) if key in node.labels}
+    def _is_domain_open(self, pod: DrainedPod, own: Constraints, key: str) -> bool:
+        """Whether a remaining node that is open to ``own`` shares the pod's domain for ``key``."""
+        domain = self._placement.node_of(pod).labels.get(key)
+        by_domain = self._placement.open_nodes_by_domain(own.node_rules, key)
+        return domain in by_domain and any(self._remaining(own, by_domain[domain]))
 
     def places(self, own: Constraints, occupancy: Occupancy) -> Iterator[NodeInfo]:
         """Yield the nodes that pass all filters."""
-        return (node for node in self._open_nodes(own) if not filter_by_pods(own, node, occupancy))
+        for position, node in enumerate(self._open_nodes(own)):
+            if not filter_by_pods(own, node, occupancy):
+                yield node
+            elif position == _LONG_SEARCH:
+                samples = self._samples(own, occupancy)
+                if all(filter_by_pods(own, each, occupancy) for each in samples):
+                    return
+
+    def _samples(self, own: Constraints, occupancy: Occupancy) -> Iterator[NodeInfo]:
+        """Yield enough of the remaining open nodes to get each result that the filters can give."""
+        receivers = occupancy.receivers
+        for groups in self._placement.alike_nodes(own):
+            nodes = (each for each in chain.from_iterable(groups) if each.name not in self.nodes)
+            yield from islice((each for each in nodes if each.name not in receivers), 1)
+        changed = [*receivers, *(self.nodes if _tolerates_cordon(own) else ())]
+        open_nodes = self._placement.open_nodes(own.node_rules)
+        known = (self._placement.nodes[name] for name in changed if name in open_nodes)
+        yield from self._remaining(own, known)
 
     def _need(
         self, pods: Sequence[DrainedPod], occupancy: Occupancy, contested: Iterable[Mark] = ()
@@ -328,7 +348,7 @@ class Drain:
         """Blame only the last filters that a remaining node reaches. The others need not change."""
         own = self._constraints(pods[0])
         rejections = {Rejection(mark.constraint, mark.topology_key) for mark in contested}
-        if open_nodes := list(self._open_nodes(own)):
+        if open_nodes := list(self._samples(own, occupancy)):
             found = [filter_by_pods(own, node, occupancy) for node in open_nodes]
         else:
             labeled = self._remaining(own, self._placement.labeled_nodes(own.node_rules))
@@ -356,11 +376,6 @@ def _has_separate_places(places: Iterable[NodeInfo], marks: Collection[Mark], wa
 
 def _selectors(own: Constraints) -> frozenset[PodSelector]:
     return frozenset(spread.selector for spread in own.spreads)
-
-
-def _topology_keys(own: Constraints) -> frozenset[str]:
-    keys = frozenset(spread.scope.topology_key for spread in own.spreads)
-    return keys | {mark.topology_key for mark in own.conflicts}
 
 
 def _tolerates_cordon(own: Constraints) -> bool:

@@ -408,11 +408,12 @@ def test_finished_or_terminating_pod_takes_no_room_and_needs_none(state):
     assert workload.pods == 1
 
 
-def test_large_deployment_with_a_zone_spread_costs_in_proportion_to_its_replicas():
+@pytest.mark.parametrize("key", [ZONE, HOSTNAME])
+def test_large_deployment_with_a_spread_costs_in_proportion_to_its_replicas(key):
     def calls(size):
         nodes = [node(f"node-{n}", {ZONE: "abc"[n % 3]}) for n in range(size)]
-        spec = spread("web", ZONE, maxSkew=2)
+        spec = spread("web", key, maxSkew=2)
         pods = [pod(WEB, n, node=f"node-{n % size}", spec=spec) for n in range(2 * size)]
         return count_calls(build_report, cluster(*nodes, *pods))
 
-    assert calls(300) < 11 * calls(30)
+    assert calls(200) < 11 * calls(20)
