@@ -18,6 +18,7 @@ from controller._add_ons.keep_available.add_on import AvailabilityAddOn
 from controller._add_ons.node_health.add_on import NodeHealthAddOn
 from controller._add_ons.node_health.reconciler import NodeHealthSettings
 from controller._add_ons.policy_status import PolicyReconciler
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.surge.add_on import SurgeAddOn
 from controller._add_ons.surge.reconciler import SurgeSettings
 from controller._add_ons.wait_responder.add_on import WaitAddOn
@@ -76,7 +77,9 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
         core.cluster, core.view.pods, core.policies, installation, core.is_standing_down
     )
     yield WaitAddOn(core)
-    yield AvailabilityAddOn(core, has_surge=settings.has_surge)
+    prompts = Prompts(core, is_permitted=settings.has_surge)
+    yield prompts
+    yield AvailabilityAddOn(core, prompts, has_surge=settings.has_surge)
     yield GateAddOn(settings.gate_patience, core)
     yield AbsentResponderAddOn(core)
     yield AutoscalerWarningAddOn(core, can_pause=settings.annotate_held_nodes)
@@ -85,4 +88,4 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)
     if settings.surges:
-        yield SurgeAddOn(settings.surges, core)
+        yield SurgeAddOn(settings.surges, core, prompts)

@@ -140,6 +140,14 @@ class PodToEvictLookup:
     name: str
 
 
+class UnreadyReplica(NamedTuple):
+    """A pod of a workload that ``keepAvailable`` can protect, which runs but is not ready."""
+
+    workload: str
+    since: datetime | None
+    """When it turned unready, by its kubelet's clock. None if it has never been ready."""
+
+
 class PodToEvict(NamedTuple):
     """The properties of a pod that the gate reads."""
 
@@ -163,6 +171,7 @@ class PodToEvict(NamedTuple):
     """Whether it is a ready pod of a workload that ``keepAvailable`` can protect."""
     controller: OwnerReference | None = None
     """Only the API version and the kind of its controller."""
+    unready: UnreadyReplica | None = None
 
     @property
     def is_running(self) -> bool:

@@ -22,12 +22,12 @@ from cluster.resources import (
     POLICIES,
     Resource,
 )
-from rules._drain.disruption.workload_protection import PodCondition, is_ready
 from rules._drain.hold.conditions import ContainerSpec, StatusWithInitContainers
 from rules._drain.hold.pod_view import live_pod, observe_pod
 from rules._model_parts.pod_parts import ScheduledPodSpec
 from rules.api import (
     ApiType,
+    Condition,
     ObjectMeta,
     Time,
 )
@@ -53,11 +53,7 @@ class _PodSpec(ScheduledPodSpec):
 
 class _PodStatus(StatusWithInitContainers):
     start_time: Time | None = None
-    conditions: tuple[PodCondition, ...] = ()
-
-    @property
-    def is_ready(self) -> bool:
-        return is_ready(self.conditions)
+    conditions: tuple[Condition, ...] = ()
 
 
 class _Pod(ApiType):

@@ -6,6 +6,7 @@ from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any, Final
+from unittest.mock import Mock
 
 from cluster.client import Document, Page
 from cluster.failures import ClusterFailure, Conflict, NotFound
@@ -20,6 +21,7 @@ from cluster.resources import (
     REPLICA_SETS,
     Resource,
 )
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.surge.deployments import DELETION_COST
 from controller._add_ons.surge.model import ReplacementProblem
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
@@ -229,8 +231,9 @@ class Leader:
         self._wanted: tuple[str, ...] = ()
         core = add_on_context(world, enqueue=lambda item, _: self.items.add(item))
         self.registry = core.metrics.registry
+        self.prompts = Mock(Prompts)
         self.reconciler = SurgeReconciler(
-            SurgeSettings(STATE_CONFIG_MAP, self._respond, patience), core
+            SurgeSettings(STATE_CONFIG_MAP, self._respond, patience), core, self.prompts
         )
         self.states = self.reconciler._states
         self.is_watching = True

@@ -9,7 +9,8 @@ from functools import partial
 import pytest
 
 from cluster.key import Key
-from controller._add_ons.hold_records.prompts import Prompts, advice_for_new_replica_set
+from controller._add_ons.prompts.add_on import Prompts
+from controller._add_ons.prompts.advice import advice_for_new_replica_set
 from rules.api import OwnerReference
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher

@@ -11,8 +11,9 @@ from cluster.failures import Forbidden, ServerFailure
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS, DISRUPTION_BUDGETS, PODS
 from controller._add_ons.gate_requests._surge_outlook import SurgeOutlook, SurgeOutlookReader
-from controller._add_ons.surge._claims import doubtful_claims
+from controller._add_ons.surge._volumes import doubtful_claims
 from controller._add_ons.surge.deployments import ReplicaPod
+from rules._drain.disruption.surge import describe_exclusive_claim
 from rules.decode import decode_model
 from tests.builders.realistic_cluster import claim
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
@@ -175,14 +176,14 @@ def test_replacement_on_the_claim_is_not_kept_after_a_handover():
     world.evictable.add("web-1")
     converge(world)
     assert set(world.pods) == {"web-1", "web-2"}
-    world.facts["exclusive_claim"] = "data"
+    world.facts["exclusive_volume"] = describe_exclusive_claim("data")
     converge(world)
     assert set(world.pods) == {"web-1"}
 
 
 def test_pod_that_a_responder_took_out_of_service_is_handed_over():
     world = surging(1)
-    world.facts["exclusive_claim"] = "data"
+    world.facts["exclusive_volume"] = describe_exclusive_claim("data")
     world.turn_facts["web-1"] = REFUSED | {"is_out_of_service": True}
     world.ask("web-1")
     assert converge(world).given_up["web-1"].message == ONE_NODE

@@ -21,6 +21,7 @@ from cluster._connection.kubeconfig import find_kubeconfig
 from cluster._process.work_queue import WorkQueue
 from cluster.key import Key
 from cluster.resources import PODS
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.surge import responder
 from controller._add_ons.surge.add_on import SurgeAddOn
 from controller._add_ons.surge.deployments import MetadataOnlyObject
@@ -183,7 +184,11 @@ async def responding(cluster: client.Cluster) -> AsyncIterator[None]:
     """Run only the surge responder, because the full controller would also handle the Evictions."""
     queue, metrics = WorkQueue[WorkItem](), Metrics()
     core = add_on_context(cluster, metrics=metrics, enqueue=queue.add)
-    surges = SurgeAddOn(SurgeSettings(Key("default", "surge"), responder.run), core)
+    surges = SurgeAddOn(
+        SurgeSettings(Key("default", "surge"), responder.run),
+        core,
+        Prompts(core, is_permitted=False),
+    )
     read, bad = partial(decode, MetadataOnlyObject), metrics.reading_failures
     pods = Informer(cluster, PODS, read, Store(), surges.pod_changed, bad, surges.on_pod_event)
     work = asyncio.gather(

@@ -105,6 +105,6 @@ async def test_unreadable_hold_does_not_mean_that_the_pod_needs_no_replacement(e
     core.waits.hold_of.return_value = EvictionHold()
     core.waits.holds.refresh = AsyncMock(side_effect=[error, surged])
     surges = Leader(World(web=1)).reconciler
-    surges._states = PodStates(core)
+    surges._states = PodStates(core, Mock())
     surges._states.lists_surge = lambda *_: False
     assert not await surges._is_unneeded(POD, POD.name)

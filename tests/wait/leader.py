@@ -10,9 +10,9 @@ from cluster._caches.store import Change, build_cache_entry
 from cluster.client import Page
 from cluster.key import Key
 from cluster.resources import PODS
-from controller._add_ons.hold_records import prompts
 from controller._add_ons.hold_records.causes import ReplacementCauses
 from controller._add_ons.keep_available import add_on, neighbors, owner_sizes
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.wait_responder import _workloads
 from controller.eviction.caches import read_pod
 from controller.eviction.routing import WorkItem
@@ -74,7 +74,7 @@ class Leader(Objects):
 
     def __init__(self, monkeypatch, uids, workload=WEB, *, has_surge=True):
         super().__init__(pods={})
-        self.clock = Clock(monkeypatch, add_on, neighbors, owner_sizes, prompts, _workloads)
+        self.clock = Clock(monkeypatch, add_on, neighbors, owner_sizes, _workloads)
         self.time = Mock(now=lambda: at(0) + timedelta(seconds=self.clock.seconds))
         self.workload, self.pods, self.inputs = workload, self.objects["pods"], {}
         self.pdbs, self.cached_pdbs, self.list_failure = [], [], None
@@ -82,7 +82,8 @@ class Leader(Objects):
         self.core = self._create_core()
         monkeypatch.setattr(add_on, "pdbs_in_namespace", lambda *_: self.cached_pdbs)
         monkeypatch.setattr(add_on, "read_pdbs", AsyncMock(side_effect=lambda *_: self.pdbs))
-        self.add_on = add_on.AvailabilityAddOn(self.core, has_surge=has_surge)
+        self.prompts = Mock(Prompts)
+        self.add_on = add_on.AvailabilityAddOn(self.core, self.prompts, has_surge=has_surge)
         for uid in uids:
             self.put_pod(uid)
         self.owner_wants(len(uids))

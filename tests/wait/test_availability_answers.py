@@ -11,11 +11,11 @@ from controller._add_ons.keep_available.plan import (
     answer_during_surge,
     plan_answers,
 )
+from controller._add_ons.keep_available.sizes import compute_sizes
 from controller._add_ons.wait_responder._turns import WorkloadTurn
 from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.workload_answer import WorkloadAnswer
 from tests.builders.availability_holds import WEB
-from tests.builders.workload_sizes import sizes_of
 from tests.wait.times import at
 
 TURNS, PDB, LAST = Protection.TURNS, Protection.PDB, Protection.LAST
@@ -30,7 +30,7 @@ def workload(uids, new="", missing=0, **unready_since):
         since = None if unready_since.get(uid) is None else at(unready_since[uid])
         template = "v2" if uid in new else "v1"
         replicas.append(Replica(f"web-{uid}", uid, uid not in unready_since, template, since))
-    return Workload(WEB, replicas, sizes_of(len(uids), departed=missing), has_surge=True)
+    return Workload(WEB, replicas, compute_sizes(len(uids), departed=missing), has_surge=True)
 
 
 def pod(uid, called=0, **options):
@@ -190,7 +190,7 @@ def test_stuck_pods_leave_the_others_all_the_places_of_a_workload_without_them()
 
 def test_turn_records_the_ready_pods_that_the_workload_must_regain():
     assert plan(workload("abcde", e=0), [pod("a")])["a"].ready == 4
-    with_extra_pod = workload("abc")._replace(sizes=sizes_of(3, scale=2))
+    with_extra_pod = workload("abc")._replace(sizes=compute_sizes(3, scale=2))
     assert plan(with_extra_pod, [pod("a")])["a"].ready == 2
 
 

@@ -27,7 +27,7 @@ def delay(size, change, hold=None):
     core.view.pods, core.cluster.time.now = Store(), lambda: at(0)
     core.waits.holds.get.return_value = hold
     core.view.pods.replace(map(cached, range(size)), 1)
-    add_on = AvailabilityAddOn(core, has_surge=False)
+    add_on = AvailabilityAddOn(core, Mock(), has_surge=False)
     add_on._records[DB].add("called")
     add_on._index.follow([DB])
     add_on.pod_changed(change)

@@ -5,20 +5,22 @@ from datetime import timedelta
 import pytest
 
 from controller._add_ons.keep_available.plan import Applicant, Replica, Workload, plan_answers
+from controller._add_ons.keep_available.sizes import compute_sizes
 from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller.eviction.planning._policy_responders import policy_responders
 from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB
 from tests.builders.holds import policy
-from tests.builders.workload_sizes import sizes_of
 from tests.counted_calls import count_calls
 from tests.wait.times import at
 
 
 def workload(names, unavailable="", missing=0, new="", **known):
     replicas = [Replica(f"web-{n}", n, n not in unavailable, "v2" * (n in new)) for n in names]
-    return Workload(WEB, replicas, sizes_of(len(names), departed=missing, **known), has_surge=True)
+    return Workload(
+        WEB, replicas, compute_sizes(len(names), departed=missing, **known), has_surge=True
+    )
 
 
 def plan(state, called, turn=None, seconds=0, **options):
@@ -195,12 +197,12 @@ def test_only_its_own_ordinal_replaces_a_pod_that_a_stateful_set_still_wants(
     kind, ordinals, evicted, is_lacking
 ):
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in ordinals]
-    scaled = Workload(f"{kind}/web", pods, sizes_of(len(pods), recorded=2), has_surge=False)
+    scaled = Workload(f"{kind}/web", pods, compute_sizes(len(pods), recorded=2), has_surge=False)
     assert scaled.lacks_replacement(f"web-{evicted}", size_at_turn=3) == is_lacking
 
 
 def test_stateful_set_that_skips_an_ordinal_lacks_no_pod_once_as_many_are_ready():
     """OpenKruise's ``reserveOrdinals`` does that, and so does a raised ``spec.ordinals.start``."""
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in (1, 2, 3)]
-    whole = Workload("StatefulSet/web", pods, sizes_of(3), has_surge=False)
+    whole = Workload("StatefulSet/web", pods, compute_sizes(3), has_surge=False)
     assert not whole.lacks_replacement("web-0", size_at_turn=3)

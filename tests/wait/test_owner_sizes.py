@@ -7,8 +7,8 @@ from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from controller._add_ons.keep_available import owner_sizes
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
-from controller._add_ons.keep_available.owners import Scale, read_scale
-from tests.builders.workload_sizes import sizes_of
+from controller._add_ons.keep_available.sizes import compute_sizes
+from controller._add_ons.owners import Scale, read_scale
 from tests.wait.parts import (
     DB,
     JUST_REFUSED,
@@ -44,7 +44,7 @@ class Owner:
         pods = cached_pods("abc", workload, **states)
         for seconds in times:
             self.clock.seconds = seconds
-            result = await self.sizes.follow(workload, pods, sizes_of(3, departed=missing))
+            result = await self.sizes.follow(workload, pods, compute_sizes(3, departed=missing))
         return result
 
     async def times_of_reads(self, times, **options):

@@ -4,8 +4,8 @@ import pytest
 
 from controller._add_ons.keep_available.places import Places, taken_places
 from controller._add_ons.keep_available.plan import Replica, Workload
+from controller._add_ons.keep_available.sizes import compute_sizes
 from rules._drain.hold.record import Phase
-from tests.builders.workload_sizes import sizes_of
 from tests.wait.parts import DB, WEB, record
 from tests.wait.times import at
 
@@ -19,7 +19,9 @@ def evicted(size=4, ready=4, **options):
 
 def workload(uids, unready="", new="", name=WEB.name, **known):
     pods = [Replica(f"pod-{n}", n, n not in unready, "v2" if n in new else "v1") for n in uids]
-    return Workload(name, pods, sizes_of(len(uids), **{"recorded": 4} | known), has_surge=False)
+    return Workload(
+        name, pods, compute_sizes(len(uids), **{"recorded": 4} | known), has_surge=False
+    )
 
 
 def counts(places, state, *, can_ask):

@@ -7,7 +7,8 @@ import pytest
 from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
 from controller._add_ons.hold_records import prompts as module
-from controller._add_ons.hold_records.prompts import Prompts, advice_for_new_replica_set
+from controller._add_ons.prompts.add_on import Prompts
+from controller._add_ons.prompts.advice import advice_for_new_replica_set
 from rules.api import OwnerReference, PodReference
 from tests.wait.parts import NEVER_GRANTED, WEB, Clock
 

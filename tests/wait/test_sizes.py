@@ -2,8 +2,7 @@
 
 import pytest
 
-from controller._add_ons.keep_available.sizes import Sizes
-from tests.builders.workload_sizes import sizes_of
+from controller._add_ons.keep_available.sizes import Sizes, compute_sizes
 
 TABLE = {
     # What Usher knows: existing, expected, wanted, to_regain
@@ -29,4 +28,4 @@ TABLE = {
 
 @pytest.mark.parametrize(("known", "sizes"), TABLE.values(), ids=TABLE)
 def test_sizes_follow_from_what_usher_knows(known, sizes):
-    assert sizes_of(sizes.existing, **known) == sizes
+    assert compute_sizes(sizes.existing, **known) == sizes

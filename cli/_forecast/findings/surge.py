@@ -9,11 +9,15 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platforms import KARPENTER
 from cli._forecast.preflight.workloads import can_add_replica
 from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
-from rules._drain.disruption.workload_protection import can_surge
-from rules._text.hazards import IF_IT_CAN_RUN_TWICE
+from rules._drain.disruption.workload_protection import SURGE_LABEL, can_surge
+from rules._text.hazards import IF_IT_CAN_RUN_TWICE, RESTARTS
 from rules.policies import SURGE_RESPONDER
 
 _REMEDIES: Final = {
+    ObstacleReason.VOLUME_WITHOUT_CLAIM: (
+        f"if two pods can safely write to it at once, add the label {SURGE_LABEL}=true to the pod "
+        f"template {RESTARTS}"
+    ),
     ObstacleReason.SHARED_VOLUME: (
         "if the storage supports it, add ReadWriteMany to the claim's PersistentVolume, and do not "
         "recreate the claim. Otherwise, let its pods go down together"
@@ -22,7 +26,7 @@ _REMEDIES: Final = {
     ObstacleReason.PLACEMENT: f"{IF_IT_CAN_RUN_TWICE}, add a node that fits a second pod",
     ObstacleReason.OWNER: f"{IF_IT_CAN_RUN_TWICE}, ask for a second replica in its owner's spec",
 }
-"""None edits the Deployment, which an owner would revert. The verdict covers the other reasons."""
+"""The verdict covers the other reasons."""
 _KARPENTER_WITH_MARK: Final = (1, 12)
 FINDINGS: Final = Findings()
 
@@ -55,7 +59,9 @@ def _missing_replacements(forecast: Forecast) -> Iterator[Occurrence]:
     Remedy: If the Deployment can run twice, raise the quota, add a node that fits a second pod, or
     ask for a second replica in its owner's spec. Replicas that share a volume need one that two
     nodes can mount: if the storage supports that, add `ReadWriteMany` to the PersistentVolume. Do
-    not recreate the claim, which can delete its data.
+    not recreate the claim, which can delete its data. If two pods can safely write to a volume
+    without a claim, such as a `hostPath` for logs, add the label `usher.dev/surge: "true"` to the
+    pod template (restarts the pods).
     See docs/surge.md#when-surge-hands-over.
     """
     obstacles = forecast.surge_obstacles

@@ -6,6 +6,7 @@ from cli._forecast.objects.fields import Gap
 from cluster.key import Key
 from rules._admission.responders import effective_responders_pod, responders_of
 from rules._drain.disruption.pdbs import READY, PodForPdbCheck
+from rules._drain.disruption.pod_volumes import Volume, VolumeMount
 from rules._drain.disruption.slots import workload_of
 from rules._drain.hold.conditions import ContainerSpec, ContainerStatus, StatusWithInitContainers
 from rules._lifecycle.states import condition_of, is_condition_true
@@ -21,13 +22,10 @@ from rules.api import (
 )
 
 
-class Volume(ApiType):
+class DrainedVolume(Volume):
     """A pod volume. An emptyDir is deleted with the pod, and a claim may tie it to nodes."""
 
     empty_dir: Any = None
-    persistent_volume_claim: Any = None
-    name: str = ""
-    csi: Any = None
     ephemeral: Any = None
 
 
@@ -47,10 +45,11 @@ class Container(ContainerSpec):
     readiness_probe: ApiType | None = None
     startup_probe: ApiType | None = None
     lifecycle: _Lifecycle = _Lifecycle()
+    volume_mounts: tuple[VolumeMount, ...] = ()
 
 
 class DrainedPodSpec(ScheduledPodSpec):
-    volumes: tuple[Volume, ...] = ()
+    volumes: tuple[DrainedVolume, ...] = ()
     containers: tuple[Container, ...] = ()
     node_selector: dict[str, str] = {}
     affinity: dict[str, Any] = {}

@@ -9,6 +9,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
+from controller._add_ons.keep_available.sizes import Sizes, compute_sizes
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.ties import is_tied
 from rules._drain.disruption.workload_protection import (
@@ -95,7 +96,7 @@ def predict_protection(
     }
     return choose_protection(
         pod.workload,
-        context.workload_sizes.get(pod.workload_key, _SEVERAL),
+        _sizes(pod.workload_key, context).expected,
         has_pdb=bool(keys - context.shared_pdbs),
         has_surge=has_surge and not opts_out_of_surge(pod.metadata.labels),
     )
@@ -108,6 +109,9 @@ def predict_free_places(workload: Key, context: PreflightContext) -> int:
     """
     if workload not in context.workload_sizes:
         return free_places(_SEVERAL, _SEVERAL)
-    size = context.workload_sizes[workload]
-    size = min(size, context.desired_replicas.get(workload) or size)
-    return free_places(size, context.ready_counts.get(workload, 0))
+    return free_places(_sizes(workload, context).wanted, context.ready_counts.get(workload, 0))
+
+
+def _sizes(workload: Key, context: PreflightContext) -> Sizes:
+    existing = context.workload_sizes.get(workload, _SEVERAL)
+    return compute_sizes(existing, scale=context.desired_replicas.get(workload))

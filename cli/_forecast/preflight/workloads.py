@@ -13,7 +13,7 @@ from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.objects.storage import PersistentVolume
 from cli._forecast.preflight.check import PreflightContext
 from cluster.key import Key
-from controller._add_ons.surge._claims import doubtful_claims
+from controller._add_ons.surge._volumes import doubtful_claims, doubtful_volumes
 from controller._add_ons.surge.deployments import (
     AutoscalerObject,
     DeploymentObject,
@@ -93,12 +93,14 @@ def with_workloads(
         unproven = doubtful if len(nodes) > 1 else claims.values()
         # The controller may know the access modes that this user cannot read.
         known = [claim for claim in unproven if claim.access_modes]
+        written = doubtful_volumes(replicas, found.spec.replicas)
         if any(pod.is_ready for pod in replicas):
             facts[key] = found.surge_facts()._replace(
                 owner=owner_of(found.metadata),
                 autoscaler=autoscaler.metadata if autoscaler else ObjectMeta(),
                 claims=[claim for claim in known if claim in doubtful],
                 shared_claims=[claim for claim in known if claim not in doubtful],
+                written_volumes=written,
                 must_try=bool(selecting_pdbs(closed, own[0].pdb_check_input)),
             )
             summary = summarize_deployment(found, replicas, autoscaler, context.now)
@@ -108,7 +110,7 @@ def with_workloads(
             own[0].metadata.labels
         )
         is_singleton = runs_alone and found.spec.replicas == 1
-        scalable[key] = not (is_singleton or any(map(is_exclusive, unproven)))
+        scalable[key] = not (is_singleton or written or any(map(is_exclusive, unproven)))
     sources = {key: _source_of_minimum(each) for key, each in autoscalers.items()}
     return replace(
         context,
@@ -130,10 +132,16 @@ def can_add_replica(pod: DrainedPod, context: PreflightContext) -> bool:
 
 
 def _as_replica(pod: DrainedPod) -> ReplicaPod:
-    spec = {"nodeName": pod.spec.node_name, "volumes": pod.spec.volumes}
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    spec = {
+        "nodeName": pod.spec.node_name,
+        "volumes": pod.spec.volumes,
+        "containers": [{"volumeMounts": each.volume_mounts} for each in containers],
+    }
     status = {"phase": pod.status.phase, "conditions": pod.status.conditions}
     metadata = {
         "name": pod.metadata.name,
+        "labels": pod.metadata.labels,
         "uid": pod.metadata.uid or pod.metadata.name,
         "creationTimestamp": pod.metadata.creation_timestamp,
     }

@@ -10,7 +10,7 @@ import structlog
 from prometheus_client import Counter
 
 from cluster._caches.informer import Informer
-from cluster._caches.store import Change, CompactCachedObject, Index, Store
+from cluster._caches.store import Change, CompactCachedObject, Entry, Index, Store
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
@@ -61,6 +61,7 @@ class HoldStore:
         by_pod: Store[EvictionHold] = Store(
             pod=Index(lambda entry: (entry.key.namespace, entry.value.spec.pod.name)),
             node=Index(lambda entry: entry.value.spec.node),
+            workload=Index(_workload_key),
         )
         self.informer: Informer[EvictionHold] = Informer(
             cluster, HOLDS, self._pack, by_pod, self._changed, failures
@@ -76,6 +77,11 @@ class HoldStore:
     def named(self, namespace: str, name: str) -> list[EvictionHold]:
         """Return the records of all pods that have had this name."""
         return [entry.value for entry in self.informer.store.find("pod", (namespace, name))]
+
+    def of_workload(self, namespace: str, workload: str) -> Iterator[EvictionHold]:
+        """Yield the records in which the leader has answered for this workload."""
+        for entry in self.informer.store.find("workload", (namespace, workload)):
+            yield entry.value
 
     def on_node(self, node: str) -> list[EvictionHold]:
         return [entry.value for entry in self.informer.store.find("node", node)]
@@ -185,3 +191,8 @@ def _effect_of_pruning(written: EvictionHold, stored: EvictionHold) -> str:
 
 def _key(hold: EvictionHold) -> Key:
     return Key(hold.metadata.namespace, hold.metadata.name)
+
+
+def _workload_key(entry: Entry[EvictionHold]) -> tuple[str, str] | None:
+    name = entry.value.status.workload.name
+    return (entry.key.namespace, name) if name else None

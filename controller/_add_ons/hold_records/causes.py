@@ -118,7 +118,7 @@ class ReplacementCauses:
             subject.event_reads.reset()
 
     def note_surge_error(self, workload: Key, error: str) -> None:
-        """Record why the extra pod of a surge cannot be created, or "" if nothing prevents it."""
+        """Record why a surge's extra pod cannot be created or removed, or "" if it can."""
         self._surge_errors[workload] = _shorten(error)
 
     def note_no_missing_pod(self, workload: Key) -> None:

@@ -205,8 +205,10 @@ class WaitChecker:
             return HoldInputs(None)
         known = await self._policies.read_or_recall(key.namespace)
         policies = known.selecting(pod.labels)
+        hold = self.holds.get(key.namespace, pod.pod.uid) if pod.unready else None
+        holds_of = partial(self.holds.of_workload, key.namespace)
         inputs = HoldInputs(
-            waiting_pod(pod, policies),
+            waiting_pod(pod, policies, hold, holds_of),
             cap=self._settings.limit,
             has_probes=self._settings.probes,
             trusted_since=self._cluster.time.last_correction,

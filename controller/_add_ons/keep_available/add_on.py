@@ -15,11 +15,9 @@ from cluster._responses.missing_permissions import retry_until_decided
 from cluster.event import pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from controller._add_ons.hold_records.prompts import Prompts
 from controller._add_ons.keep_available.causes import Causes
 from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
-from controller._add_ons.keep_available.owners import Scale, scaled_objects
 from controller._add_ons.keep_available.places import Places, taken_places
 from controller._add_ons.keep_available.plan import (
     Applicant,
@@ -29,7 +27,7 @@ from controller._add_ons.keep_available.plan import (
     plan_answers,
 )
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
-from controller._add_ons.keep_available.sizes import Sizes, compute_sizes
+from controller._add_ons.keep_available.sizes import Sizes, compute_sizes, wants_several
 from controller._add_ons.keep_available.ties import TiedPods
 from controller._add_ons.keep_available.unready import UnreadyTimes, unready_pods_that_delay_turns
 from controller._add_ons.keep_available.virtual_records import (
@@ -39,6 +37,8 @@ from controller._add_ons.keep_available.virtual_records import (
     virtual_cluster_pods,
 )
 from controller._add_ons.keep_available.workload_pass import Facts, HeldPod, Plan, Tie
+from controller._add_ons.owners import Scale, scaled_objects
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.wait_responder._turns import WorkloadTurn, last_turn_call
 from controller._add_ons.wait_responder._uncached import read_workload_pods
 from controller._add_ons.wait_responder._workloads import (
@@ -90,7 +90,7 @@ _ONLY_GOING_LAST: Final = (Protection.NONE, Protection.LAST)
 class AvailabilityAddOn(AddOn):
     """Its work items are workloads, with ``Kind/name`` as the name in their key."""
 
-    def __init__(self, core: AddOnContext, *, has_surge: bool) -> None:
+    def __init__(self, core: AddOnContext, prompts: Prompts, *, has_surge: bool) -> None:
         self.handlers = {_WORK_ITEM_KIND: self._reconcile}
         self._core = core
         self._has_surge = has_surge
@@ -105,8 +105,7 @@ class AvailabilityAddOn(AddOn):
         self._shared_pdbs = SharedPdbs(core)
         self._unready = UnreadyTimes(core.cluster)
         self._owners = OwnerSizes(core, self._scaled_objects)
-        self._prompts = Prompts(core.cluster, is_permitted=has_surge)
-        self._causes = Causes(core.waits, self._index, self._owners, self._prompts)
+        self._causes = Causes(core.waits, self._index, self._owners, prompts)
         self._is_running = False
         self._holds.listeners.append(self._hold_changed)
 
@@ -124,7 +123,6 @@ class AvailabilityAddOn(AddOn):
         self._neighbors.clear()
         self._shared_pdbs.clear()
         self._owners.clear()
-        self._prompts.clear()
         self._index.follow(())
 
     def on_pod_event(self, document: Encoded) -> None:
@@ -143,6 +141,7 @@ class AvailabilityAddOn(AddOn):
             self._index.note_arrival(after)
         if new and new.value.health.is_ready and not (old and old.value.health.is_ready):
             self._index.note_ready_pod(workload_key(new))
+            self._owners.note_ready_pod(workload_key(new))
         if old and old.value.health.is_ready:
             self._unready.note_change(old, new)
         # Its record may have come first, or be followed under another workload.
@@ -193,8 +192,8 @@ class AvailabilityAddOn(AddOn):
         holds = self._holds_of(key)
         inputs = {hold.metadata.name: await self._read_inputs(hold) for hold in holds}
         self._index.follow(self._records)
-        scale = await self._follow_pods(key, holds) if inputs else None
-        await self._causes.prompt_controllers(key, holds)
+        pods, sizes = await self._follow_pods(key, holds) if inputs else self._read_cached(key)
+        self._causes.request_prompts(key, holds)
         causes = await self._causes.find(key, holds)
         if not self._holds_of(key):
             self._turns.pop(key, None)
@@ -205,7 +204,7 @@ class AvailabilityAddOn(AddOn):
             self._index.follow(self._records)
             return None
         pdbs = pdbs_in_namespace(self._core.view, key.namespace)
-        facts = Facts(self._index.replicas(key), pdbs, inputs, scale)
+        facts = Facts(pods, pdbs, inputs, sizes)
         plan = await self._plan(key, facts)
         if plan.leaving:
             try:
@@ -222,14 +221,21 @@ class AvailabilityAddOn(AddOn):
         nodes = {plan.called[uid].hold.spec.node for uid in last}
         return _ARRIVAL_RESYNC if any(map(self._neighbors.are_calls_arriving, nodes)) else _RESYNC
 
-    async def _follow_pods(self, key: Key, holds: list[EvictionHold]) -> int | None:
-        """Return the owner's answer if that matters, and read since when pods are unready."""
-        pods = self._index.replicas(key)
-        sizes = self._sizes(key, Facts(pods, (), {}, scale=None), len(pods), holds)
-        scale = await self._owners.follow(key, pods, sizes)
-        for pod in unready_pods_that_delay_turns(pods):
+    async def _follow_pods(
+        self, key: Key, holds: list[EvictionHold]
+    ) -> tuple[list[CachedPod], Sizes]:
+        """Read since when pods are unready, and ask the owner for its size if that is due."""
+        for pod in unready_pods_that_delay_turns(self._index.replicas(key)):
             await self._unready.read(pod)
-        return scale
+        pods, sizes = self._read_cached(key)
+        is_turn_awaited = any(map(_awaits_turn, holds))
+        if await self._owners.follow(key, pods, sizes, is_turn_awaited=is_turn_awaited):
+            return self._read_cached(key)
+        return pods, sizes
+
+    def _read_cached(self, key: Key) -> tuple[list[CachedPod], Sizes]:
+        pods = self._index.replicas(key)
+        return pods, self._sizes(key, pods)
 
     async def _plan(self, key: Key, facts: Facts) -> Plan:
         """Answer for each pod that a drain calls for. Nothing is stored yet, not even a turn."""
@@ -250,7 +256,7 @@ class AvailabilityAddOn(AddOn):
             for uid, pod in called.items()
             if not self._is_leaving(pods[uid])
         ]
-        turn = deepcopy(self._turn_of(key, holds, now))
+        turn = self._turn_of(key, holds, workload.available, now)
         answers = plan_answers(workload, applicants, turn, now)
         for uid in sorted(called.keys() - answers.keys()):
             if called[uid].hold.status.workload.is_surged:
@@ -271,19 +277,18 @@ class AvailabilityAddOn(AddOn):
             for pdb in pdbs_for_pod(pod_for_pdb_check(pod), facts.pdbs)
             if may_leave_to_pdb(pdb, may_be_single=may_be_single)
         }
-        if not pdbs or self._workload(key, facts, self._holds_of(key)).sizes.to_regain <= 1:
+        if not pdbs or facts.sizes.to_regain <= 1:
             return []  # the protection of an only pod does not depend on its PDB
         return [pdb for pdb in pdbs.values() if not await self._shared_pdbs.is_shared(key, pdb)]
 
     async def _read_ties(self, key: Key, facts: Facts) -> dict[str, Tie]:
         """Find the pods that can return only to a drained node. An only pod goes last anyway."""
-        records = self._holds_of(key)
-        if len(facts.replicas) <= 1 and self._workload(key, facts, records).sizes.expected <= 1:
+        if facts.sizes.expected <= 1:
             return {}
         pods = {pod.uid: pod for pod in facts.replicas if not self._is_leaving(pod)}
         holds = {
             uid: hold
-            for hold in records
+            for hold in self._holds_of(key)
             if (uid := hold.metadata.name) in pods and uid in facts.inputs and hold.is_open
             if is_on_drained_node(hold, facts.inputs[uid])
         }
@@ -303,13 +308,13 @@ class AvailabilityAddOn(AddOn):
         leaving = plan.leaving.values()
         if any(each.is_tied or each.protection is Protection.NONE for each in leaving):
             await self._neighbors.refresh()
-        if any(each.is_for_only_pod for each in leaving):
+        is_for_only_pod = any(each.is_for_only_pod for each in leaving)
+        if is_for_only_pod:
             answer = await self._owners.read_for_last_pod(key)
             if answer == Scale(wanted=1, existing=1) and len(cached.replicas) == 1:
                 return cached  # neither a PDB nor a list of pods could change the answer
-            scale = answer.wanted if answer and cached.scale is not None else None
-        else:
-            scale = None if cached.scale is None else await self._owners.read(key)
+        elif cached.sizes.rests_on_scale:
+            await self._owners.read(key)
         pdbs = cached.pdbs
         if any(pdbs_for_pod(pod_for_pdb_check(pod), pdbs) for pod in cached.replicas):
             pdbs = await read_pdbs(self._core.cluster, key.namespace)
@@ -318,7 +323,11 @@ class AvailabilityAddOn(AddOn):
         details, now = [pod.details for pod in replicas], self._core.cluster.time.now()
         doubtful = await self._core.waits.newly_ready.find_doubtful(details, now)
         entries = [pod.entry for pod in replicas]
-        return cached._replace(replicas=entries, pdbs=pdbs, scale=scale, doubtful=doubtful)
+        sizes = self._sizes(key, entries)
+        if sizes.rests_on_scale and not (is_for_only_pod or cached.sizes.rests_on_scale):
+            await self._owners.read(key)  # the list has more pods than the owner's old answer
+            sizes = self._sizes(key, entries)
+        return Facts(entries, pdbs, cached.inputs, sizes, doubtful)
 
     def _workload(self, key: Key, facts: Facts, holds: list[EvictionHold]) -> Workload:
         """Describe a workload from ``facts``, which may be newer than the cache."""
@@ -335,21 +344,20 @@ class AvailabilityAddOn(AddOn):
         return Workload(
             key.name,
             replicas,
-            self._sizes(key, facts, len(cached), holds),
+            facts.sizes,
             has_surge=self._has_surge and not opts_out and not self._core.is_standing_down(),
             has_newly_ready_pod=bool(available - seen) or self._index.has_newly_ready_pod(key),
             ready_before=ready_before,
         )
 
-    def _sizes(self, key: Key, facts: Facts, cached: int, holds: list[EvictionHold]) -> Sizes:
+    def _sizes(self, key: Key, pods: Sequence[CachedPod]) -> Sizes:
         return compute_sizes(
-            existing=len(facts.replicas),
-            cached=cached,
+            len(pods),
+            cached=len(self._index.replicas(key)),
             departed=self._index.missing(key),
-            recorded=self._recorded_size(key, facts.replicas, holds),
-            scale=facts.scale,
+            recorded=self._recorded_size(key, pods, self._holds_of(key)),
+            scale=self._owners.answer(key),
             without_surge=self._core.waits.sizes_without_surge.get(key),
-            wants_several=self._owners.wants_several(key),
         )
 
     def _recorded_size(self, key: Key, pods: Sequence[CachedPod], holds: list[EvictionHold]) -> int:
@@ -416,8 +424,11 @@ class AvailabilityAddOn(AddOn):
     def _is_replaced_by_surge(self, pod: CachedPod) -> bool:
         """Whether the policy has asked for a surge, and the owner still wants only this pod."""
         hold = self._holds.get(pod.key.namespace, pod.uid)
-        is_surged = hold is not None and hold.status.workload.is_surged
-        return is_surged and not self._owners.wants_several(workload_key(pod))
+        if hold is None or not hold.status.workload.is_surged:
+            return False
+        key = workload_key(pod)
+        without_surge = self._core.waits.sizes_without_surge.get(key)
+        return not wants_several(self._owners.answer(key), without_surge)
 
     def _applicant(
         self,
@@ -440,15 +451,25 @@ class AvailabilityAddOn(AddOn):
             awaits_neighbors=tie.awaits_neighbors,
         )
 
-    def _turn_of(self, key: Key, holds: list[EvictionHold], now: datetime) -> WorkloadTurn:
-        if key not in self._turns:
-            turn = self._turns[key] = WorkloadTurn(key.name)
-            for hold in holds:
-                pod, time = hold.spec.pod, hold.status.workload.turn_time
-                if time and is_recent(LAPSE_TIME, time, now):
-                    turn.note_yes(pod.name, pod.uid, last_turn_call(hold.status, now), now)
-                    turn.take(pod.name, pod.uid, time)
-        return self._turns[key]
+    def _turn_of(
+        self, key: Key, holds: list[EvictionHold], available: Collection[str], now: datetime
+    ) -> WorkloadTurn:
+        """Return a copy of the workload's turns, with the stored ones that it lacks.
+
+        Those are an earlier leader's, or were given to a pod that has become ready since.
+        """
+        turn = deepcopy(self._turns.get(key)) or WorkloadTurn(key.name)
+        unknown = [
+            (hold, time)
+            for hold in holds
+            if (time := hold.status.workload.turn_time) and is_recent(LAPSE_TIME, time, now)
+            if hold.spec.pod.uid in available and not turn.has_turn(hold.spec.pod.uid, now)
+        ]
+        for hold, time in unknown:
+            pod = hold.spec.pod
+            turn.note_yes(pod.name, pod.uid, last_turn_call(hold.status, now), now)
+            turn.take(pod.name, pod.uid, time)
+        return turn
 
     async def _store(self, key: Key, plan: Plan, causes: Sequence[str] = ()) -> bool:
         """Return False if slow writes have left some out, so that the next turns need not wait."""
@@ -486,6 +507,11 @@ class AvailabilityAddOn(AddOn):
         if goes_last or (answer.problem and has_new_problem and not is_surged):
             pod = pod_reference(after.metadata.namespace, after.spec.pod)
             self._core.waits.events.held(f"The eviction is held: {after.status.reason}.", pod)
+
+
+def _awaits_turn(hold: EvictionHold) -> bool:
+    answer = hold.status.workload
+    return hold.is_open and answer.takes_turns and bool(answer.problem)
 
 
 def _is_serving(pod: CachedPod) -> bool:

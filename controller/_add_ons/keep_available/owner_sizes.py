@@ -1,9 +1,7 @@
 """Decides when to ask a workload's owner how many pods it wants, and remembers the answer.
 
 Usher may only get the ``scale`` subresource, so it has to poll. A pod that is replaced in the usual
-time causes no read. An answer only lowers the number of pods that Usher expects, except that it
-keeps the last pod of several. A pod that a quota denies would otherwise stall the drain, although
-no turn has cost the workload that pod.
+time causes no read.
 """
 
 from collections.abc import Callable, Sequence
@@ -23,9 +21,9 @@ from cluster._responses.missing_permissions import (
 )
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from controller._add_ons.keep_available.owners import Scale, has_scale, read_scale
 from controller._add_ons.keep_available.sizes import Sizes
-from controller._add_ons.keep_available.unready import unready_pods_that_delay_turns
+from controller._add_ons.keep_available.unready import is_unready, unready_pods_that_delay_turns
+from controller._add_ons.owners import Scale, has_scale, read_scale
 from controller._add_ons.wait_responder._workloads import CachedPod, has_several_templates
 from controller.add_on import AddOnContext
 from rules._drain.disruption.workload_protection import is_deployment
@@ -45,12 +43,15 @@ class _Mismatch(Enum):
     ROLLOUT = auto()
     MISSING = auto()
     TERMINATING = auto()
+    STALL = auto()
+    """A pod waits for its turn, and none becomes ready. The pods of a scale-up may be denied."""
 
 
 _FIRST_READ_SECONDS: Final = {
     _Mismatch.ROLLOUT: 0.0,
     _Mismatch.MISSING: 3.0,
     _Mismatch.TERMINATING: _POLL_SECONDS,
+    _Mismatch.STALL: 60.0,
 }
 
 
@@ -75,24 +76,39 @@ class OwnerSizes:
         """The workloads whose last read has found no owner."""
         self._reported_permissions: set[str] = set()
 
-    async def follow(self, workload: Key, pods: Sequence[CachedPod], sizes: Sizes) -> int | None:
-        """Ask the owner if that is due. Return its last answer, if Usher expects more pods."""
-        if (mismatch := _find_mismatch(workload.name, pods, sizes)) is None:
-            self._inquiries.pop(workload, None)
-            return None
-        inquiry = self._note_mismatch(workload, mismatch)
-        if monotonic() >= inquiry.next_read:
-            await self.read(workload)
-        scale = inquiry.scale
-        return scale if scale is not None and scale < sizes.expected else None
+    async def follow(
+        self, workload: Key, pods: Sequence[CachedPod], sizes: Sizes, *, is_turn_awaited: bool
+    ) -> bool:
+        """Ask the owner if that is due, or forget its answer if the pods match their size.
 
-    async def read(self, workload: Key) -> int | None:
-        """Ask the owner of a followed workload now. Return None if it does not answer."""
-        if (inquiry := self._inquiries.get(workload)) is None:
-            return None
-        with suppress(ClusterFailure):
-            await self._ask(workload, inquiry)
-        return inquiry.scale
+        Return whether :meth:`answer` has changed.
+        """
+        before = self.answer(workload)
+        mismatch = _find_mismatch(workload.name, pods, sizes)
+        if mismatch is None and is_turn_awaited and any(map(is_unready, pods)):
+            mismatch = _Mismatch.STALL
+        if mismatch is None:
+            self._inquiries.pop(workload, None)
+        elif monotonic() >= self._note_mismatch(workload, mismatch).next_read:
+            await self.read(workload)
+        return self.answer(workload) != before
+
+    def note_ready_pod(self, workload: Key) -> None:
+        """A pod that becomes ready ends a stall."""
+        inquiry = self._inquiries.get(workload)
+        if inquiry and inquiry.mismatch is _Mismatch.STALL:
+            inquiry.next_read = monotonic() + _FIRST_READ_SECONDS[_Mismatch.STALL]
+
+    def answer(self, workload: Key) -> int | None:
+        """Return how many pods the owner wanted at the last read, if it answered."""
+        inquiry = self._inquiries.get(workload)
+        return inquiry.scale if inquiry else None
+
+    async def read(self, workload: Key) -> None:
+        """Ask the owner of a followed workload now. After a failure, there is no answer."""
+        if inquiry := self._inquiries.get(workload):
+            with suppress(ClusterFailure):
+                await self._ask(workload, inquiry)
 
     async def read_for_last_pod(self, workload: Key) -> Scale | None:
         """Ask before a workload goes down. Return None if it has no owner that can be asked.
@@ -101,12 +117,6 @@ class OwnerSizes:
         """
         inquiry = self._note_mismatch(workload, _Mismatch.MISSING)
         return await retry_until_decided(partial(self._ask, workload, inquiry))
-
-    def wants_several(self, workload: Key) -> bool:
-        """During a surge, the owner's answer includes surge's replicas, which do not count."""
-        inquiry = self._inquiries.get(workload)
-        scale = inquiry.scale if inquiry else None
-        return self._core.waits.sizes_without_surge.get(workload, scale or 0) > 1
 
     def can_ask(self, workload: Key) -> bool:
         """Whether an answer may come. A read that fails does not change that."""
@@ -164,7 +174,7 @@ class OwnerSizes:
 
 
 def _find_mismatch(workload: str, pods: Sequence[CachedPod], sizes: Sizes) -> _Mismatch | None:
-    if sizes.expected > sizes.existing:
+    if sizes.is_pod_missing:
         return _Mismatch.MISSING
     if (
         is_deployment(workload)

@@ -125,7 +125,8 @@ def plan_answers(
         if pod.wants_turn and pod.uid in available
         if answers[pod.uid].protection is Protection.TURNS
     ]
-    return answers | _hand_out_turns(workload, in_line, answers, turn, places, now)
+    answers |= _hand_out_turns(workload, in_line, answers, turn, places, now)
+    return answers | _answers_for_unready_pods(workload, applicants, answers, turn, now)
 
 
 def answer_during_surge(workload: Workload, *, has_ended: bool) -> WorkloadAnswer:
@@ -200,6 +201,51 @@ def _hand_out_turns(
             answer = answer._replace(has_turn=True, size=size, ready=ready)
         changed[pod.uid] = answer
     return changed
+
+
+def _answers_for_unready_pods(
+    workload: Workload,
+    applicants: Collection[Applicant],
+    answers: Mapping[str, WorkloadAnswer],
+    turn: WorkloadTurn,
+    now: datetime,
+) -> dict[str, WorkloadAnswer]:
+    """An unready pod occupies a place already. It gets a turn if it would get one as a ready pod.
+
+    Only those want one that the drain may have made unready. They join no line, because their
+    eviction takes no place from another pod.
+    """
+    available = workload.available
+    unready = {
+        pod.uid
+        for pod in applicants
+        if pod.wants_turn and pod.uid not in available
+        if answers[pod.uid].protection is Protection.TURNS
+    }
+    if not unready:
+        return {}
+    places = _places_for_turns(_with_one_recovered(workload, unready), applicants, now)
+    places -= sum(turn.has_turn(uid, now) for uid in available)
+    size = workload.sizes.to_regain
+    ready = min(len(available) + len(unready), size)
+    if places > 0:
+        return {
+            uid: answers[uid]._replace(has_turn=True, size=size, ready=ready) for uid in unready
+        }
+    problem = "the pod has turned unready during the drain, and too few others are ready"
+    return {uid: answers[uid]._replace(problem=problem) for uid in unready}
+
+
+def _with_one_recovered(workload: Workload, unready: Collection[str]) -> Workload:
+    """Return the workload as if one of these pods were ready, and the others were not broken."""
+    recovered = min(unready)
+    replicas = [
+        each._replace(is_available=each.uid == recovered, unready_since=None)
+        if each.uid in unready
+        else each
+        for each in workload.replicas
+    ]
+    return workload._replace(replicas=replicas)
 
 
 def _tied_groups(
@@ -287,8 +333,9 @@ def _has_lost_no_pod(workload: Workload, waiting: Collection[Applicant], now: da
 
 def _problem(workload: Workload, ahead: str, places: int) -> str:
     """Name a pod only in a small workload: each new message costs a write per waiting pod."""
-    if (limit := max_unavailable(workload.sizes.expected)) > 1:
-        return f"{limit} of its pods are already unavailable or being evicted"
+    count = workload.sizes.expected - len(workload.available) + max(places, 0)
+    if max_unavailable(workload.sizes.expected) > 1 and count > 1:
+        return f"{count} of its pods are already unavailable or being evicted"
     if places > 0:
         return f"pod {ahead} goes first"
     if doubtful := [each.name for each in workload.replicas if each.is_doubtful]:

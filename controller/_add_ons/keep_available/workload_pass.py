@@ -5,6 +5,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from controller._add_ons.keep_available.plan import Workload
+from controller._add_ons.keep_available.sizes import Sizes
 from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller._add_ons.wait_responder._workloads import CachedPod
 from rules._drain.disruption.pdbs import DisruptionBudget
@@ -26,8 +27,7 @@ class Facts(NamedTuple):
     pdbs: Sequence[DisruptionBudget]
     inputs: Mapping[str, HoldInputs]
     """By pod UID, like the mappings of a plan."""
-    scale: int | None
-    """How many pods the owner wants, if Usher would otherwise expect more."""
+    sizes: Sizes
     doubtful: frozenset[str] = frozenset()
     """The UIDs of the ready replicas that the gate may have admitted while they were unready."""
 

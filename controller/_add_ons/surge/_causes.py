@@ -5,7 +5,7 @@ A *failure* ends a replacement that has started, and is stored with it.
 
 While a PDB would refuse the eviction, giving up gains nothing. Surge then tries even where success
 is unlikely, and lets a replacement wait without a timeout. But it never starts a second pod on a
-claim that is for one node, because two writers can destroy the data.
+volume that is for one writer, because two writers can destroy the data.
 
 Giving up on a Deployment's only pod is an outage, so it takes proof. Neither the scheduler's
 message nor an earlier timeout proves that no new node will take the replacement.
@@ -30,7 +30,6 @@ from controller._add_ons.surge.model import (
     Replica,
     Surge,
 )
-from rules._drain.disruption.surge import describe_exclusive_claim
 from rules._drain.hold.limits import WaitDecision
 from rules._text.times import add_duration, format_duration
 
@@ -80,7 +79,8 @@ def find_stuck_rollout(
     for known in (deployment.obstacle, deployment.last_failure):
         if known and known.reason is FailureReason.ROLLOUT:
             return known
-    waited = max((now - turn.since for turn in turns), default=timedelta())
+    waits = (now - turn.since for turn in turns if not turn.has_policy_limit)
+    waited = max(waits, default=timedelta())
     problems = [deployment.trouble.message] if deployment.trouble and waited >= timeout else []
     for pod in deployment.pods:
         limit = _TERMINATION_TIME if _has_conflict(pod) and _wants_several(surge) else timeout
@@ -102,9 +102,12 @@ def find_obstacles(
     """Return, by pod UID, why a replacement should not start or continue."""
     pods = {pod.uid: pod for pod in deployment.pods}
     phases = {each.pod: each.phase for each in surge.replacements}
-    claim = _claim_problem(deployment)
+    volume = _volume_problem(deployment)
     full = _autoscaler_problem(surge, deployment)
-    serves = any(pods[turn.pod].is_ready or surge.is_new_pod(pods[turn.pod]) for turn in turns)
+    serves = any(
+        pods[turn.pod].is_ready or turn.may_recover or surge.is_new_pod(pods[turn.pod])
+        for turn in turns
+    )
     doubt = _likely_failure(surge, deployment) if serves else _UNREADY
     new_pods = [pod for pod in surge.pods_to_keep(deployment) if surge.is_new_pod(pod)]
     new_pods_start = any(pod.is_ready for pod in new_pods)
@@ -113,10 +116,10 @@ def find_obstacles(
     obstacles = {}
     for turn in turns:
         if turn.pod not in phases:
-            cause = stuck_rollout or deployment.obstacle or claim or full
+            cause = stuck_rollout or deployment.obstacle or volume or full
             cause = cause or (None if _must_try(turn, now) else doubt)
         elif phases[turn.pod] is ReplacementPhase.ADDING:
-            cause = _rollout_problem(surge, deployment, stuck_rollout) or claim
+            cause = _rollout_problem(surge, deployment, stuck_rollout) or volume
             cause = cause or (None if is_starting else full)
             cause = cause or (None if turn.refusing_pdb or new_pods_start else doubt)
         else:
@@ -151,9 +154,9 @@ def _autoscaler_problem(surge: Surge, deployment: Deployment) -> ReplacementProb
     return ReplacementProblem(FailureReason.AUTOSCALER, message)
 
 
-def _claim_problem(deployment: Deployment) -> ReplacementProblem | None:
-    if claim := deployment.exclusive_claim:
-        return ReplacementProblem(FailureReason.UNSCHEDULABLE, describe_exclusive_claim(claim))
+def _volume_problem(deployment: Deployment) -> ReplacementProblem | None:
+    if message := deployment.exclusive_volume:
+        return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
     return None
 
 
@@ -205,7 +208,8 @@ def find_failures(
     unlimited = {turn.pod for turn in turns if turn.keeps_turn}
     limited = [each for each in adding if each.pod not in unlimited]
     ages = {each.pod: (each.held_since or now) - each.since for each in limited}
-    late = [uid for uid, age in ages.items() if age >= timeout]
+    limited_by_policy = {turn.pod for turn in turns if turn.has_policy_limit}
+    late = [uid for uid, age in ages.items() if age >= timeout and uid not in limited_by_policy]
     causes = dict.fromkeys(late, _timeout_cause(staying, deployment, timeout))
     # If surge could not even add a pod, the timeout says nothing about the next replacement.
     costly = next(iter(causes.values()), None) if _problems(staying, deployment) else None
@@ -235,7 +239,7 @@ def timeout_time(
     turn: PodToReplace, surge: Surge | None, deployment: Deployment, timeout: timedelta
 ) -> datetime | None:
     """Return when :func:`find_failures` ends the pod's replacement, if its timeout is running."""
-    if surge is None or _has_ready_replacements(surge, deployment):
+    if surge is None or turn.has_policy_limit or _has_ready_replacements(surge, deployment):
         return None
     for each in surge.replacements_in_phases(ReplacementPhase.ADDING):
         if each.pod == turn.pod and not (each.held_since or turn.keeps_turn):

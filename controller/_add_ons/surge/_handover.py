@@ -82,8 +82,8 @@ def keep_starting_replacements(
     A turn can also end between the new pod's readiness and the scale-down.
     """
     running = after.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
-    spare = _extra_pods(after, deployment) - len(running)
-    if spare <= 0 or deployment.exclusive_claim:
+    spare = count_extra_pods(after, deployment) - len(running)
+    if spare <= 0 or deployment.exclusive_volume:
         return after
     failed = {uid for uid, cause in causes.items() if cause.reason not in _HARMLESS_REASONS}
     ended = {pod.uid for pod in deployment.pods if pod.uid in pods} - running - failed
@@ -101,7 +101,7 @@ def keep_starting_replacements(
     return replace(after, replacements=tuple(replacements.values()))
 
 
-def _extra_pods(surge: Surge, deployment: Deployment) -> int:
+def count_extra_pods(surge: Surge, deployment: Deployment) -> int:
     """Count the added pods that are ready or starting. A fresh pod beats one in a backoff."""
     pods = deployment.pods
     usable = sum(not (surge.is_new_pod(pod) and has_error(pod)) for pod in pods)

@@ -193,7 +193,7 @@ def _recall(followed: _Followed, now: datetime) -> Observation | None:
     deployment = observed.deployment
     # The Deployment's status and the pods of other workloads tell more than its own pods can.
     is_unsettled = bool(deployment.rollout or deployment.trouble or deployment.spreads)
-    is_unsettled |= len(deployment.pods) != deployment.replicas
+    is_unsettled |= bool(deployment.replica_sets) or len(deployment.pods) != deployment.replicas
     if is_unsettled and changes:
         return None
     if age >= _POLL_TIME and (is_unsettled or _may_change_unseen(observed, last.owner)):
@@ -205,7 +205,7 @@ def _recall(followed: _Followed, now: datetime) -> Observation | None:
 def _may_change_unseen(observed: ObservedDeployment, owner: AutoscalerOwner) -> bool:
     """Whether surge waits for something that can change without a pod event."""
     deployment = observed.deployment
-    has_obstacle = deployment.obstacle or deployment.exclusive_claim or owner.obstacle
+    has_obstacle = deployment.obstacle or deployment.exclusive_volume or owner.obstacle
     awaits_min_ready_seconds = any(pod.is_ready and not pod.is_available for pod in deployment.pods)
     is_keda_paused = owner.scaled_object and not observed.autoscaler
     return bool(has_obstacle or awaits_min_ready_seconds or is_keda_paused)

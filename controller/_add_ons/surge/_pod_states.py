@@ -1,7 +1,7 @@
 """Tells surge what holds a pod and who evicts it, from the controller's shared state."""
 
 import asyncio
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from datetime import datetime
 from time import monotonic
 from typing import Final
@@ -13,7 +13,7 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller._add_ons.gate_requests.queue_inputs import to_eviction_candidate
 from controller._add_ons.hold_records.checker import only_keep_available
-from controller._add_ons.hold_records.prompts import Prompts
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.surge.deployments import ReplicaPod
 from controller.add_on import AddOnContext
 from controller.eviction.planning.events import object_reference
@@ -27,7 +27,7 @@ from rules._lifecycle.request_metadata import (
     wants_eviction,
 )
 from rules._text.times import format_time
-from rules.api import EvictionRequest, OwnerReference, PodReference
+from rules.api import EvictionRequest, OwnerReference
 from rules.decode import DecodeError
 from rules.policies import SURGE_RESPONDER
 
@@ -37,30 +37,30 @@ _STOP_POLL_SECONDS: Final = 0.25
 
 
 class PodStates:
-    def __init__(self, core: AddOnContext) -> None:
+    def __init__(self, core: AddOnContext, prompts: Prompts) -> None:
         self._core = core
         self._held: LRUCache[str, bool] = LRUCache(_MAX_HELD_PODS)
         """The UIDs of the pods without a request that a policy held at the last check."""
-        self._prompts = Prompts(core.cluster, is_permitted=True)
+        self._prompts = prompts
 
-    async def find_hold(
-        self, pod: Key, uid: str, since: datetime | None = None, *, is_cache_enough: bool
-    ) -> str:
-        """Return why a wait policy holds the pod, or "". Report a hold that ``atMost`` ends.
+    async def decide_for_turn(self, pod: Key, uid: str, *, is_cache_enough: bool) -> WaitDecision:
+        """Return what its wait policies say about a requested pod."""
+        return await self._core.waits.check(pod, uid, is_cache_enough=is_cache_enough)
 
-        ``since`` starts the clock of a pod without a request.
+    async def is_new_pod_held(
+        self, pod: Key, uid: str, since: datetime, *, is_cache_enough: bool
+    ) -> bool:
+        """Whether a wait policy holds a pod without a request, whose clock starts at ``since``.
+
+        Report a hold that ``atMost`` ends.
         """
         waits = self._core.waits
-        if since is None:
-            decision = await waits.check(pod, uid, is_cache_enough=is_cache_enough)
-            return decision.message if decision.holds else ""
         decision = await waits.check_since(pod, uid, since, is_cache_enough=is_cache_enough)
         if decision.holds:
             self._held[uid] = True
-            return decision.message
-        if self._held.pop(uid, False) and decision.is_expired:
+        elif self._held.pop(uid, False) and decision.is_expired:
             waits.events.wait_expired(decision, [object_reference("v1", "Pod", pod, uid)])
-        return ""
+        return decision.holds
 
     async def needs_only_a_replacement(self, pod: ReplicaPod) -> bool:
         """Whether no policy but ``keepAvailable`` selects this version of the pod."""
@@ -81,17 +81,12 @@ class PodStates:
     async def find_unready_cause(self, pod: Key, uid: str, limit: datetime | None) -> str:
         return await self._core.waits.causes.of_unready_pod(pod, uid, limit)
 
-    def note_creation_error(self, deployment: Key, error: str) -> None:
-        self._core.waits.causes.note_surge_error(_workload(deployment), error)
+    def note_cause(self, deployment: Key, cause: str) -> None:
+        self._core.waits.causes.note_surge_error(_workload(deployment), cause)
 
-    async def prompt_replica_sets(
-        self, deployment: Key, pods: Iterable[ReplicaPod]
-    ) -> float | None:
-        """Prompt those of these pods, or stop. Return the seconds until the next prompt, if any."""
-        by_template = {pod.metadata.labels.get("pod-template-hash"): pod.metadata for pod in pods}
-        chosen = [PodReference(each.name, each.uid) for each in by_template.values()]
-        await self._prompts.repeat(_workload(deployment), chosen)
-        return self._prompts.seconds_until_due(_workload(deployment))
+    def request_prompts(self, deployment: Key, *, is_needed: bool) -> None:
+        """A ReplicaSet's backoff could outlast both a quota and the wait for the replacement."""
+        self._prompts.request(_workload(deployment), SURGE_RESPONDER, is_needed=is_needed)
 
     def note_size(self, deployment: Key, replicas: int) -> None:
         """Tell ``keepAvailable`` what the owner wants. The Deployment itself may say more."""
@@ -153,6 +148,10 @@ class PodStates:
         """Whether a policy held the pod at the last attempt to evict it."""
         hold = self._core.waits.holds.get(namespace, uid)
         return hold is not None and hold.is_waiting
+
+    def is_kept_available(self, namespace: str, uid: str) -> bool:
+        hold = self._core.waits.holds.get(namespace, uid)
+        return hold is not None and hold.is_kept_available
 
     def has_slot(self, namespace: str, uid: str) -> bool:
         """Whether the pod may go out of service at any moment, which its PDB cannot know."""

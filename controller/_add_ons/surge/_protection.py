@@ -11,6 +11,7 @@ from cluster.key import Key
 from controller._add_ons.surge._original_replicas import replicas_without_surge
 from controller._add_ons.surge._pdbs import without_surge
 from controller._add_ons.surge._pod_states import PodStates
+from controller._add_ons.surge._rollouts import lowest_safe_replicas
 from controller._add_ons.surge._turn import WaitingTurn
 from controller._add_ons.surge.deployments import ReplicaPod
 from controller._add_ons.surge.model import (
@@ -24,6 +25,7 @@ from controller._add_ons.surge.reader import ObservedDeployment, Reader
 from controller._add_ons.surge.store import SurgeStore
 from controller.eviction.routing import WorkItem
 from rules._drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+from rules._drain.hold.unready import lost_readiness_time
 
 _ABANDONED: Final = "cluster-autoscaler has given up on the node, so a replacement could land on it"
 
@@ -57,7 +59,9 @@ class ProtectionReader:
         for pod in filter(surge.is_new_pod, observed.deployment.pods):
             key = Key(observed.pods[pod.uid].metadata.namespace, pod.name)
             since = starts.get(pod.uid, now)
-            if await self._states.find_hold(key, pod.uid, since, is_cache_enough=is_cache_enough):
+            if await self._states.is_new_pod_held(
+                key, pod.uid, since, is_cache_enough=is_cache_enough
+            ):
                 held.add(pod.uid)
         return held
 
@@ -97,14 +101,17 @@ class ProtectionReader:
         pod, deployment = observed.pods[waiter.pod], observed.deployment
         key = Key(pod.metadata.namespace, pod.metadata.name)
         is_cache_enough = is_cache_enough or await self._states.needs_only_a_replacement(pod)
-        hold = await self._states.find_hold(key, waiter.pod, is_cache_enough=is_cache_enough)
+        decision = await self._states.decide_for_turn(
+            key, waiter.pod, is_cache_enough=is_cache_enough
+        )
+        hold = decision.message if decision.holds else ""
         needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
         if await self._is_abandoned(waiter, pod) and not needs_replacement:
             hold = hold or _ABANDONED
         pdbs, checked = observed.pdbs, pod.for_pdb_check()
         if surge:
             original = replicas_without_surge(surge, deployment.replicas)
-            pdbs = without_surge(pdbs, deployment, original)
+            pdbs = without_surge(pdbs, deployment, lowest_safe_replicas(deployment, original))
         denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
         waiter.refused_since = denial and (waiter.refused_since or self._cluster.time.now())
         return PodToReplace(
@@ -114,4 +121,16 @@ class ProtectionReader:
             ", ".join(each.metadata.name for each in denial.budgets) if denial else "",
             waiter.refused_since,
             pod.is_out_of_service,
+            may_recover=self._may_recover(waiter, pod),
+            has_policy_limit=decision.surge_until is not None,
         )
+
+    def _may_recover(self, waiter: WaitingTurn, pod: ReplicaPod) -> bool:
+        """Whether the pod runs, and has turned unready while ``keepAvailable`` or surge held it."""
+        status = pod.status
+        if pod.is_ready or pod.is_out_of_service or not status.are_containers_running:
+            return False
+        if self._states.is_kept_available(pod.metadata.namespace, waiter.pod):
+            return True
+        since = lost_readiness_time(status.conditions, status.start_time)
+        return since is not None and since >= waiter.since

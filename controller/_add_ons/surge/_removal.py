@@ -25,7 +25,7 @@ from controller._add_ons.surge.model import (
 )
 from controller.eviction.routing import WorkItem
 from rules._drain.hold.record import is_recent
-from rules._text.times import add_duration, format_duration
+from rules._text.times import format_duration
 
 _ADMISSION_LIFETIME: Final = timedelta(seconds=30)
 """For how long an admitted dry run allows the scale-down, which takes several reads and writes."""
@@ -92,10 +92,6 @@ class RemovalChecker:
         if not is_denial(failure) and now - turn.unanswered_since < self._timeout:
             raise failure
         turn.refusal = _refusal(f"a dry run of the eviction failed: {failure.explanation}")
-
-    def timeout_time(self, turn: WaitingTurn) -> datetime | None:
-        """Return when surge stops sending a dry run that gets no verdict."""
-        return turn.unanswered_since and add_duration(turn.unanswered_since, self._timeout)
 
     def note_denied_scale_down(
         self, surge: Surge, turns: Collection[WaitingTurn], failure: ClusterFailure

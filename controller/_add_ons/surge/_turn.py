@@ -46,7 +46,7 @@ class WaitingTurn:
     abandoned_since: datetime | None = None
     """Since when cluster-autoscaler no longer drains the pod's node."""
     limit: datetime | None = None
-    """If a policy has asked for the replacement, its limit or surge's earlier timeout."""
+    """If a policy has asked for the replacement, that policy's limit."""
     is_replaced: bool = False
     admitted_time: datetime | None = None
     """When admission last allowed a dry run of the pod's eviction."""
@@ -55,22 +55,16 @@ class WaitingTurn:
     refusal: ReplacementProblem | None = None
     """Why surge cannot remove the pod itself."""
 
-    async def report_progress(self, message: str) -> None:
-        """Report ``message`` if it is new, so that a lasting error lets the turn time out."""
+    async def report_error(self, message: str, now: datetime) -> None:
+        """Report a failed request. A lasting one lets the turn time out, unless a limit runs."""
         self.last_error = message
-        message = self._with_limit(message)
-        if message != self.last_message:
-            self.last_message = message
-            await self.send_report(message)
+        is_limited = self.limit is not None and now < self.limit
+        await self._report(message, now, is_repeated=is_limited)
 
     async def send_heartbeat(self, message: str, now: datetime) -> None:
         """Report a planned wait, and repeat it often enough to keep the turn."""
-        message = self._with_limit(self._with_cause(message))
         self.last_error = ""
-        is_due = now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
-        if is_due or message != self.last_message:
-            self.last_message, self.last_heartbeat = message, now
-            await self.send_report(message)
+        await self._report(self._with_cause(message), now, is_repeated=True)
 
     def finish(self, problem: ReplacementProblem | None = None) -> None:
         """End the turn. If time has run out, say why, and why surge's requests have failed."""
@@ -80,8 +74,12 @@ class WaitingTurn:
         if not self.result.done():
             self.result.set_result(problem)
 
-    def _with_limit(self, message: str) -> str:
-        return truncate_keeping_limit(message + limit_text(self.limit), MAX_MESSAGE)
+    async def _report(self, message: str, now: datetime, *, is_repeated: bool) -> None:
+        message = truncate_keeping_limit(message + limit_text(self.limit), MAX_MESSAGE)
+        is_due = is_repeated and now - (self.last_heartbeat or self.since) >= _HEARTBEAT_INTERVAL
+        if is_due or message != self.last_message:
+            self.last_message, self.last_heartbeat = message, now
+            await self.send_report(message)
 
     def _with_cause(self, message: str) -> str:
         return message if self.cause in message else f"{message}; {self.cause}"

@@ -1,6 +1,7 @@
 """Attaches the surge responder to the controller."""
 
 from cluster._caches.store import Change
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.add_on import AddOn, AddOnContext
 from controller.eviction.caches import PodCacheEntry
@@ -11,8 +12,8 @@ from rules.decode import Encoded
 class SurgeAddOn(AddOn):
     """Replaces a Deployment's pods before they are evicted."""
 
-    def __init__(self, settings: SurgeSettings, core: AddOnContext) -> None:
-        self._reconciler = SurgeReconciler(settings, core)
+    def __init__(self, settings: SurgeSettings, core: AddOnContext, prompts: Prompts) -> None:
+        self._reconciler = SurgeReconciler(settings, core, prompts)
         self.handlers = self._reconciler.handlers
 
     async def run(self) -> None:

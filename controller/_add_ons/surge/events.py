@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from cluster.event import Event
+from cluster.key import Key
 from controller._add_ons.surge.model import Replacement, ReplacementPhase, ReplacementProblem, Surge
 
 
@@ -28,6 +29,22 @@ def replacement_events(before: Surge | None, after: Surge | None) -> Iterator[Re
         elif each.phase is ReplacementPhase.LEAVING:
             message = f"A replacement is ready; removing pod {each.name}."
             yield ReplacementEvent(each, Event("ReplacementReady", message))
+
+
+def describe_kept_replicas(deployment: Key, count: int) -> str:
+    replicas = "an extra replica" if count == 1 else f"{count} extra replicas"
+    return (
+        f"surge keeps {replicas}, because a scale-down during the rollout would delete a working "
+        "pod; if the rollout cannot finish, run: "
+        f"kubectl rollout undo -n {deployment.namespace} deployment/{deployment.name}"
+    )
+
+
+def kept_replicas_event(deployment: Key, count: int, *, is_blocking: bool) -> Event:
+    """Return the Event for replicas that a rollout keeps. It is a Warning if a drain waits."""
+    subject = "A drain waits while" if is_blocking else "For now,"
+    message = f"{subject} {describe_kept_replicas(deployment, count)}"
+    return Event("ReplicaKeptForRollout", message, is_warning=is_blocking)
 
 
 def replicas_ownership_event(manager: str) -> Event:

@@ -5,13 +5,14 @@ are a storage format. Add only fields with defaults, and no enum values: after a
 earlier release must still read the replica count to restore.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple, TypeAlias
 
 from msgspec.structs import replace
 
+from cluster.key import Key
 from controller._add_ons.surge._field_owners import FieldOwner
 from controller._add_ons.surge._keda import ScaledObject, SetMinReplicaCount
 from rules.api import ApiType, Time
@@ -139,6 +140,9 @@ class Surge(ApiType):
     """The field managers that get ``minReplicaCount`` back when the surge ends."""
     min_replicas_owners: tuple[FieldOwner, ...] = ()
     """The same for the autoscaler's ``minReplicas``."""
+    replica_set: str = ""
+    """The name of the ReplicaSet that had all pods when the surge began. If it loses them during
+    a rollout, Usher cannot find it otherwise, because it may not list ReplicaSets."""
 
     def is_new_pod(self, pod: "Replica") -> bool:
         """Whether the pod may have been created during this surge."""
@@ -239,6 +243,19 @@ class PdbMargin(NamedTuple):
     desired: int
 
 
+class ReplicaSet(NamedTuple):
+    revision: int
+    size: int
+    pods: frozenset[str]
+    """The UIDs of its pods."""
+    is_original: bool = False
+    """Whether it had all pods when the surge began."""
+
+    def count_own(self, pods: Iterable[Replica]) -> int:
+        """Count those of ``pods`` that are its own."""
+        return sum(pod.uid in self.pods for pod in pods)
+
+
 class Deployment(NamedTuple):
     """A Deployment's replica count, pods, rollout state and HPA limits, for planning a surge."""
 
@@ -257,12 +274,18 @@ class Deployment(NamedTuple):
     spreads: Sequence[TopologySpread] = ()
     margins: Sequence[PdbMargin] = ()
     """The PDBs that a scale-down must respect."""
-    replica_sets: int = 1
-    """The number of ReplicaSets that have pods."""
+    key: Key = Key("", "")
+    max_unavailable: int | str = "25%"
+    only_replica_set: str = ""
+    """The name of the ReplicaSet that has all of its pods, if there is one."""
+    replica_sets: Sequence[ReplicaSet] = ()
+    """The active ones of a rollout, the oldest first. Read only while surge has added replicas."""
+    may_have_unknown_replica_sets: bool = False
+    """Whether an active one may be missing from ``replica_sets``, because it has no pod."""
     is_unobserved: bool = False
     """Whether the Deployment's status is older than its spec, so that ``rollout`` is a guess."""
-    exclusive_claim: str = ""
-    """The name of a PersistentVolumeClaim of its pods that a second pod must not mount."""
+    exclusive_volume: str = ""
+    """Why a second pod must not mount one of its pods' volumes."""
     failed_pods: Sequence[Replica] = ()
     interference: ReplacementProblem | None = None
     """Why added replicas do not last: a client reverts them, or the API server rejects them."""
@@ -302,6 +325,10 @@ class PodToReplace(NamedTuple):
     refused_since: datetime | None = None
     is_out_of_service: bool = False
     """Whether the pod is unready after another responder's turn."""
+    may_recover: bool = False
+    """Whether the pod runs, and has turned unready only during the drain."""
+    has_policy_limit: bool = False
+    """Whether a policy's ``atMost`` is running for the replacement, instead of the timeout."""
 
     @property
     def keeps_turn(self) -> bool:
@@ -362,3 +389,5 @@ class SurgePlan(NamedTuple):
     """The pods to hand over to the next responder, by UID, with the cause."""
     failure: ReplacementProblem | None = None
     """A failure to remember for the Deployment, so that its other pods do not repeat it."""
+    kept_replicas: int = 0
+    """The added replicas that stay only because a rollout would lose a working pod."""

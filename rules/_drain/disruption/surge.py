@@ -9,6 +9,7 @@ from datetime import timedelta
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.api import ObjectMeta, OwnerReference
 
 DEFAULT_SURGE_TIMEOUT: Final = timedelta(minutes=10)
@@ -20,6 +21,7 @@ class ObstacleReason(Enum):
     ROLLOUT = auto()
     AUTOSCALER_OWNER = auto()
     VOLUME = auto()
+    VOLUME_WITHOUT_CLAIM = auto()
     SHARED_VOLUME = auto()
     QUOTA = auto()
     PLACEMENT = auto()
@@ -63,6 +65,8 @@ class SurgeFacts(NamedTuple):
     placement: Shortfall | None = None
     shared_claims: Sequence[Claim] = ()
     """Those that its ready pods share, but only on one node."""
+    written_volumes: Sequence[str] = ()
+    """The descriptions of those without a claim, if a second pod must not write to them."""
 
 
 def find_surge_obstacle(facts: SurgeFacts) -> SurgeObstacle | None:
@@ -83,14 +87,7 @@ def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
                 f"its HorizontalPodAutoscaler {facts.autoscaler.name} is controlled by "
                 f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
             )
-    for claim in facts.claims:
-        if not claim.access_modes:
-            yield SurgeObstacle(ObstacleReason.VOLUME, describe_unreadable_claim(claim.name))
-        elif is_exclusive(claim):
-            yield SurgeObstacle(ObstacleReason.VOLUME, describe_exclusive_claim(claim.name))
-    for claim in filter(is_exclusive, facts.shared_claims):
-        message = f"a second node may be unable to mount PersistentVolumeClaim {claim.name}"
-        yield SurgeObstacle(ObstacleReason.SHARED_VOLUME, message, is_certain=False)
+    yield from _obstacles_in_volumes(facts)
     if facts.quota:
         yield SurgeObstacle(ObstacleReason.QUOTA, *facts.quota)
     if facts.placement:
@@ -98,6 +95,19 @@ def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
     if facts.owner:
         message = f"its owner {facts.owner} may revert a higher replica count"
         yield SurgeObstacle(ObstacleReason.OWNER, message, is_certain=False)
+
+
+def _obstacles_in_volumes(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
+    for claim in facts.claims:
+        if not claim.access_modes:
+            yield SurgeObstacle(ObstacleReason.VOLUME, describe_unreadable_claim(claim.name))
+        elif is_exclusive(claim):
+            yield SurgeObstacle(ObstacleReason.VOLUME, describe_exclusive_claim(claim.name))
+    for volume in facts.written_volumes:
+        yield SurgeObstacle(ObstacleReason.VOLUME_WITHOUT_CLAIM, describe_written_volume(volume))
+    for claim in filter(is_exclusive, facts.shared_claims):
+        message = f"a second node may be unable to mount PersistentVolumeClaim {claim.name}"
+        yield SurgeObstacle(ObstacleReason.SHARED_VOLUME, message, is_certain=False)
 
 
 def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
@@ -117,6 +127,10 @@ def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
 
 def describe_exclusive_claim(name: str) -> str:
     return f"PersistentVolumeClaim {name} allows only one node to write"
+
+
+def describe_written_volume(volume: str) -> str:
+    return f"the pod writes to the {volume}, and lacks the label {SURGE_LABEL}=true"
 
 
 def describe_unreadable_claim(name: str) -> str:

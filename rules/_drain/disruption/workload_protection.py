@@ -85,6 +85,11 @@ def opts_out_of_surge(labels: Mapping[str, str]) -> bool:
     return labels.get(SURGE_LABEL) == "false"
 
 
+def opts_in_to_surge(labels: Mapping[str, str]) -> bool:
+    """Whether a pod's labels allow a second pod on its volumes without a claim."""
+    return labels.get(SURGE_LABEL) == "true"
+
+
 def has_one_pod_per_template(workload: str, templates: Collection[Hashable]) -> bool:
     """Whether pods with these templates may be a single replica and its rollout's extra pods."""
     return replaces_early(workload) and 1 < len(templates) == len(set(templates))

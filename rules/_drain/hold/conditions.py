@@ -32,6 +32,11 @@ _SHARED_CLOCK: Final = "all further policies"
 class _ContainerState(ApiType):
     running: ApiType | None = None
     terminated: ApiType | None = None
+    waiting: ApiType | None = None
+
+    @property
+    def has_started(self) -> bool:
+        return self.running is not None or self.terminated is not None
 
 
 class ContainerSpec(ApiType):
@@ -57,7 +62,13 @@ class StatusWithInitContainers(StatusWithPhase):
         ordinary = (each for each in self.init_container_statuses if each.name not in sidecars)
         containers = (*ordinary, *self.container_statuses)
         states = (each for c in containers for each in (c.state, c.last_state))
-        return any(each != _ContainerState() for each in states)
+        return any(each.has_started for each in states)
+
+    @property
+    def are_containers_running(self) -> bool:
+        """Whether the pod runs, and no container awaits a restart, as in a crash loop."""
+        is_waiting = any(each.state.waiting is not None for each in self.container_statuses)
+        return self.phase == "Running" and not is_waiting
 
 
 class PolicyWait(NamedTuple):

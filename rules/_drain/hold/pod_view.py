@@ -3,19 +3,24 @@
 :func:`observe_pod` keeps what is worth caching, and :func:`waiting_pod` adds the policies.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import Final, Protocol
 
+from rules._drain.disruption.pdbs import READY
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import is_service
 from rules._drain.hold.conditions import ContainerSpec
+from rules._drain.hold.record import EvictionHold
+from rules._drain.hold.unready import lost_readiness_time, may_be_unready_from_drain
 from rules._drain.wait.condition import WaitingPod
+from rules._lifecycle.states import is_condition_true
 from rules._text.times import ZERO
 from rules.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,
     TERMINAL_PHASES,
+    Condition,
     EvictionResponder,
     ObjectMeta,
     OwnerReference,
@@ -23,7 +28,7 @@ from rules.api import (
     PodSpec,
     Time,
 )
-from rules.facts import EVICT_ONLY_ANNOTATION, LivePod, PodToEvict
+from rules.facts import EVICT_ONLY_ANNOTATION, LivePod, PodToEvict, UnreadyReplica
 from rules.policies import AnyPolicy
 
 _MAX_ANNOTATION_LENGTH: Final = 256
@@ -49,7 +54,9 @@ class _Status(Protocol):
     @property
     def start_time(self) -> Time | None: ...
     @property
-    def is_ready(self) -> bool: ...
+    def conditions(self) -> Sequence[Condition]: ...
+    @property
+    def are_containers_running(self) -> bool: ...
     def is_initializing(self, init_containers: Sequence[ContainerSpec]) -> bool: ...
 
 
@@ -83,7 +90,12 @@ def observe_pod(pod: _DecodedPod) -> PodToEvict:
     declared = {} if responders is None else {RESPONDERS_ANNOTATION: responders}
     is_initializing = status.is_initializing(spec.init_containers)
     workload = workload_of(metadata.owner_references, metadata.labels, annotations)
-    is_serving = is_service(workload, spec.restart_policy) and status.is_ready
+    is_replica = is_service(workload, spec.restart_policy)
+    is_ready = is_condition_true(status.conditions, READY)
+    unready = None
+    if is_replica and not is_ready and status.are_containers_running:
+        since = lost_readiness_time(status.conditions, status.start_time)
+        unready = UnreadyReplica(workload, since)
     owner = next((each for each in metadata.owner_references if each.controller), None)
     return PodToEvict(
         live_pod(pod),
@@ -100,8 +112,9 @@ def observe_pod(pod: _DecodedPod) -> PodToEvict:
         created=metadata.creation_timestamp or ZERO,
         start_time=status.start_time,
         is_initializing=is_initializing,
-        is_serving=is_serving and not is_initializing,
+        is_serving=is_replica and is_ready and not is_initializing,
         controller=_controller_type(owner.api_version, owner.kind) if owner else None,
+        unready=unready,
     )
 
 
@@ -115,15 +128,27 @@ def is_at_work(pod: PodToEvict) -> bool:
     return pod.is_running or (pod.is_initializing and not pod.is_terminating)
 
 
-def waiting_pod(pod: PodToEvict, policies: Sequence[AnyPolicy]) -> WaitingPod | None:
-    """Return the planner's view of a pod, or None if it has no work to protect."""
+def waiting_pod(
+    pod: PodToEvict,
+    policies: Sequence[AnyPolicy],
+    hold: EvictionHold | None = None,
+    holds_of: Callable[[str], Iterable[EvictionHold]] = lambda _workload: (),
+) -> WaitingPod | None:
+    """Return the planner's view of a pod, or None if it has no work to protect.
+
+    Its ``hold``, and the records that ``holds_of`` finds for a workload, decide whether
+    ``keepAvailable`` protects it while it is unready.
+    """
     if not is_at_work(pod):
         return None
+    is_protected = pod.is_serving
+    if unready := pod.unready:
+        is_protected = may_be_unready_from_drain(unready, hold, holds_of(unready.workload))
     return WaitingPod(
         pod.created,
         pod.labels,
         policies,
         annotations=pod.annotations,
         start_time=pod.start_time,
-        workload="its workload" if pod.is_serving else "",
+        workload="its workload" if is_protected else "",
     )

@@ -202,6 +202,15 @@ class EvictionHold(ApiType):
         return self.status.phase == Phase.WAITING
 
     @property
+    def has_availability_clock(self) -> bool:
+        return any(clock.is_availability for clock in self.status.clocks.policies)
+
+    @property
+    def is_kept_available(self) -> bool:
+        """Whether ``keepAvailable`` has taken charge of the pod in a drain that goes on."""
+        return self.is_open and (self.has_availability_clock or bool(self.status.workload.name))
+
+    @property
     def is_overridden(self) -> bool:
         return self.metadata.annotations.get(RELEASE_ANNOTATION) == "true"
 

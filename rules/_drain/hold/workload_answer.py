@@ -39,13 +39,7 @@ _SURGE_REASON: Final = "keepAvailable asks surge for a replacement at the next a
 
 def concerns_workload(hold: EvictionHold) -> bool:
     """Whether the leader must follow the pod's workload for this record."""
-    workload = hold.status.workload
-    is_called = hold.is_open and (_has_clock(hold) or bool(workload.name))
-    return is_called or workload.awaits_replacement
-
-
-def _has_clock(hold: EvictionHold) -> bool:
-    return any(clock.is_availability for clock in hold.status.clocks.policies)
+    return hold.is_kept_available or hold.status.workload.awaits_replacement
 
 
 def wants_turn(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> bool:
@@ -109,7 +103,7 @@ def needs_fresh_facts(hold: EvictionHold, answer: WorkloadAnswer, now: datetime)
     """
     stored, now = hold.status.workload, now.replace(microsecond=0)
     workload = _next_status(stored, answer, now)
-    is_disputed = stored.is_left_to_pdb and _has_clock(hold)
+    is_disputed = stored.is_left_to_pdb and hold.has_availability_clock
     lets_pod_go = answer.has_turn or answer.is_replaced or workload.leaves_pod_alone(now)
     is_released = lets_pod_go and (workload != stored or is_disputed)
     return is_released or _may_take_workload_down(stored, answer, now)
@@ -167,7 +161,7 @@ def _without_wait_for_call(hold: EvictionHold, inputs: HoldInputs, now: datetime
     shared = {each.policy for each in status.clocks.policies if not each.is_availability}
     kept = shared if is_called else set()
     new = without_clocks(hold, lambda clock: clock.is_availability and clock.policy not in kept)
-    if not _has_clock(new):
+    if not new.has_availability_clock:
         new = new.with_status(reason=_SURGE_REASON, limit_time=None)
     return hold if new == hold else new
 
