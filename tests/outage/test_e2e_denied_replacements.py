@@ -9,9 +9,7 @@ from functools import partial
 import pytest
 
 from cluster.key import Key
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.prompts.advice import advice_for_new_replica_set
-from rules.api import OwnerReference
+from controller._add_ons.prompts.advice import advice_for_denial, advice_for_new_replica_set
 from rules.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool
@@ -140,9 +138,8 @@ def test_command_in_the_message_ends_the_backoff(cluster):
     messages = {new: advice_for_new_replica_set(Key(new.namespace, "Deployment/web"))}
     for pool in (old, stateful):
         (owner,) = pool.pods("web")[0]["metadata"]["ownerReferences"]
-        owner = OwnerReference(kind=owner["kind"], name=owner["name"])
-        prompts = Prompts(None, is_permitted=False)
-        messages[pool] = prompts.with_advice("denied", Key(pool.namespace, "web"), owner)
+        name = f"{owner['kind']}/{owner['name']}"
+        messages[pool] = advice_for_denial("denied", pool.namespace, name)
     for pool, message in messages.items():
         before = {pod["metadata"]["name"] for pod in pool.pods("web")}
         pool.lift_quota()

@@ -236,8 +236,6 @@ def test_single_replica_waits_for_its_surge_replacement_until_the_hold_time_limi
     decision = decide_hold(hold, serving(), at(9))
     assert (decision.holds, decision.surge_until) == (False, at(10))
     assert decision.surge_limit_text == "; waiting until 2026-07-01T12:10:00Z at most"
-    shown = [decision.with_surge_timeout(time).surge_until for time in (at(5), at(15), None)]
-    assert shown == [at(5), at(10), at(10)]
     assert hold.status.limit_time == called(serving(), hold, 1).status.limit_time == at(10)
     decision = decide_hold(hold, serving(), at(10))
     assert (decision.is_expired, decision.surge_until) == (True, None)

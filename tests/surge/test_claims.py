@@ -14,6 +14,7 @@ from controller._add_ons.gate_requests._surge_outlook import SurgeOutlook, Surge
 from controller._add_ons.surge._volumes import doubtful_claims
 from controller._add_ons.surge.deployments import ReplicaPod
 from rules._drain.disruption.surge import describe_exclusive_claim
+from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
 from tests.builders.realistic_cluster import claim
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
@@ -31,7 +32,8 @@ with_and_without_pdb = pytest.mark.parametrize("has_pdb", [True, False], ids=["P
 class WorldWithClaim(World):
     """All pods of ``web`` have the same volumes. Without ``modes``, their claim is missing."""
 
-    def __init__(self, modes, *, has_pdb, replicas=1, spec=None):
+    def __init__(self, modes, *, has_pdb, replicas=1, spec=None, labels=()):
+        self.labels = dict(labels)
         self.modes, self.spec, self.claim_failure = modes, spec or claim("data"), None
         super().__init__(web=replicas)
         if has_pdb:
@@ -44,6 +46,7 @@ class WorldWithClaim(World):
         if resource is PODS:
             status = document["status"] | {"phase": "Running"}
             document = document | {"spec": self.spec, "status": status}
+            document["metadata"]["labels"] |= self.labels
         return super()._store(resource, key, document)
 
     async def get(self, resource, key):
@@ -109,6 +112,44 @@ async def test_access_modes_decide_for_surge_and_for_the_forecast(modes, is_repl
     volumes = {(NAMESPACE, "data"): PersistentVolume(spec={"accessModes": modes, "nfs": {}})}
     verdict = build_report(cluster(*objects, volumes=volumes), ["node-1"]).verdict
     assert (WEB in verdict.runs_twice) == is_replaced
+
+
+def mounted(source, **mount):
+    containers = [{"name": "web", "volumeMounts": [{"name": "data"} | mount]}]
+    return {"volumes": [{"name": "data"} | source], "containers": containers}
+
+
+@with_and_without_pdb
+@pytest.mark.parametrize(
+    ("spec", "labels", "is_replaced"),
+    [
+        pytest.param(mounted({"nfs": {}}), {}, False, id="written"),
+        pytest.param(mounted({"nfs": {}}), {SURGE_LABEL: "true"}, True, id="labeled"),
+        pytest.param(mounted({"nfs": {}}, readOnly=True), {}, True, id="read"),
+        pytest.param(mounted({"emptyDir": {}}), {}, True, id="emptyDir"),
+    ],
+)
+async def test_volume_without_a_claim_needs_the_label_for_surge_and_for_the_forecast(
+    spec, labels, is_replaced, has_pdb
+):
+    world = WorldWithClaim(None, has_pdb=has_pdb, spec=spec, labels=labels)
+    message = await surge_for_two_minutes(world)
+    assert world.made == (2 if is_replaced else 1)
+    assert ("writes to the nfs volume data" in message) is not is_replaced
+
+    web = pod(WEB, spec=spec)
+    web.metadata.labels.update(labels)
+    objects = [node("node-1"), node("node-2"), web, *[pdb(WEB, 1, 1)] * has_pdb]
+    objects.append(policy(WEB, wait={"atMost": "10m", "keepAvailable": True}))
+    report = build_report(cluster(*objects), ["node-1"])
+    assert (WEB in report.verdict.runs_twice) is is_replaced
+    assert (f"add the label {SURGE_LABEL}=true" in repr(report)) is not is_replaced
+
+
+async def test_label_does_not_allow_a_second_pod_on_a_claim_for_one_node():
+    world = WorldWithClaim(ONCE, has_pdb=False, labels={SURGE_LABEL: "true"})
+    assert ONE_NODE in await surge_for_two_minutes(world)
+    assert world.made == 1
 
 
 @with_and_without_pdb

@@ -22,6 +22,7 @@ from controller._add_ons.surge.model import (
 )
 from controller._add_ons.surge.store import SurgeStore
 from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from rules._drain.hold.limits import WaitDecision
 from rules._lifecycle.states import HEARTBEAT_DEADLINE
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tests.surge.reconciling import start_turn
@@ -32,7 +33,7 @@ PROBLEM = ReplacementProblem(FailureReason.NOT_READY, "it is not ready")
 
 async def test_surge_sends_heartbeats_while_a_policy_holds_the_pod():
     leader = Leader(world := World(web=1))
-    leader.states.find_hold = AsyncMock(return_value="busy")
+    leader.states.decide_for_turn = AsyncMock(return_value=WaitDecision("busy", world.now))
     turn = await start_turn(leader)
     await leader.work()
     assert leader.told["web-rs-1"] == ["busy"]

@@ -256,7 +256,7 @@ async def test_surge_that_a_policys_limit_ends_names_its_last_reason(dry_run_fai
 
 
 @pytest.mark.parametrize("request_name", ["replace", "evict"], ids=["scale", "dry run"])
-async def test_surge_shows_its_timeout_while_a_webhook_is_unreachable(request_name):
+async def test_policys_limit_alone_ends_a_surge_while_a_webhook_is_unreachable(request_name):
     world, timeout = api.World(web=1), timedelta(minutes=2)
     send, failure = getattr(world, request_name), ServerFailure('failed calling webhook "a"')
 
@@ -267,14 +267,21 @@ async def test_surge_shows_its_timeout_while_a_webhook_is_unreachable(request_na
 
     setattr(world, request_name, failing)
     leader = api.Leader(world, timeout)
-    limit = WaitDecision("", surge_until=world.now + timedelta(hours=1))
-    leader.states.policy_limit = AsyncMock(return_value=limit)
+    limit = WaitDecision("", surge_until=world.now + timedelta(minutes=25))
+    leader.states.policy_limit = leader.states.decide_for_turn = AsyncMock(return_value=limit)
     turn = await start_turn(leader)
-    while not turn.done():
-        assert world.now < limit.surge_until
+    while world.now < limit.surge_until:
         world.tick()
         await leader.work()
         await asyncio.sleep(0)
+        assert not turn.done()
     errors = [each for each in leader.told["web-rs-1"] if str(failure) in each]
+    assert len(errors) >= 5  # without these heartbeats, the turn would end after 20 minutes
     shown = errors[-1].partition("; waiting until ")[2].removesuffix(" at most")
-    assert timedelta() <= world.now - parse_time(shown) <= timedelta(seconds=20)
+    assert parse_time(shown) == limit.surge_until
+
+    expired = WaitDecision("stopped waiting", reason="no replacement is ready")
+    leader.states.policy_limit.return_value = expired
+    world.tick()
+    await leader.work()
+    assert (await turn).message.startswith("stopped waiting")

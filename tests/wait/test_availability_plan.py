@@ -23,8 +23,10 @@ def workload(names, unavailable="", missing=0, new="", **known):
     )
 
 
-def plan(state, called, turn=None, seconds=0, **options):
-    applicants = [Applicant(f"web-{n}", n, True, at(seconds), **options) for n in called]  # noqa: FBT003
+def plan(state, called, turn=None, seconds=0, protected="", **options):
+    """Of the unready pods, only the ``protected`` ones want a turn."""
+    wanting = state.available | set(protected)
+    applicants = [Applicant(f"web-{n}", n, n in wanting, at(seconds), **options) for n in called]
     return plan_answers(state, applicants, turn or WorkloadTurn(WEB), at(seconds))
 
 
@@ -162,6 +164,41 @@ def test_broken_replica_counts_as_unavailable_for_only_half_of_the_hold_time_lim
 ):
     answers = plan(state, "ab", seconds=seconds, first_call=at(0), at_most=timedelta(minutes=10))
     assert turns(answers) == wanted
+
+
+@pytest.mark.parametrize(
+    ("state", "protected", "with_turn"),
+    [
+        pytest.param(workload("abc", "a"), "a", "a", id="it alone is unready"),
+        pytest.param(workload("abc", "ab"), "ab", "", id="two of three"),
+        pytest.param(workload("abc", "abc"), "bc", "", id="all members"),
+        pytest.param(workload("ab", "a", missing=1), "a", "", id="a pod is missing"),
+        pytest.param(workload("a", "a", missing=1), "a", "", id="last running pod"),
+        pytest.param(workload("abcdefgh", "ab"), "ab", "ab", id="two places"),
+        pytest.param(workload("abcdefgh", "abc"), "abc", "", id="three for two places"),
+        pytest.param(workload("abcdefgh", "a"), "a", "ab", id="one place is left"),
+    ],
+)
+def test_pod_that_the_drain_may_have_made_unready_goes_only_within_the_places(
+    state, protected, with_turn
+):
+    called = [each.uid for each in state.replicas if each.is_available or each.uid in protected]
+    answers = plan(state, called, protected=protected)
+    assert turns(answers) == with_turn
+    assert all(each.has_turn or each.problem for each in answers.values())
+
+
+def test_unready_pod_waits_while_a_ready_one_may_still_use_its_turn():
+    turn = WorkloadTurn(WEB)
+    assert turns(plan(workload("abc"), "abc", turn)) == "a"
+    assert turns(plan(workload("abc", "b"), "abc", turn, 5, protected="b")) == ""
+    assert turns(plan(workload("abc", "b"), "abc", turn, 20, protected="b")) == "b"
+
+
+def test_message_counts_the_pods_that_are_unavailable_or_have_a_turn():
+    answers = plan(workload("abcdefghijklmnopqrst", "t", scale=8), "abc")
+    assert turns(answers) == "ab"
+    assert answers["c"].problem == "3 of its pods are already unavailable or being evicted"
 
 
 def test_workload_is_marked_as_facing_an_outage_only_if_all_its_ready_pods_await_eviction():

@@ -63,9 +63,12 @@ class Pair:
             return world.seconds - start
 
     async def _call_for_new_pod(self):
-        """As its workload's only ready pod, it is held. While it is unready, it is admitted."""
+        """As its workload's only ready pod, it is held. While it crashes, it is admitted."""
         for is_ready in self._earlier_calls:
             self._world.set_ready(self._world.store.pods["new"], str(is_ready))
+            with self._world.change(PODS, "new") as store:
+                state = {"running": {}} if is_ready else {"waiting": {"reason": "CrashLoopBackOff"}}
+                store.pods["new"]["status"]["containerStatuses"] = [{"state": state}]
             await asyncio.sleep(1)
             assert bool(await self._usher.answer("jane", "new")) is is_ready
             await asyncio.sleep(1)

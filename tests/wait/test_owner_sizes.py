@@ -7,7 +7,7 @@ from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from controller._add_ons.keep_available import owner_sizes
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
-from controller._add_ons.keep_available.sizes import compute_sizes
+from controller._add_ons.keep_available.sizes import compute_sizes, wants_several
 from controller._add_ons.owners import Scale, read_scale
 from tests.wait.parts import (
     DB,
@@ -31,21 +31,26 @@ class Owner:
     """The owner of a workload that has three pods and lacks a fourth, unless a test says more."""
 
     def __init__(self, monkeypatch):
-        self.clock, self.without_surge = Clock(monkeypatch, owner_sizes), {}
+        self.clock = Clock(monkeypatch, owner_sizes)
         self.cluster = Objects()
-        core = core_with(self.cluster, sizes_without_surge=self.without_surge)
+        core = core_with(self.cluster)
         self.sizes = OwnerSizes(core, lambda _: ["web"])
         self.answers(scale(3))
 
     def answers(self, answer):
         self.cluster.objects = {"deployments": {"web": answer}, "statefulsets": {"web": answer}}
 
-    async def follow(self, *times, workload=WEB, missing=1, **states):
+    async def follow(self, *times, workload=WEB, missing=1, is_turn_awaited=False, **states):
         pods = cached_pods("abc", workload, **states)
         for seconds in times:
             self.clock.seconds = seconds
-            result = await self.sizes.follow(workload, pods, compute_sizes(3, departed=missing))
-        return result
+            sizes = compute_sizes(3, departed=missing, scale=self.sizes.answer(workload))
+            await self.sizes.follow(workload, pods, sizes, is_turn_awaited=is_turn_awaited)
+        return self.sizes.answer(workload)
+
+    async def read(self):
+        await self.sizes.read(WEB)
+        return self.sizes.answer(WEB)
 
     async def times_of_reads(self, times, **options):
         found = []
@@ -72,6 +77,8 @@ def owner(monkeypatch):
         pytest.param({"new": "c", "unready": "bc"}, [], id="rollout with one ready pod"),
         pytest.param({"new": "c", "unready": "c", "workload": DB}, [], id="no extra pods"),
         pytest.param({"unready": "c"}, [], id="unready pod"),
+        pytest.param({"unready": "c", "is_turn_awaited": True}, [60], id="stalled drain"),
+        pytest.param({"is_turn_awaited": True}, [], id="pods in line"),
     ],
 )
 async def test_owner_is_asked_only_while_its_pods_may_not_be_those_it_wants(owner, state, times):
@@ -100,27 +107,41 @@ async def test_failed_read_is_repeated_sooner_if_it_may_succeed(owner, answer, t
     assert owner.sizes.can_ask(WEB) is can_ask
 
 
-@pytest.mark.parametrize(("wanted", "result"), [(0, 0), (3, 3), (4, None), (9, None)])
-async def test_answer_only_lowers_the_number_of_expected_pods(owner, wanted, result):
+async def test_stalled_drain_learns_of_a_scale_up_whose_pods_are_denied(owner):
+    stalled = {"missing": 0, "unready": "bc", "new": "bc", "is_turn_awaited": True}
+    owner.answers(scale(5))
+    await owner.follow(0, 60, 62, **stalled)
+    assert owner.sizes.is_pod_missing(WEB)
+
+
+async def test_drain_has_not_stalled_while_pods_become_ready(owner):
+    waiting = {"missing": 0, "unready": "c", "is_turn_awaited": True}
+    await owner.follow(0, 50, **waiting)
+    owner.sizes.note_ready_pod(WEB)
+    assert await owner.times_of_reads(range(51, 120), **waiting) == [110]
+
+
+@pytest.mark.parametrize("wanted", [0, 3, 4, 9])
+async def test_answer_is_remembered_between_reads(owner, wanted):
     owner.answers(scale(wanted))
     assert await owner.follow(0) is None
-    assert await owner.follow(3) == result
-    assert await owner.follow(4) == result
-    assert await owner.sizes.read(WEB) == wanted
+    assert await owner.follow(3) == wanted
+    assert await owner.follow(4) == wanted
+    assert await owner.read() == wanted
 
 
 @pytest.mark.parametrize("failure", [FAILURE, NEVER_GRANTED, NotFound("no such owner")])
 async def test_earlier_answer_does_not_outlast_a_failed_read(owner, failure):
     await owner.follow(0, 3)
     owner.answers(failure)
-    assert await owner.sizes.read(WEB) is None
+    assert await owner.read() is None
     assert await owner.follow(4) is None
 
 
 async def test_answer_is_dropped_once_the_workload_is_whole(owner):
     await owner.follow(0, 3)
     await owner.follow(4, missing=0)
-    assert await owner.sizes.read(WEB) is None
+    assert await owner.read() is None
     assert await owner.follow(5) is None
 
 
@@ -131,12 +152,10 @@ async def test_answer_is_dropped_once_the_workload_is_whole(owner):
 async def test_two_pods_are_several_unless_surge_has_added_one(
     owner, wanted, without_surge, is_several
 ):
-    assert not owner.sizes.wants_several(WEB)
+    assert not wants_several(owner.sizes.answer(WEB), None)
     owner.answers(scale(wanted, 1))
-    if without_surge:
-        owner.without_surge[WEB] = without_surge
     assert await owner.sizes.read_for_last_pod(WEB) == Scale(wanted, 1)
-    assert owner.sizes.wants_several(WEB) is is_several
+    assert wants_several(owner.sizes.answer(WEB), without_surge) is is_several
 
 
 async def test_last_pod_waits_for_a_failed_read_and_for_a_missing_permission(owner):

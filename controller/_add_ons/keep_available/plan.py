@@ -184,6 +184,7 @@ def _hand_out_turns(
         deferred |= together
     size = workload.sizes.to_regain
     ready = min(len(workload.available), size)
+    occupied = workload.sizes.expected - len(workload.available) + max(places, 0)
     changed = {}
     for pod in sorted(in_line, key=lambda pod: pod.uid not in together):
         answer, ahead = answers[pod.uid], turn.pod_ahead_of(pod.uid, now)
@@ -192,7 +193,7 @@ def _hand_out_turns(
         elif pod.uid in deferred:
             answer = answer._replace(problem=_TOO_MANY_TIED, room_since=turn.room_since)
         elif places <= 0 or ahead:
-            problem = _problem(workload, ahead, places)
+            problem = _problem(workload, ahead, places, occupied)
             answer = answer._replace(problem=problem, room_since=turn.room_since)
         elif pod.awaits_neighbors:
             answer = answer._replace(protection=Protection.LAST, room_since=turn.room_since)
@@ -216,10 +217,11 @@ def _answers_for_unready_pods(
     eviction takes no place from another pod.
     """
     available = workload.available
+    doubtful = {each.uid for each in workload.replicas if each.is_doubtful}
     unready = {
         pod.uid
         for pod in applicants
-        if pod.wants_turn and pod.uid not in available
+        if pod.wants_turn and pod.uid not in available and pod.uid not in doubtful
         if answers[pod.uid].protection is Protection.TURNS
     }
     if not unready:
@@ -331,11 +333,10 @@ def _has_lost_no_pod(workload: Workload, waiting: Collection[Applicant], now: da
     )
 
 
-def _problem(workload: Workload, ahead: str, places: int) -> str:
+def _problem(workload: Workload, ahead: str, places: int, occupied: int) -> str:
     """Name a pod only in a small workload: each new message costs a write per waiting pod."""
-    count = workload.sizes.expected - len(workload.available) + max(places, 0)
-    if max_unavailable(workload.sizes.expected) > 1 and count > 1:
-        return f"{count} of its pods are already unavailable or being evicted"
+    if max_unavailable(workload.sizes.expected) > 1 and occupied > 1:
+        return f"{occupied} of its pods are already unavailable or being evicted"
     if places > 0:
         return f"pod {ahead} goes first"
     if doubtful := [each.name for each in workload.replicas if each.is_doubtful]:

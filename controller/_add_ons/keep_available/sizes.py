@@ -20,7 +20,7 @@ class Sizes(NamedTuple):
 def compute_sizes(
     existing: int,
     *,
-    cached: int = 0,
+    cached: int | None = None,
     departed: int = 0,
     recorded: int = 0,
     scale: int | None = None,
@@ -33,12 +33,14 @@ def compute_sizes(
         wanted     = min(expected, scale)
         to_regain  = min(wanted, without_surge)
 
+    ``cached`` counts the cache's pods, if the ``existing`` ones come from another read.
     ``departed`` pods have left the cache a moment ago. ``recorded`` is the largest size of a taken
     place. ``scale`` is the owner's answer, and ``without_surge`` its count before a running surge.
 
     A higher answer adds no expected pod. A scale-up that a quota denies would otherwise stall the
     drain, although no turn has cost the workload those pods.
     """
+    cached = existing if cached is None else cached
     remembered = max(existing, cached + departed, recorded)
     least = 2 if wants_several(scale, without_surge) else 0
     expected = max(existing, _min_known(remembered, scale), least)

@@ -89,7 +89,8 @@ class RemovalChecker:
     def _handle_failed_dry_run(self, turn: WaitingTurn, failure: ClusterFailure) -> None:
         now = self._cluster.time.now()
         turn.unanswered_since = turn.unanswered_since or now
-        if not is_denial(failure) and now - turn.unanswered_since < self._timeout:
+        has_time = turn.limit is not None or now - turn.unanswered_since < self._timeout
+        if has_time and not is_denial(failure):
             raise failure
         turn.refusal = _refusal(f"a dry run of the eviction failed: {failure.explanation}")
 
