@@ -16,7 +16,7 @@ from tests.cli.check.pools import Pool
 from tests.e2e.waiting import eventually
 from tests.gate.tools import KubectlDrain
 from tests.outage.history import recording
-from tests.outage.node_bound import protect
+from tests.outage.node_bound import evict, protect
 from tests.outage.owner_changes import ChangingPool
 
 pytestmark = pytest.mark.e2e
@@ -159,6 +159,45 @@ def test_single_replica_in_a_rollout_is_not_left_to_its_pdb(cluster, tmp_path):
         pool.restart()
         eventually(partial(has_new_pod, pool, {pool.old_pods[0]["metadata"]["name"]}), "a rollout")
         KubectlDrain(pool.node(0), tmp_path).wait()
+        pool.wait_for_workload("web")
+        history.catch_up(pool, "web")
+    assert history.fewest_ready["web"] == 1
+
+
+def test_prompts_go_on_after_the_drain_has_stopped(cluster):
+    pool = FullPool(cluster, 2)
+    first, second = pool.pods("web")
+    protect(pool, "web", atMost="10m", keepAvailable=True)
+    eventually(lambda: evict(pool, first).ok, "the first pod has a turn")
+    pool.lengthen_backoff("replicasets")
+
+    def version():
+        evict(pool, second)
+        pod = pool.call("GET", pool.path("pods", second["metadata"]["name"]))
+        return pod["metadata"]["resourceVersion"]
+
+    before = version()
+    eventually(lambda: version() != before, "Usher prompts the ReplicaSet")
+    pool.uncordon(pool.nodes[0])
+    hold = pool.path("evictionholds", second["metadata"]["uid"])
+    eventually(lambda: not cluster.api("GET", hold).ok, "the drain is given up")
+    known = {pod["metadata"]["name"] for pod in (first, second)}
+    pool.lift_quota()
+    eventually(partial(has_new_pod, pool, known), "the pod returns", patience=90)
+
+
+def test_policy_keeps_an_only_pod_for_longer_than_the_timeout_of_surge(cluster, tmp_path):
+    pool = Pool(cluster)
+    pool.add_node()
+    pool.deploy("web", 1)
+    pool.cordon(pool.nodes[0])
+    pool.wait_for_scheduler()
+    protect(pool, "web", atMost="10m", keepAvailable=True)
+    with recording(pool) as history:
+        drain = KubectlDrain(pool.node(0), tmp_path)
+        eventually(lambda: drain.count("to be scheduled") >= 5, "20 seconds have passed")
+        pool.add_node()
+        drain.wait()
         pool.wait_for_workload("web")
         history.catch_up(pool, "web")
     assert history.fewest_ready["web"] == 1
