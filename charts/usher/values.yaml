@@ -47,7 +47,8 @@ surge:
   # `keepAvailable` needs neither.
   pods: usher.dev/surge=true
   # How long (at most 15m) to wait for the replacement to become available. After that, only the
-  # PDB protects the pod.
+  # PDB protects the pod. If a policy with `keepAvailable` asks for the surge, its `atMost` applies
+  # instead.
   timeout: 600
   # Raise the minimum of HorizontalPodAutoscalers and their KEDA ScaledObjects during a surge, so
   # that they keep the replacement.

@@ -119,7 +119,8 @@ class SurgeOptions(Options):
     surge_timeout: Annotated[
         timedelta,
         Option(
-            "How long to wait for an available replacement before the next responder's turn.",
+            "How long to wait for an available replacement before the next responder's turn. "
+            "If keepAvailable asks for the surge, its atMost applies instead.",
             type=Duration("1s", "15m"),  # Stay below the 20-minute heartbeat timeout.
         ),
     ] = SurgeSettings.patience
