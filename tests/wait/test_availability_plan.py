@@ -5,24 +5,28 @@ from datetime import timedelta
 import pytest
 
 from controller._add_ons.keep_available.plan import Applicant, Replica, Workload, plan_answers
+from controller._add_ons.keep_available.sizes import compute_sizes
 from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller.eviction.planning._policy_responders import policy_responders
 from rules._drain.disruption.workload_protection import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB
 from tests.builders.holds import policy
-from tests.builders.workload_sizes import sizes_of
 from tests.counted_calls import count_calls
 from tests.wait.times import at
 
 
 def workload(names, unavailable="", missing=0, new="", **known):
     replicas = [Replica(f"web-{n}", n, n not in unavailable, "v2" * (n in new)) for n in names]
-    return Workload(WEB, replicas, sizes_of(len(names), departed=missing, **known), has_surge=True)
+    return Workload(
+        WEB, replicas, compute_sizes(len(names), departed=missing, **known), has_surge=True
+    )
 
 
-def plan(state, called, turn=None, seconds=0, **options):
-    applicants = [Applicant(f"web-{n}", n, True, at(seconds), **options) for n in called]  # noqa: FBT003
+def plan(state, called, turn=None, seconds=0, protected="", **options):
+    """Of the unready pods, only the ``protected`` ones want a turn."""
+    wanting = state.available | set(protected)
+    applicants = [Applicant(f"web-{n}", n, n in wanting, at(seconds), **options) for n in called]
     return plan_answers(state, applicants, turn or WorkloadTurn(WEB), at(seconds))
 
 
@@ -162,6 +166,41 @@ def test_broken_replica_counts_as_unavailable_for_only_half_of_the_hold_time_lim
     assert turns(answers) == wanted
 
 
+@pytest.mark.parametrize(
+    ("state", "protected", "with_turn"),
+    [
+        pytest.param(workload("abc", "a"), "a", "a", id="it alone is unready"),
+        pytest.param(workload("abc", "ab"), "ab", "", id="two of three"),
+        pytest.param(workload("abc", "abc"), "bc", "", id="all members"),
+        pytest.param(workload("ab", "a", missing=1), "a", "", id="a pod is missing"),
+        pytest.param(workload("a", "a", missing=1), "a", "", id="last running pod"),
+        pytest.param(workload("abcdefgh", "ab"), "ab", "ab", id="two places"),
+        pytest.param(workload("abcdefgh", "abc"), "abc", "", id="three for two places"),
+        pytest.param(workload("abcdefgh", "a"), "a", "ab", id="one place is left"),
+    ],
+)
+def test_pod_that_the_drain_may_have_made_unready_goes_only_within_the_places(
+    state, protected, with_turn
+):
+    called = [each.uid for each in state.replicas if each.is_available or each.uid in protected]
+    answers = plan(state, called, protected=protected)
+    assert turns(answers) == with_turn
+    assert all(each.has_turn or each.problem for each in answers.values())
+
+
+def test_unready_pod_waits_while_a_ready_one_may_still_use_its_turn():
+    turn = WorkloadTurn(WEB)
+    assert turns(plan(workload("abc"), "abc", turn)) == "a"
+    assert turns(plan(workload("abc", "b"), "abc", turn, 5, protected="b")) == ""
+    assert turns(plan(workload("abc", "b"), "abc", turn, 20, protected="b")) == "b"
+
+
+def test_message_counts_the_pods_that_are_unavailable_or_have_a_turn():
+    answers = plan(workload("abcdefghijklmnopqrst", "t", scale=8), "abc")
+    assert turns(answers) == "ab"
+    assert answers["c"].problem == "3 of its pods are already unavailable or being evicted"
+
+
 def test_workload_is_marked_as_facing_an_outage_only_if_all_its_ready_pods_await_eviction():
     state = workload("abc", unavailable="c")
     assert plan(state, "ab")["a"].may_go_down
@@ -195,12 +234,12 @@ def test_only_its_own_ordinal_replaces_a_pod_that_a_stateful_set_still_wants(
     kind, ordinals, evicted, is_lacking
 ):
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in ordinals]
-    scaled = Workload(f"{kind}/web", pods, sizes_of(len(pods), recorded=2), has_surge=False)
+    scaled = Workload(f"{kind}/web", pods, compute_sizes(len(pods), recorded=2), has_surge=False)
     assert scaled.lacks_replacement(f"web-{evicted}", size_at_turn=3) == is_lacking
 
 
 def test_stateful_set_that_skips_an_ordinal_lacks_no_pod_once_as_many_are_ready():
     """OpenKruise's ``reserveOrdinals`` does that, and so does a raised ``spec.ordinals.start``."""
     pods = [Replica(f"web-{each}", f"uid-{each}", is_available=True) for each in (1, 2, 3)]
-    whole = Workload("StatefulSet/web", pods, sizes_of(3), has_surge=False)
+    whole = Workload("StatefulSet/web", pods, compute_sizes(3), has_surge=False)
     assert not whole.lacks_replacement("web-0", size_at_turn=3)
