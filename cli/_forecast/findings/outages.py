@@ -5,11 +5,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from cli._forecast.finding import Findings, Occurrence
+from cli._forecast.findings.surge import ALLOW_SHARED_WRITES
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.outages import OutageRemedy, find_outages
 from cli._forecast.prediction.pods import PodForecast
 from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.surge_remedies import is_capped_by_autoscaler
+from rules._drain.disruption.surge import ObstacleReason
 from rules._text.hazards import BEFORE_SURGE, IF_IT_CAN_RUN_TWICE
 
 _REMEDIES: Final = {
@@ -55,6 +57,9 @@ def _remedy(kind: OutageRemedy, pods: Sequence[PodForecast], forecast: Forecast)
         is_pinned = forecast.strandings[pod.key].shortage.need.is_pinned
         if is_pinned or forecast.selection:  # no-remaining-node covers selected nodes
             return ""
+    obstacle = forecast.surge_obstacles.get(pod.workload_key)
+    if obstacle and obstacle.reason is ObstacleReason.VOLUME_WITHOUT_CLAIM and pods[0].has_surge:
+        return ALLOW_SHARED_WRITES
     if kind is OutageRemedy.REPLICA and is_capped_by_autoscaler(pod, forecast.state.context):
         return f"{IF_IT_CAN_RUN_TWICE}, give its autoscaler a maximum of 2, and use surge"
     return _REMEDIES.get(kind, "")

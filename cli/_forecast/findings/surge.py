@@ -13,11 +13,12 @@ from rules._drain.disruption.workload_protection import SURGE_LABEL, can_surge
 from rules._text.hazards import IF_IT_CAN_RUN_TWICE, RESTARTS
 from rules.policies import SURGE_RESPONDER
 
+ALLOW_SHARED_WRITES: Final = (
+    f"if two pods can safely write to its volume at once, add the label {SURGE_LABEL}=true to the "
+    f"pod template {RESTARTS}"
+)
 _REMEDIES: Final = {
-    ObstacleReason.VOLUME_WITHOUT_CLAIM: (
-        f"if two pods can safely write to it at once, add the label {SURGE_LABEL}=true to the pod "
-        f"template {RESTARTS}"
-    ),
+    ObstacleReason.VOLUME_WITHOUT_CLAIM: ALLOW_SHARED_WRITES,
     ObstacleReason.SHARED_VOLUME: (
         "if the storage supports it, add ReadWriteMany to the claim's PersistentVolume, and do not "
         "recreate the claim. Otherwise, let its pods go down together"

@@ -55,6 +55,14 @@ def test_outage_without_a_remedy_stays_in_the_verdict():
         assert ([each.subject for each in report.verdict.outages], report.problems) == ([WEB], ())
 
 
+def test_outage_that_the_label_for_surge_would_prevent_names_it():
+    logs = {"volumes": [{"name": "logs", "hostPath": {"path": "/var/log/web"}}]}
+    logs["containers"] = [{"name": "web", "volumeMounts": [{"name": "logs", "mountPath": "/log"}]}]
+    objects = deployment(template={"spec": logs})
+    found = problems(cluster(*NODES, pod(WEB, spec=logs), policy(WEB, wait=KEEP), **objects))
+    assert f"add the label {SURGE_LABEL}=true" in found["preventable-outage"].remedy
+
+
 def test_outage_that_another_node_would_prevent_is_reported_once():
     only = pod(DB, spec={"nodeSelector": {ZONE: "a"}})
     state = cluster(node("node-1", {ZONE: "a"}), node("node-3"), only, policy(DB, wait=KEEP))
