@@ -51,8 +51,10 @@ def overview_of_dump(
         raise InputError(printable(f"{source.name}: {problem}"))
     keys = [Key(pod.metadata.namespace, pod.metadata.name) for pod in snapshot.pods]
     pods = dict(zip(keys, map(summarize_pod, dumped.pods), strict=True))
-    objects = (*snapshot.pods, *snapshot.evictions, *snapshot.eviction_requests)
-    if namespace and all(each.metadata.namespace != namespace for each in objects):
+    namespaces = {key.namespace for key in keys}
+    namespaces.update(each.metadata.namespace for each in snapshot.evictions)
+    namespaces.update(each.metadata.namespace for each in snapshot.eviction_requests)
+    if namespace and namespace not in namespaces:
         warn_of_unseen_namespace(namespace)
     known_nodes = {pod.node for pod in pods.values()}
     nodes = {name for name in names if name.startswith(NODE) or name in known_nodes}

@@ -120,7 +120,8 @@ def _cut_json(data: bytes) -> Iterator[_Pieces]:
 
 def _find_spans(data: bytes, parts: Sequence[msgspec.Raw], offset: int) -> Iterator[slice]:
     """Locate consecutive ``parts`` of ``data``, because a Raw does not tell its offset."""
-    for part in map(memoryview, parts):
+    for raw in parts:
+        part = memoryview(raw)
         start = data.index(part[:1], offset)
         while not data.startswith(part, start):
             start = data.index(part[:1], start + 1)

@@ -198,7 +198,8 @@ def test_docs_explain_a_node_that_stays(scene, terminal):
     task = owner("batch.example.com/v1", "Task", "single")
     scene.add_pod("single", task, app="single")
     scene.add_closed_pdb("single", {"app": "single"}, task)
-    answer.assert_explains(terminal.run(check, node=node), "autoscaler-delayed", "operator-budget")
+    report = terminal.run(check, exit_code=1, node=node)  # for the outages of the held pods
+    answer.assert_explains(report, "autoscaler-delayed", "operator-budget")
 
     scene.kubectl("delete", "pod", "runner")
     scene.hold("backup", lambda status: status.get("deferred"))
@@ -249,7 +250,8 @@ def test_docs_explain_an_early_eviction(scene, terminal):
 
     scene.kubectl("taint", "node", node, "aws-node-termination-handler/spot-itn-")
     scene.kubectl("label", "node", node, "karpenter.sh/capacity-type=spot")
-    answer.assert_explains(terminal.run(check, namespace=namespace), "spot-node")
+    report = terminal.run(check, exit_code=1, namespace=namespace)  # for the held pod's outage
+    answer.assert_explains(report, "spot-node")
 
 
 def test_docs_show_limit_of_two_policies(scene, terminal):

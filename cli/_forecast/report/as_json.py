@@ -2,8 +2,9 @@
 
 from typing import Any
 
+from cli._forecast.prediction.outages import Outage
 from cli._forecast.prediction.outcome import Outcome
-from cli._forecast.report.model import NodeReport, Outage, Report, Verdict, WorkloadReport
+from cli._forecast.report.model import NodeReport, Report, Verdict, WorkloadReport
 from rules._text.times import format_time
 
 
