@@ -129,4 +129,7 @@ def test_members_that_the_drain_makes_unready_stay_and_a_broken_pod_goes(cluster
     protect(broken, "web", atMost="30m", keepAvailable=True)
     for pod in broken.pods("web"):
         broken.report_probe(pod, "False")
-    assert all(evict(broken, pod).ok for pod in broken.pods("web"))
+    for pod in broken.pods("web"):
+        # A real call that reads a cached copy of the pod, still ready, would start a hold.
+        eventually(lambda pod=pod: evict(broken, pod, "?dryRun=All").ok, "the gate sees the probe")
+        assert evict(broken, pod).ok

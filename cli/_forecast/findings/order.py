@@ -14,7 +14,11 @@ from cli._forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli._forecast.prediction.replicas import node_bound_workloads
 from cli._forecast.prediction.volume_ties import find_unseen_ties
 from cli._forecast.preflight.order import GOES_LAST, describe_last_place, is_held_for_itself
-from cli._forecast.preflight.predicted_protection import keeps_available, predict_protection
+from cli._forecast.preflight.predicted_protection import (
+    is_serving,
+    keeps_available,
+    predict_protection,
+)
 from cluster.key import Key
 from rules._drain.disruption.workload_protection import Protection
 from rules._text.times import format_duration
@@ -123,9 +127,10 @@ def _why_not_last(own: PodForecast, forecast: Forecast) -> tuple[str, str]:
     is_untied = pod.key not in state.context.tied
     is_left_to_pdb = is_untied and protection is Protection.PDB
     has_preview = is_untied and ready > len(forecast.replicas[pod.workload_key])
+    is_broken = pod.is_unready and not is_serving(pod, state.context)
     causes = (
         (own.is_excluded, "the gate skips its namespace", _HELD_FIRST),
-        (pod.is_unready, "keepAvailable holds no unready pod", f"fix the pod, or {_HELD_FIRST}"),
+        (is_broken, "keepAvailable holds no unready pod", f"fix the pod, or {_HELD_FIRST}"),
         (is_left_to_pdb, "its PDB lets all of its pods go", _HELD_FIRST),
         (has_preview, "the gate counts its preview pods", "promote or abort the release first"),
         (

@@ -63,7 +63,7 @@ def _must_go_down(
     pod, workload = result.pod, result.pod.workload_key
     if context.ready_counts.get(workload) != 1 and workload not in stranded:
         return False
-    if result.is_skipped or pod.is_terminating or not is_serving(pod):
+    if result.is_skipped or pod.is_terminating or not is_serving(pod, context):
         return False
     protection = predict_protection(pod, context, result.budgets)
     if protection is Protection.SURGE:

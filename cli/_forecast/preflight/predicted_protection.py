@@ -23,7 +23,9 @@ from rules._drain.disruption.workload_protection import (
     opts_out_of_surge,
 )
 from rules._drain.hold.conditions import policy_waits
+from rules._drain.hold.pod_view import observe_pod
 from rules._drain.hold.record import ConditionKind
+from rules._drain.hold.unready import may_be_unready_from_drain
 from rules.policies import AnyPolicy
 
 _SEVERAL: Final = 2
@@ -73,8 +75,19 @@ def keeps_available(policy: AnyPolicy) -> bool:
     return any(ConditionKind.AVAILABILITY in wait.kinds for wait in policy_waits([policy]))
 
 
-def is_serving(pod: DrainedPod) -> bool:
-    return pod.pdb_check_input.is_ready and is_service(pod.workload, pod.spec.restart_policy)
+def is_serving(pod: DrainedPod, context: PreflightContext) -> bool:
+    """Whether the pod is a replica that is ready, or that a running drain may have made unready."""
+    if pod.status.is_ready:
+        return is_service(pod.workload, pod.spec.restart_policy)
+    if (unready := observe_pod(pod).unready) is None:
+        return False
+    hold = context.holds.get(pod.metadata.uid)
+    workload_holds = (
+        each
+        for each in context.holds.values()
+        if Key(each.metadata.namespace, each.status.workload.name) == pod.workload_key
+    )
+    return may_be_unready_from_drain(unready, hold, workload_holds)
 
 
 def predict_protection(
@@ -84,7 +97,7 @@ def predict_protection(
 
     Passing its ``pdbs`` saves the search for them.
     """
-    if not is_serving(pod):
+    if not is_serving(pod, context):
         return Protection.NONE
     has_surge = context.settings.has_surge and not context.settings.is_standing_down
     pdbs = context.pdbs_of(pod) if pdbs is None else pdbs

@@ -173,7 +173,7 @@ async def _read_node(
 
 def _may_go_last(pods: Collection[DrainedPod], context: PreflightContext) -> list[DrainedPod]:
     """Return the pods under ``keepAvailable`` with a claim, or no ready sibling in ``pods``."""
-    serving = [pod for pod in pods if pod.is_active and is_serving(pod)]
+    serving = [pod for pod in pods if pod.is_active and is_serving(pod, context)]
     sizes = Counter(pod.workload_key for pod in serving)
     last = (pod for pod in serving if sizes[pod.workload_key] == 1 or pod.claims)
     return [pod for pod in last if any(map(keeps_available, selecting_policies(pod, context)))]

@@ -38,6 +38,8 @@ from rules.api import OwnerReference, PodReference
 _WORK_ITEM_KIND: Final = "prompt"
 _INTERVAL_SECONDS: Final = 29.0
 """The second prompt comes just before surge stops waiting for a denied pod, after a minute."""
+_TIMER_ERROR_SECONDS: Final = 0.001
+"""A delay is rounded, so the work item can run a moment early."""
 _FOLLOW_UP_TIME: Final = timedelta(minutes=30)
 """How long the prompts outlast the last wait. After 22 minutes of denials, a controller has reached
 its longest delay without any prompt."""
@@ -122,7 +124,7 @@ class Prompts(AddOn):
         workload = item.key
         if (schedule := self._schedules.get(workload)) is None:
             return None
-        if monotonic() >= schedule.due:
+        if monotonic() >= schedule.due - _TIMER_ERROR_SECONDS:
             schedule.due = monotonic() + _INTERVAL_SECONDS
             await self._prompt_or_end(workload, schedule)
         return timedelta(seconds=max(schedule.due - monotonic(), 0))
