@@ -3,6 +3,7 @@
 import asyncio
 from datetime import timedelta
 from functools import partial
+from typing import NamedTuple
 
 from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, NotFound, Rejected
@@ -14,19 +15,28 @@ from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, NodeLink, instant
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS
-from tests.gate.model.availability_history import template_hash
+from tests.gate.model.availability_history import LONG_AGO, ScaleDown, template_hash
 from tests.gate.model.availability_schedules import NEVER, Ban, Moment
 
 RESPONDER_SECONDS = 20
 _CLAIMS, _VOLUMES = "persistentvolumeclaims", "persistentvolumes"
 _DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 _DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+_PROMPT = "usher.dev/retry"
+_REVISION = "deployment.kubernetes.io/revision"
 _MAINTENANCE = {"key": "example.com/maintenance", "effect": "NoSchedule"}
 _SHARED = {"release": "shop"}
 _NEW = "new"
 """The hash of a stuck rollout's pod template."""
 _HASH_LABELS = {"Deployment": "pod-template-hash", "Rollout": "rollouts-pod-template-hash"}
 _QUOTA_ERROR = 'pods "app" is forbidden: exceeded quota: pods, requested: pods=1'
+
+
+class _ReplicaSet(NamedTuple):
+    template: str
+    size: int
+    scaled_for: int
+    """The Deployment's replicas when it was last scaled."""
 
 
 class ClusterApi(HoldWorld):
@@ -40,6 +50,7 @@ class ClusterApi(HoldWorld):
             jump = partial(setattr, self, "jumped", timedelta(seconds=clocks.api_server))
             asyncio.get_running_loop().call_at(BEGIN - 5, jump)
         self._pods, self._annotations, self._published = {}, {}, {}
+        self._generations, self._creation_times = {}, {}
         for name in (CONFIG_MAPS.name, DEPLOYMENTS.name, REPLICA_SETS.name):
             self._known[name], self._events[name], self.store.stored[name] = {}, [], {}
         for spec in cluster.scene.workloads:
@@ -75,9 +86,9 @@ class ClusterApi(HoldWorld):
                 self._publish_pod(pod, self.uid_of(pod))
         for each in self.cluster.workloads.values():
             pods = each.active_pods, each.ready_pods(now)
-            spec = each.exists, each.replicas, each.revision, each.spec.max_unavailable(now)
-            status = each.is_paused, each.is_denied, each.counted_replicas
-            if self._has_changed(each, spec, status, pods):
+            spec = each.exists, each.wishes, each.spec.max_unavailable(now)
+            status = each.observed, each.is_denied, each.counted_replicas
+            if self._has_changed(each, spec, status, pods, each.replica_sets.copy()):
                 self._publish_workload(each)
 
     def _has_changed(self, subject, *state):
@@ -135,13 +146,40 @@ class ClusterApi(HoldWorld):
                 store.stored[DEPLOYMENTS.name].pop(name, None)
             return
         uid = _uid("Deployment", name, incarnation)
+        replica_sets = _replica_sets(workload)
+        history = self._generations.setdefault(workload, [])
+        if workload.wishes not in history[-1:]:
+            history.append(workload.wishes)
         metadata = {"name": name, "namespace": served_objects.NAMESPACE, "uid": uid}
-        self.put(DEPLOYMENTS.name, name, metadata=metadata, **_deployment_parts(workload))
-        for template in (_NEW, *map(template_hash, range(workload.revision + 1))):
-            replica_set = f"{name}-{template}"
-            metadata = {"uid": _uid("ReplicaSet", replica_set, incarnation)}
-            metadata |= _owned_by("Deployment", name, incarnation)
-            self.put(REPLICA_SETS.name, replica_set, metadata=metadata)
+        metadata |= {"generation": len(history), "annotations": {_REVISION: str(len(replica_sets))}}
+        parts = _deployment_parts(workload, f"{name}-{replica_sets[-1].template}")
+        is_observed = workload.observed in (None, workload.wishes)
+        parts["status"]["observedGeneration"] = len(history) - (not is_observed)
+        self.put(DEPLOYMENTS.name, name, metadata=metadata, **parts)
+        for revision, each in enumerate(replica_sets, start=1):
+            self._publish_replica_set(workload, revision, each)
+
+    def _publish_replica_set(self, workload, revision, replica_set):
+        spec, incarnation = workload.spec, workload.incarnation
+        name, replicas = f"{spec.name}-{replica_set.template}", replica_set.scaled_for
+        created = self._creation_times.setdefault(name, self.seconds if revision > 1 else LONG_AGO)
+        metadata = {
+            "name": name,
+            "namespace": served_objects.NAMESPACE,
+            "uid": _uid("ReplicaSet", name, incarnation),
+            "creationTimestamp": _timestamp(created),
+            "annotations": {
+                _REVISION: str(revision),
+                "deployment.kubernetes.io/desired-replicas": str(replicas),
+                "deployment.kubernetes.io/max-replicas": str(
+                    spec.rolling_update.most_pods(replicas)
+                ),
+            },
+            **_owned_by("Deployment", spec.name, incarnation),
+        }
+        pods = [pod for pod in workload.active_pods if _template_of(pod) == replica_set.template]
+        wanted = {"replicas": replica_set.size}
+        self.put(REPLICA_SETS.name, name, metadata=metadata, spec=wanted, status=_counts(pods))
 
     def read_scale(self, resource, name):
         if not self.cluster.scene.may_read_scale:
@@ -152,9 +190,8 @@ class ClusterApi(HoldWorld):
             raise NotFound(f"{resource} {name} not found")
         replicas, pods = workload.replicas, workload.active_pods
         if template:
-            revision = next(e for e in workload.replica_sets if template_hash(e) == template)
-            replicas = workload.replica_sets[revision]
-            pods = [pod for pod in pods if pod.revision == revision]
+            replicas = next(e.size for e in _replica_sets(workload) if e.template == template)
+            pods = [pod for pod in pods if _template_of(pod) == template]
         return {
             "spec": {"replicas": replicas} if replicas else {},
             "status": {"replicas": len(pods)},
@@ -185,8 +222,10 @@ class ClusterApi(HoldWorld):
         if replicas > workload.replicas:
             workload.surged_to.add(replicas)
             self.cluster.announce(Moment.SURGE, workload)
-        elif self.cluster.budget(workload):
-            workload.miscounts.record(self.seconds, is_true=True)
+        elif replicas < workload.replicas:
+            workload.scale_downs.append(ScaleDown(self.seconds, replicas))
+            if self.cluster.budget(workload):
+                workload.miscounts.record(self.seconds, is_true=True)
         self.cluster.scale(workload, replicas)
         return document
 
@@ -203,6 +242,8 @@ class ClusterApi(HoldWorld):
         self._annotations.setdefault(uid, {})[manager] = metadata.get("annotations", {})
         pod, annotations = self._pods[uid], self._annotations_of(uid)
         pod.annotation_changes += annotations != pod.annotations
+        if _PROMPT in annotations.keys() - pod.annotations.keys():
+            pod.workload.prompts.append(self.seconds)
         pod.annotations = annotations
         pod.deletion_cost = int(annotations.get(_DELETION_COST, 0))
         pod.do_not_disrupt_until = -NEVER
@@ -341,7 +382,7 @@ def _pod_document(pod, now, kubelet_ahead):
     metadata["labels"] = {"app": spec.name, "busy": str(now < pod.busy_until).lower()}
     if spec.shares_pdb:
         metadata["labels"] |= _SHARED
-    template = _NEW if pod.is_extra else template_hash(pod.revision)
+    template = _template_of(pod)
     if spec.kind in _HASH_LABELS:
         metadata["labels"][_HASH_LABELS[spec.kind]] = template
         metadata |= _owned_by("ReplicaSet", f"{spec.name}-{template}", pod.incarnation)
@@ -385,21 +426,55 @@ def _pod_status(pod, kubelet_ahead):
     return {"phase": phase, "conditions": [condition], "startTime": start}
 
 
-def _deployment_parts(workload):
+def _template_of(pod):
+    return _NEW if pod.is_extra else template_hash(pod.revision)
+
+
+def _replica_sets(workload):
+    """Return the oldest first."""
+    if workload.spec.changes:
+        sets = workload.replica_sets
+        return [
+            _ReplicaSet(template_hash(revision), size, sets.scaled_for[revision])
+            for revision, size in sorted(sets.sizes.items())
+        ]
+    replicas = workload.replicas
+    old = _ReplicaSet(template_hash(0), replicas, replicas)
+    extra = len({pod.place for pod in workload.pods if pod.is_extra})
+    return [old, _ReplicaSet(_NEW, extra, replicas)] if extra else [old]
+
+
+def _counts(pods):
+    ready = sum(pod.ready.is_open for pod in pods)
+    return {"replicas": len(pods), "readyReplicas": ready, "availableReplicas": ready}
+
+
+def _deployment_parts(workload, newest):
     spec, pods = workload.spec, workload.active_pods
     updated = sum(pod.revision == workload.revision for pod in pods)
-    status = {"replicas": len(pods), "updatedReplicas": updated}
     if any(pod.is_extra for pod in workload.pods):
-        status["updatedReplicas"] = sum(pod.is_extra for pod in pods)
-    if spec.stuck_nodes:
-        stalled = {"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}
-        status["conditions"] = [stalled]
-    if workload.has_undeletable_pods:
-        failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedDelete"}
-        status["conditions"] = [failure | {"message": _denial(spec.ban)}]
+        updated = sum(pod.is_extra for pod in pods)
+    status = _counts(pods) | {"updatedReplicas": updated}
+    status["conditions"] = [_progress(workload, newest, is_complete=updated == len(pods))]
+    failure = {"type": "ReplicaFailure", "status": "True"}
     if workload.is_denied:
-        failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate"}
-        status["conditions"] = [failure | {"message": _QUOTA_ERROR}]
-    wanted = {"replicas": workload.replicas, "strategy": {"type": spec.strategy}}
-    wanted["paused"] = workload.is_paused
+        status["conditions"].append(failure | {"reason": "FailedCreate", "message": _QUOTA_ERROR})
+    elif workload.has_undeletable_pods:
+        message = _denial(spec.ban)
+        status["conditions"].append(failure | {"reason": "FailedDelete", "message": message})
+    surge, unavailable = spec.rolling_update
+    strategy = {"type": spec.strategy}
+    if spec.strategy == "RollingUpdate":
+        strategy["rollingUpdate"] = {"maxSurge": surge, "maxUnavailable": unavailable}
+    wanted = {"replicas": workload.replicas, "strategy": strategy, "paused": workload.is_paused}
     return {"spec": wanted | _selector(spec.name), "status": status}
+
+
+def _progress(workload, newest, *, is_complete):
+    status, reason, verb = "True", "ReplicaSetUpdated", "is progressing"
+    if workload.spec.stuck_nodes:
+        status, reason, verb = "False", "ProgressDeadlineExceeded", "has timed out progressing"
+    elif is_complete:
+        reason, verb = "NewReplicaSetAvailable", "has successfully progressed"
+    message = f'ReplicaSet "{newest}" {verb}.'
+    return {"type": "Progressing", "status": status, "reason": reason, "message": message}

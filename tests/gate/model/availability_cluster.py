@@ -127,6 +127,7 @@ class Cluster:
             workload.replicas = replicas
             self.reconcile()
             return
+        # Such a workload's rollout has one extra pod, which Kubernetes' split leaves alone.
         for _ in range(workload.replicas, replicas):
             self.at(self.seconds + workload.spec.recreation, self._replace, workload, 0)
         workload.replicas = replicas
@@ -143,7 +144,10 @@ class Cluster:
                 self._schedule(pod)
         for workload in self.workloads.values():
             for pod in workload.pods:
-                self._run(pod)
+                self._start(pod)
+            self._count_members(workload)
+            for pod in workload.pods:
+                self._probe(pod)
             is_down = workload.spec.is_service and not workload.ready_pods(self.seconds)
             if workload.outages.record(self.seconds, is_true=is_down):
                 self.log(workload.spec, "DOWN" if is_down else "UP")
@@ -194,7 +198,9 @@ class Cluster:
         for fault in spec.faults:
             if fault.place == place and (fault.is_lasting or time < BEGIN):
                 pod.broke = BEGIN + fault.after
+                pod.recovers = pod.broke + fault.seconds
                 self.at(pod.broke, self.reconcile)
+                self.at(pod.recovers, self.reconcile)
         workload.pods.append(pod)
         self.pods.append(pod)
         return pod
@@ -220,20 +226,38 @@ class Cluster:
             return node.name == pod.home
         return node.free_room(self.seconds) > 0
 
-    def _run(self, pod):
-        now, spec, needed = self.seconds, pod.spec, pod.workload.needs
-        is_supplied = not (needed and needed.outages.is_open)
-        if pod.node and pod.started == NEVER and is_supplied:
+    def _start(self, pod):
+        now, spec = self.seconds, pod.spec
+        if pod.node and pod.started == NEVER and _is_supplied(pod.workload):
             pod.started = now
             self.at(now + spec.startup, self.reconcile)
             if spec.reports_steps:
                 self.at(now + spec.startup / 2, self.reconcile)
-        is_ready = (
-            (pod.created < BEGIN or now >= pod.started + spec.startup)
-            and pod.workload.unready_until.get(pod.revision, -NEVER) <= now
-            and now < min(pod.broke, pod.deleted)
-            and (is_supplied or not spec.follows)
+
+    def _is_up(self, pod):
+        now = self.seconds
+        return (
+            (pod.created < BEGIN or now >= pod.started + pod.spec.startup)
+            and pod.workload.unready_until.get(pod.revision, -NEVER) <= now < pod.deleted
+            and not pod.broke <= now < pod.recovers
+            and (_is_supplied(pod.workload) or not pod.spec.follows)
             and not (pod.is_extra or pod.prepared.is_open)
         )
+
+    def _count_members(self, workload):
+        spec = workload.spec
+        has_quorum = not spec.quorum or sum(map(self._is_up, workload.pods)) >= spec.quorum
+        if workload.quorums.record(self.seconds, is_true=has_quorum) and not has_quorum:
+            self.at(self.seconds + spec.probe_seconds, self.reconcile)
+
+    def _probe(self, pod):
+        now, quorums = self.seconds, pod.workload.quorums
+        is_noticed = not quorums or now >= quorums[-1].end + pod.spec.probe_seconds
+        has_peers = quorums.is_open or (pod.ready.is_open and not is_noticed)
+        is_ready = self._is_up(pod) and has_peers
         if pod.ready.record(now, is_true=is_ready) and pod.deleted == NEVER:
             self.log(pod, "ready" if is_ready else "unready")
+
+
+def _is_supplied(workload):
+    return not (workload.needs and workload.needs.outages.is_open)

@@ -1,9 +1,9 @@
 """Checks that a protected drain wastes no node and no replacement, and leaves no trace."""
 
 from tests.gate.model.availability_history import INSTANT
-from tests.gate.model.availability_judges import delay_of
+from tests.gate.model.availability_scale_downs import may_keep_replica
 from tests.gate.model.availability_schedules import NEVER, Ban
-from tests.gate.model.pod_judge import Judge
+from tests.gate.model.pod_judge import Judge, delay_of
 
 MORE_NODES = "more nodes were launched than without Usher"
 MORE_PODS = "more pods were created than without Usher"
@@ -51,6 +51,8 @@ class CostJudge(Judge):
         # Surge cannot tell its own number of replicas from the same one that the owner sets.
         may_be_undone = workload.wanted in workload.surged_to
         is_restored = workload.wanted - may_be_undone <= workload.replicas <= workload.wanted
+        if workload.replicas > workload.wanted and may_keep_replica(workload, end):
+            return
         self.check(is_restored, end, f"another number of replicas of {spec.name} {TRACE}")
         for pod in workload.active_pods:
             self.check(not pod.annotations, end, f"an annotation of {pod.name} {TRACE}")

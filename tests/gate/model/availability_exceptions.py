@@ -132,6 +132,12 @@ def needed_workload_down(second):
     return bool(needed and needed.outages.at(second.time))
 
 
+def peer_is_away(second):
+    """Its pods are ready only together, so each turn costs an outage, as under a PDB."""
+    workload = second.workload
+    return bool(workload.spec.quorum) and not workload.quorums.at(second.time)
+
+
 EXCEPTIONS = (
     users_responder,
     pdb_decides,
@@ -141,5 +147,6 @@ EXCEPTIONS = (
     broke_by_itself,
     no_spare_room,
     needed_workload_down,
+    peer_is_away,
 )
 AWAY_EXCEPTIONS = (users_responder, pdb_delays_neighbor, tool_order)

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from tests.fakes.hold_cluster import BEGIN
+from tests.gate.model.availability_rollouts import ReplicaSets
 from tests.gate.model.availability_schedules import NEVER, Ban, WorkloadSpec
 
 INSTANT = 1e-7
@@ -64,6 +65,12 @@ class Call(NamedTuple):
     """The gate's message, ``UNANSWERED``, or "" if it has admitted the call."""
 
 
+class ScaleDown(NamedTuple):
+    time: float
+    replicas: int
+    """The new number."""
+
+
 @dataclass(eq=False)
 class Node:
     name: str
@@ -100,6 +107,7 @@ class Pod:
     started: float = NEVER
     """When it had a node and the workload that it needs."""
     broke: float = NEVER
+    recovers: float = NEVER
     refused: float = NEVER
     """When its PDB first refused its eviction."""
     deleted: float = NEVER
@@ -182,21 +190,50 @@ class Workload:
     """When Usher has stored a turn for one of its pods."""
     wanted_sizes: list[tuple[float, int]] = field(default_factory=list)
     """Since when its owner has wanted each number of pods."""
-    replica_sets: Counter = field(default_factory=Counter)
-    """With ``changes``, the replicas of each revision's ReplicaSet."""
+    replica_sets: ReplicaSets = field(init=False)
+    observed: tuple | None = None
+    """With ``changes``, the ``wishes`` that its controller has last acted on."""
+    scale_downs: list[ScaleDown] = field(default_factory=list)
+    """Those of surge."""
+    splits: list[tuple[float, Counter]] = field(default_factory=list)
+    """With ``changes``, since when its ReplicaSets have had each set of sizes."""
+    quorums: Spans = field(default_factory=Spans)
+    """When enough of its members were up."""
     unready_until: dict[int, float] = field(default_factory=dict)
     """By revision, the end of a rollout's trouble."""
     is_paused: bool = False
-    is_denied: bool = False
-    """Whether a quota has denied its controller's last attempt to create a pod."""
     backoffs: Spans = field(default_factory=Spans)
     """When only a controller's backoff kept it from creating a pod."""
     promptable: Spans = field(default_factory=Spans)
     """When such a controller had a pod, whose change would have made it retry."""
+    denials: Spans = field(default_factory=Spans)
+    """From a controller's denied attempt until no pod was missing."""
+    prompts: list[float] = field(default_factory=list)
+    """When Usher has prompted its controller."""
     counted_replicas: int = 0
     """The replicas that the disruption controller found when it last counted."""
     miscounts: Spans = field(default_factory=Spans)
     """When its PDB still counted a replica that surge had removed."""
+
+    def __post_init__(self):
+        self.replica_sets = ReplicaSets(self.spec.rolling_update, self.replicas)
+        self.replica_sets.resize(0, self.replicas)
+        self.splits.append((LONG_AGO, self.replica_sets.sizes.copy()))
+
+    @property
+    def is_denied(self):
+        return self.denials.is_open
+
+    @property
+    def wishes(self):
+        """Return something that differs after each change of its spec."""
+        return self.replicas, self.revision, self.is_paused
+
+    def split_at(self, time):
+        return next(sizes for since, sizes in reversed(self.splits) if since <= time)
+
+    def ready_by_revision(self, time):
+        return Counter(pod.revision for pod in self.ready_pods(time))
 
     @property
     def wanted_pods(self):
@@ -204,7 +241,7 @@ class Workload:
         if self.spec.kind != "Rollout":
             return self.wanted
         named = {pod.revision for pod in self.pods if pod.deleted == NEVER or pod.is_evicted}
-        return sum(self.replica_sets[revision] for revision in named)
+        return sum(self.replica_sets.sizes[revision] for revision in named)
 
     def wanted_between(self, start, end):
         """Return each number of pods that its owner has wanted in that time."""

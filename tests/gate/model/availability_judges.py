@@ -10,7 +10,8 @@ from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.stateful_set_cluster import GATE_TIMEOUT
 from tests.gate.model.availability_history import INSTANT, UNANSWERED, moments
 from tests.gate.model.availability_schedules import ALL_AT_ONCE, NEVER, Ban
-from tests.gate.model.pod_judge import RESTART, SLACK, Judge
+from tests.gate.model.availability_unready import may_be_protected, must_stay
+from tests.gate.model.pod_judge import SLACK, Judge, delay_of
 
 TURN = 60
 """How long it may take to hand a turn from one pod to the next."""
@@ -27,11 +28,6 @@ SKIPPED_TURN = "skipped its turn after a pause in which its workload had room"
 NOT_LAST = "did not go last"
 BLOCKED_BY_BROKEN_POD = "still waits for a pod that was broken before the drain"
 BLOCKED_BY_ROLLOUT = "waits for a stuck rollout"
-
-
-def delay_of(scene):
-    """Return how late Usher may react."""
-    return SLACK + (RESTART if scene.restarts else 0) + 30 * (scene.read_seconds or 0)
 
 
 class PodJudge(Judge):
@@ -66,9 +62,9 @@ class PodJudge(Judge):
         """Whether drains have called for every ready pod, so that all would go at the limit."""
         ready = self.workload.ready_pods(time)
         are_called = all(pod.calls and pod.calls[0].began <= time for pod in ready)
-        return self._is_last_ready(time) or (
-            self.spec.takes_turns and self.pod in ready and are_called
-        )
+        is_alone = self.spec.is_service and ready in ([], [self.pod])
+        is_last = is_alone or (self.spec.takes_turns and are_called)
+        return is_last and may_be_protected(self.pod, time)
 
     @property
     def _is_tied(self):
@@ -110,8 +106,11 @@ class PodJudge(Judge):
         return self._clock_start(time, self._must_reset) + self.spec.at_most - SLACK
 
     def _latest_start(self, time):
-        """The policy does not hold an unready pod, so its clock may start when it is ready."""
-        ready_since = max((span.start for span in self.pod.ready if span.start <= time), default=0)
+        """If the policy need not hold an unready pod, its clock may start when it is ready."""
+        recoveries = (span.start for span in self.pod.ready if span.start <= time)
+        ready_since = max(
+            (t for t in recoveries if not must_stay(self.pod, t - INSTANT)), default=0
+        )
         start = max(self._clock_start(time, self._may_reset), ready_since)
         if (pdb := self.spec.passing_pdb) and BEGIN + pdb.created <= time:
             start = max(start, min(BEGIN + pdb.deleted, time))  # no clock runs under a PDB
@@ -250,7 +249,7 @@ class PodJudge(Judge):
             return time <= start + spec.at_most + SURGE_HANDOVER + self.scene.period
         if spec.size == 1 and spec.stuck_nodes:  # the last ready pod of two gets no turn
             return time <= start + spec.at_most
-        if not (spec.takes_turns and pod.ready.at(time)) or time > start + spec.at_most:
+        if not (spec.takes_turns and may_be_protected(pod, time)) or time > start + spec.at_most:
             return False
         if self._may_count_extra_pods(time):
             return True

@@ -17,30 +17,34 @@ from tests.fakes.hold_cluster import BEGIN, seconds_of
 from tests.gate.model import (
     availability_owner_schedules,
     availability_patience_schedules,
+    availability_peer_schedules,
     availability_place_schedules,
+    availability_undo_schedules,
 )
 from tests.gate.model.availability_api import ClusterApi, SurgeLink
 from tests.gate.model.availability_cluster import Cluster
 from tests.gate.model.availability_consent import ConsentJudge
 from tests.gate.model.availability_costs import CostJudge
 from tests.gate.model.availability_downtime import DowntimeJudge
-from tests.gate.model.availability_judges import TURN, PodJudge, delay_of
+from tests.gate.model.availability_judges import TURN, PodJudge
 from tests.gate.model.availability_patience import PatienceJudge
 from tests.gate.model.availability_places import PlaceJudge
+from tests.gate.model.availability_scale_downs import ScaleDownJudge
 from tests.gate.model.availability_schedules import NEVER, PER_CLUSTER, Moment, draw
 from tests.gate.model.availability_sizes import SizeJudge
 from tests.gate.model.availability_tools import Upgrade
+from tests.gate.model.availability_unready import UnreadyJudge
 from tests.gate.model.node_schedules import CAP, PATIENCE
-from tests.gate.model.pod_judge import Judge, limit_in
+from tests.gate.model.pod_judge import Judge, delay_of, limit_in
 from tests.gate.model.usher import Usher, play, wait_in_status
 
-_CLEANUP_SECONDS = 30
-"""For how long Usher runs after the drains, so that it can undo a surge."""
 _SETTLING_SECONDS = 300
 _THEMES = (
     availability_owner_schedules,
     availability_place_schedules,
     availability_patience_schedules,
+    availability_undo_schedules,
+    availability_peer_schedules,
 )
 
 
@@ -86,7 +90,7 @@ class UsherPlay(PlainPlay):
             servers = (self._run_leaders(), usher.run_gates())
             tasks = [group.create_task(each) for each in servers]
             await super()._drain()
-            await asyncio.sleep(_CLEANUP_SECONDS)
+            await asyncio.sleep(self.scene.cleanup_seconds)
             for task in tasks:
                 task.cancel()
         self.check(not self._api.evictor_calls, self.cluster.seconds, "Usher evicted a pod itself")
@@ -173,17 +177,15 @@ def _judge(seed, protected, plain):
         downtime.compare(workload.spec.name)
     pods = (pod for pod in cluster.pods if pod.workload in unchanged)
     of_pods = filter(None, (PodJudge(scene, pod).first_violation() for pod in pods))
-    sizes = SizeJudge(cluster)
-    sizes.check_workloads()
-    places = PlaceJudge(cluster)
-    places.check_workloads()
-    patience = PatienceJudge(cluster)
-    patience.check_workloads()
+    kinds = (SizeJudge, PlaceJudge, PatienceJudge, ScaleDownJudge, UnreadyJudge)
+    of_workloads = [kind(cluster) for kind in kinds]
+    for judge in of_workloads:
+        judge.check_workloads()
     costs = CostJudge(cluster, plain.cluster)
     costs.compare()
     consent = ConsentJudge(cluster, plain.cluster)
     consent.compare()
-    judges = (plain, protected, downtime, sizes, places, patience, costs, consent)
+    judges = (plain, protected, downtime, *of_workloads, costs, consent)
     violations = [*(each for judge in judges for each in judge.violations), *of_pods]
     return Result(seed, violations, downtime.exceptions, cluster, plain.cluster)
 

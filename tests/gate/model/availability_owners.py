@@ -1,7 +1,6 @@
 """The controllers of the availability model's workloads whose owners change them.
 
-They follow kube-controller-manager with its default settings, except that a scale during a rollout
-is not spread over the old ReplicaSets.
+They follow kube-controller-manager with its default settings.
 """
 
 import math
@@ -110,14 +109,16 @@ class Owner:
 
     def _sync(self):
         cluster, self._is_sync_due = self._cluster, False
+        workload = self._workload
+        workload.observed = workload.wishes
         for pod in self._surplus_pods():
             cluster.delete(pod, "deleted by its controller")
-        workload = self._workload
+        cluster.on_change()
         workload.record_size(cluster.seconds)
         now, lacking = cluster.seconds, {revision for _, revision in self._missing_pods()}
         self._backoffs = {each: self._backoffs[each] for each in lacking & self._backoffs.keys()}
         if workload.is_denied and not self._backoffs:
-            workload.is_denied = False
+            workload.denials.record(now, is_true=False)
             cluster.reconcile()
         has_pod = any(
             self._is_controlled(pod, each)
@@ -144,7 +145,7 @@ class Owner:
     def _state(self, revision):
         workload, now = self._workload, self._cluster.seconds
         pods = [pod.state(now) for pod in workload.pods if self._is_controlled(pod, revision)]
-        return workload.replicas, workload.replica_sets[revision], pods
+        return workload.replicas, workload.replica_sets.sizes[revision], pods
 
     def _is_attempt_due(self, revision):
         backoff = self._backoffs.get(revision)
@@ -168,7 +169,7 @@ class Owner:
                 cluster.at(backoff.retry_time, self.wake)
         if denied and not workload.is_denied:
             cluster.log(self._spec, "its quota denies a pod")
-        workload.is_denied = bool(self._backoffs)
+        workload.denials.record(now, is_true=bool(self._backoffs))
         cluster.reconcile()
 
     def _surplus_pods(self):
@@ -182,48 +183,28 @@ class Owner:
 class ReplicaSetOwner(Owner):
     """A Deployment or an Argo Rollout with a ReplicaSet for each revision, or a bare ReplicaSet."""
 
-    def __init__(self, cluster, workload):
-        super().__init__(cluster, workload)
-        self._sizes = workload.replica_sets
-        self._sizes[0] = self._applied_replicas = workload.replicas
+    @property
+    def _sizes(self):
+        return self._workload.replica_sets.sizes
 
     def _pods(self, revision):
         return [pod for pod in self._workload.active_pods if pod.revision == revision]
 
-    def _ready(self, revision):
-        return min(sum(pod.ready.is_open for pod in self._pods(revision)), self._sizes[revision])
-
     def _scale_replica_sets(self):
-        """Take one step of a rolling update with a ``maxSurge`` and ``maxUnavailable`` of 25%."""
-        sizes, new, replicas = self._sizes, self._workload.revision, self._workload.replicas
-        old = sorted(revision for revision in sizes if revision != new)
-        min_available = replicas - math.floor(replicas / 4)
-        spare = sizes.total() - min_available - (sizes[new] - self._ready(new))
-        for revision in old:
-            unready = min(sizes[revision] - self._ready(revision), max(spare, 0))
-            sizes[revision] -= unready
-            spare -= unready
-        spare = min(spare, sum(map(self._ready, sizes)) - min_available)
-        for revision in old:
-            ready = min(sizes[revision], max(spare, 0))
-            sizes[revision] -= ready
-            spare -= ready
-        room = replicas + math.ceil(replicas / 4) - sizes.total()
-        sizes[new] = min(sizes[new] + max(room, 0), replicas)
-
-    def _scale_while_paused(self):
-        """Give a change of size to the largest ReplicaSets."""
-        change = self._workload.replicas - self._applied_replicas
-        for revision, size in self._sizes.most_common():
-            self._sizes[revision] = max(size + change, 0)
-            change -= self._sizes[revision] - size
+        workload, now = self._workload, self._cluster.seconds
+        is_scaled = workload.replicas != workload.replica_sets.replicas
+        if self._spec.kind == "Rollout" and workload.is_paused and not is_scaled:
+            return  # unlike a paused Deployment, it keeps its old pods when all new ones are ready
+        before, available = self._sizes.copy(), workload.ready_by_revision(now)
+        workload.replica_sets.sync(
+            workload.replicas, workload.revision, available, is_paused=workload.is_paused
+        )
+        if self._sizes != before:
+            workload.splits.append((now, self._sizes.copy()))
+            self._cluster.log(self._spec, f"its ReplicaSets are scaled to {dict(self._sizes)}")
 
     def _surplus_pods(self):
-        if self._workload.is_paused:
-            self._scale_while_paused()
-        else:
-            self._scale_replica_sets()
-        self._applied_replicas = self._workload.replicas
+        self._scale_replica_sets()
         surplus = []
         for revision, size in self._sizes.items():
             surplus += sorted(self._pods(revision), key=self._rank, reverse=True)[size:]

@@ -1,14 +1,15 @@
 """Checks that a workload's places stay taken until their pods are replaced, without Usher's code.
 
 Pods are interchangeable here: any pod that becomes ready replaces one that the drain has evicted,
-and so does a ready extra pod of a rollout.
+and so does a ready extra pod of a rollout. A pod that the drain may have made unready needs a
+place like a ready one.
 """
 
 import math
 
 from tests.gate.model.availability_history import INSTANT
-from tests.gate.model.availability_judges import delay_of
-from tests.gate.model.pod_judge import SLACK, Judge
+from tests.gate.model.availability_unready import is_protected
+from tests.gate.model.pod_judge import SLACK, Judge, delay_of
 
 TOO_MANY = "was evicted although no place was free"
 LAST_READY = "was the last ready pod of a workload that wants several"
@@ -39,14 +40,15 @@ class PlaceJudge(Judge):
             lacking = min(lacking, max(wanted - len(workload.ready_pods(time)), 0))
             for pod in filter(self._is_protected, evicted.get(time, ())):
                 self._check_places(pod, lacking)
-                self._check_last_ready_pod(pod, lacking)
+                if pod.ready.at(time - INSTANT):
+                    self._check_last_ready_pod(pod, lacking)
 
     def _is_protected(self, pod):
         """Whether the policy had to keep the pod, and no pod of its workload was at its limit."""
         time, spec = pod.deleted, pod.spec
         first_call = min(each.calls[0].began for each in pod.workload.pods if each.calls)
-        was_ready = time - pod.ready[-1].start >= SLACK
-        return was_ready and time < first_call + spec.at_most - SLACK
+        was_protected = time - pod.ready[-1].start >= SLACK
+        return was_protected and time < first_call + spec.at_most - SLACK
 
     def _check_places(self, pod, lacking):
         time = pod.deleted
@@ -78,7 +80,7 @@ class PlaceJudge(Judge):
 
 
 def _takes_a_place(pod):
-    """Whether the drain has evicted the pod while it was ready, and no PDB has decided that."""
+    """Whether the drain has evicted the pod while it was protected, and no PDB decided that."""
     times = pod.deleted, pod.deleted - SLACK
     has_pdb = any(pod.spec.max_unavailable(time) is not None for time in times)
-    return pod.is_evicted and pod.ready.at(pod.deleted - INSTANT) and not has_pdb
+    return pod.is_evicted and is_protected(pod, pod.deleted - INSTANT) and not has_pdb

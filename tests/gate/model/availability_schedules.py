@@ -12,6 +12,7 @@ from typing import NamedTuple
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
 from tests.fakes.wrong_clock import WrongDate
+from tests.gate.model.availability_rollouts import Strategy
 from tests.gate.model.callers import STYLES
 
 PER_CLUSTER = 12
@@ -35,6 +36,8 @@ class Fault(NamedTuple):
     """Seconds after the first drain begins. If negative, the pod was broken before."""
     is_lasting: bool
     """Whether the pod's replacements are broken too."""
+    seconds: float = NEVER
+    """When the pod recovers."""
 
 
 class PassingPdb(NamedTuple):
@@ -135,6 +138,11 @@ class WorkloadSpec:
     lists_surge: bool = False
     conflict: str = ""
     """Why its new pods fit only a node that is added later, in the scheduler's words."""
+    rolling_update: Strategy = Strategy()  # noqa: RUF009 - it is immutable
+    quorum: int = 0
+    """How many members must be up for any of them to be ready."""
+    probe_seconds: float = 0
+    """How long its pods stay ready without that quorum."""
 
     @property
     def size(self):
@@ -240,6 +248,8 @@ class Scene:
     """If set, the leader stops just after the first eviction, and the next starts so much later."""
     new_node_after: float = NEVER
     """When a node with room for every pod is added, in seconds after the first drain begins."""
+    cleanup_seconds: float = 30
+    """For how long Usher runs after the drains, so that it can undo a surge."""
 
     def is_controller_late(self, time):
         return bool(self.lag) and self.lag.process == CONTROLLER and self.lag.is_active(time)

@@ -3,9 +3,9 @@
 import math
 
 from tests.gate.model.availability_history import INSTANT, UNANSWERED
-from tests.gate.model.availability_judges import EARLY, TURN, delay_of
+from tests.gate.model.availability_judges import EARLY, TURN
 from tests.gate.model.availability_schedules import Action
-from tests.gate.model.pod_judge import SLACK, Judge
+from tests.gate.model.pod_judge import SLACK, Judge, delay_of
 
 STALLED = "has all of its pods, but gave no turn within a minute"
 _TURN_LIFETIME = 10
@@ -58,6 +58,8 @@ class SizeJudge(Judge):
             if not (pod.is_evicted and pod.ready.at(pod.deleted - INSTANT)):
                 continue
             time = pod.deleted
+            if time >= pod.calls[0].began + pod.spec.at_most - SLACK:
+                continue
             since = time - SLACK - (_TURN_LIFETIME if self._scene.leaderless_seconds else 0)
             size = workload.smallest_size(_start_of_size(workload, since, time), time)
             needed = size - math.ceil(size / 4)

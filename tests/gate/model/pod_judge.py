@@ -16,6 +16,11 @@ RESTART = 40
 EARLY = "released early"
 
 
+def delay_of(scene):
+    """Return how late Usher may react in a scene of the availability model."""
+    return SLACK + (RESTART if scene.restarts else 0) + 30 * (scene.read_seconds or 0)
+
+
 def limit_in(message):
     """Return the limit that a 429 names, or None."""
     found = re.search(r"waiting until (\S+) at most", message)
