@@ -164,9 +164,9 @@ def test_pods_of_a_tainted_node_are_replaced_together():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("at_most", [240, 3600])
-def test_surge_shows_the_earlier_of_its_timeout_and_the_policys_limit(at_most):
+@pytest.mark.parametrize("at_most", [240, 900], ids=["before its timeout", "after its timeout"])
+def test_surge_that_a_policy_has_asked_for_shows_and_keeps_the_policys_limit(at_most):
     pod = drain(replace(SLOW, at_most=at_most, startup=7200))["web"].pods[0]
-    assert pod.deleted - pod.calls[0].began == pytest.approx(min(at_most, 600), abs=20)
+    assert pod.deleted - pod.calls[0].began == pytest.approx(at_most, abs=20)
     shown = {limit_in(call.denial) for call in pod.calls if "to become ready" in call.denial}
     assert list(shown) == [pytest.approx(pod.deleted, abs=20)]

@@ -2,8 +2,9 @@
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
-eighth for each theme about turns. A half has owners that change their workloads, and another half
-has replacements that are denied or late. A quarter has workloads that only waiting keeps up.
+has replacements that are denied or late. A quarter has workloads that only waiting keeps up, a
+quarter has surges that are undone in broken rollouts, and a third has pods that turn unready.
+quarter has surges that are undone in broken rollouts, and a third has pods that turn unready.
 """
 
 import math
@@ -45,10 +46,12 @@ from tests.gate.model import (
     availability_owner_schedules,
     availability_patience,
     availability_patience_schedules,
+    availability_peer_schedules,
     availability_place_schedules,
     availability_places,
     availability_schedules,
     availability_sizes,
+    availability_undo_schedules,
     clock_model,
     clock_schedules,
     expected_failures,
@@ -69,9 +72,13 @@ SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER
 TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / availability_schedules.PER_CLUSTER))
 OWNER_SEEDS = range(math.ceil(SCHEDULES / 2 / availability_schedules.PER_CLUSTER))
 PATIENCE_SEEDS = range(math.ceil(SCHEDULES / 4 / availability_schedules.PER_CLUSTER))
+UNDO_SEEDS = PATIENCE_SEEDS
+PEER_SEEDS = range(math.ceil(SCHEDULES / 3 / availability_schedules.PER_CLUSTER))
 OWNERS = availability_owner_schedules.THEME
 PATIENCE = availability_patience_schedules.THEME
+PEERS = availability_peer_schedules.THEME
 PLACES = availability_place_schedules.THEME
+UNDO = availability_undo_schedules.THEME
 
 
 def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
@@ -173,6 +180,18 @@ def test_places_stay_taken_whatever_delays_a_replacement(seed):
 @pytest.mark.parametrize("seed", PATIENCE_SEEDS)
 def test_no_workload_goes_down_that_waiting_would_have_saved(seed):
     result = availability_model.run(seed, theme=PATIENCE)
+    assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", UNDO_SEEDS)
+def test_undoing_a_surge_in_a_rollout_costs_no_working_pod(seed):
+    result = availability_model.run(seed, theme=UNDO)
+    assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", PEER_SEEDS)
+def test_pods_that_the_drain_may_have_made_unready_do_not_go_together(seed):
+    result = availability_model.run(seed, theme=PEERS)
     assert not result.violations, result.report()
 
 

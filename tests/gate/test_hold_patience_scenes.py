@@ -14,7 +14,7 @@ from tests.fakes.stateful_set_cluster import HOLDS, GateLink
 from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import ClusterApi
 from tests.gate.model.availability_patience_schedules import CONFLICTS
-from tests.gate.model.availability_scenes import NODE, drain
+from tests.gate.model.availability_scenes import NODE, drain, stopped_after
 from tests.gate.model.availability_schedules import (
     LONG_LIMIT,
     Action,
@@ -89,6 +89,19 @@ def test_replacement_is_created_about_half_a_minute_after_a_quotas_end(kind):
     assert QUOTA_END < first_replacement(after) < QUOTA_END + 35
     assert prompts(after) == pytest.approx(QUOTA_END / 30, abs=2)
     assert not any(pod.annotations for pod in after.pods)
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_prompts_go_on_after_the_drain_is_stopped(kind):
+    after = drain(web(kind, 2, QUOTA), drains=stopped_after(130), cleanup_seconds=120)["web"]
+    assert QUOTA_END < first_replacement(after) < QUOTA_END + 35
+
+
+def test_only_pod_in_a_broken_rollout_gets_the_pods_of_a_scale_up_after_a_quotas_end():
+    scale_up = Change(Moment.ANY_TIME, -2, Action.SCALE, 3)
+    after = drain(web("Deployment", 1, BROKEN_ROLLOUT, QUOTA, scale_up, at_most=280))["web"]
+    assert first_replacement(after) < QUOTA_END + 35
+    assert not after.outages
 
 
 def test_pod_that_a_broken_rollouts_extra_pod_hides_is_created_after_a_quotas_end():

@@ -27,10 +27,11 @@ class ScaleDownJudge(Judge):
         wanted = min(scale_down.replicas, *workload.wanted_between(start, end))
         minimum = workload.spec.rolling_update.fewest_pods(wanted)
         before, after = workload.split_at(start), workload.split_at(end)
-        for working in _working_pods(workload, before, start):
-            kept = _kept(working, after)
-            message = f"{workload.spec.name} {BELOW_MINIMUM}: {kept} of {minimum}"
-            self.check(kept >= min(minimum, _kept(working, before)), scale_down.time, message)
+        if any(
+            _loses(each, before, after, minimum) for each in _working_pods(workload, before, start)
+        ):
+            change = f"its ReplicaSets went from {dict(before)} to {dict(after)}"
+            self.fail(scale_down.time, f"{workload.spec.name} {BELOW_MINIMUM}: {change}")
 
 
 def may_keep_replica(workload, time):
@@ -45,7 +46,7 @@ def may_keep_replica(workload, time):
     newest = before.active[-1]
     running = sum(pod.revision == newest and bool(pod.node) for pod in workload.active_pods)
     return after.sizes[newest] < min(minimum, running) or any(
-        _kept(working, after.sizes) < min(minimum, _kept(working, before.sizes))
+        _loses(working, before.sizes, after.sizes, minimum)
         for working in _working_pods(workload, before.sizes, time)
     )
 
@@ -56,6 +57,10 @@ def _working_pods(workload, sizes, time):
     yield ready
     if active := [revision for revision, size in sizes.items() if size]:
         yield {**ready, min(active): sizes[min(active)]}
+
+
+def _loses(working, before, after, minimum):
+    return _kept(working, after) < min(minimum, _kept(working, before))
 
 
 def _kept(working, sizes):

@@ -1,10 +1,14 @@
 """Plays a scene of the availability model that a test describes."""
 
 from tests.gate.model import availability_model
-from tests.gate.model.availability_schedules import DrainSpec, Scene, WorkloadSpec
+from tests.gate.model.availability_schedules import DrainSpec, OnTimeout, Scene, WorkloadSpec
 
 NODE = "node-0"
 JOB = WorkloadSpec("job", "Job", (NODE,), at_most=60, busy_seconds=150)
+
+
+def stopped_after(seconds):
+    return (DrainSpec(NODE, timeout=seconds, on_timeout=OnTimeout.GIVE_UP),)
 
 
 def drain(*workloads, drains=None, **options):

@@ -1,6 +1,6 @@
 """Draws the availability model's scenes in which surge is undone during broken rollouts.
 
-The drain is stopped, or ``atMost`` ends it. Some rollouts are repaired afterwards.
+The drain is stopped, or ``atMost`` ends the surges of single replicas. Some rollouts are repaired.
 """
 
 import math
@@ -32,9 +32,9 @@ def draw(seed):
     chance = random.Random(f"{THEME} {seed}")
     is_stopped, workloads = seed % 3 != 2, []
     while rest := PER_CLUSTER - sum(each.size for each in workloads):
-        size = min(rest, chance.choice((1, 1, 2, 2, 3, 3, 4, 7)))
+        size = min(rest, chance.choice((1, 1, 2, 2, 3, 3, 4, 7))) if is_stopped else 1
         workloads.append(_workload(chance, f"app{len(workloads)}", size, is_stopped=is_stopped))
-    timeout = chance.choice((25, 45, 80)) if is_stopped else None
+    timeout = chance.choice((25, 45, 60)) if is_stopped else None
     return Scene(
         tuple(workloads),
         (DrainSpec(_NODE, timeout=timeout, on_timeout=OnTimeout.GIVE_UP),),
@@ -62,6 +62,6 @@ def _workload(chance, name, size, *, is_stopped):
         grace=chance.choice((0, 2, 30)),
         passing_pdb=CLOSED_PDB if has_pdb else None,
         changes=tuple(changes),
-        lists_surge=size > 1 or chance.random() < 0.3,
+        lists_surge=size > 1 or (is_stopped and chance.random() < 0.3),
         rolling_update=chance.choice(_STRATEGIES),
     )
