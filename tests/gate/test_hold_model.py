@@ -2,8 +2,8 @@
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
+eighth for each theme about turns. A half has owners that change their workloads, and another half
 has replacements that are denied or late. A quarter has workloads that only waiting keeps up, a
-quarter has surges that are undone in broken rollouts, and a third has pods that turn unready.
 quarter has surges that are undone in broken rollouts, and a third has pods that turn unready.
 """
 

@@ -35,6 +35,7 @@ class Cluster:
         self.on_change = lambda: None
         self.has_evicted = asyncio.Event()
         self.leaderless = Spans()
+        self.usher_stopped = NEVER
         self._loop = asyncio.get_running_loop()
         self._owners, self._counted_states = {}, {}
         for spec in scene.workloads:

@@ -1,7 +1,7 @@
 """Checks that a protected drain wastes no node and no replacement, and leaves no trace."""
 
 from tests.gate.model.availability_history import INSTANT
-from tests.gate.model.availability_scale_downs import may_keep_replica
+from tests.gate.model.availability_judges import SURGE_HANDOVER
 from tests.gate.model.availability_schedules import NEVER, Ban
 from tests.gate.model.pod_judge import Judge, delay_of
 
@@ -48,11 +48,12 @@ class CostJudge(Judge):
 
     def _check_traces(self, workload):
         spec, end = workload.spec, self._end
+        recently = self._cluster.usher_stopped - SURGE_HANDOVER - delay_of(self._cluster.scene)
+        if workload.needs_extra_replica.overlaps(recently, self._cluster.usher_stopped):
+            return
         # Surge cannot tell its own number of replicas from the same one that the owner sets.
         may_be_undone = workload.wanted in workload.surged_to
         is_restored = workload.wanted - may_be_undone <= workload.replicas <= workload.wanted
-        if workload.replicas > workload.wanted and may_keep_replica(workload, end):
-            return
         self.check(is_restored, end, f"another number of replicas of {spec.name} {TRACE}")
         for pod in workload.active_pods:
             self.check(not pod.annotations, end, f"an annotation of {pod.name} {TRACE}")

@@ -33,6 +33,9 @@ class Spans(list):
         span = self.at(start)
         return span is not None and end in span
 
+    def overlaps(self, start, end):
+        return any(span.start <= end and start < span.end for span in self)
+
     @property
     def is_open(self):
         return bool(self) and self[-1].end == NEVER
@@ -197,6 +200,8 @@ class Workload:
     """Those of surge."""
     splits: list[tuple[float, Counter]] = field(default_factory=list)
     """With ``changes``, since when its ReplicaSets have had each set of sizes."""
+    needs_extra_replica: Spans = field(default_factory=Spans)
+    """When the removal of surge's replica could have cost its rollout a working pod."""
     quorums: Spans = field(default_factory=Spans)
     """When enough of its members were up."""
     unready_until: dict[int, float] = field(default_factory=dict)

@@ -91,6 +91,7 @@ class UsherPlay(PlainPlay):
             tasks = [group.create_task(each) for each in servers]
             await super()._drain()
             await asyncio.sleep(self.scene.cleanup_seconds)
+            self.cluster.usher_stopped = self.cluster.seconds
             for task in tasks:
                 task.cancel()
         self.check(not self._api.evictor_calls, self.cluster.seconds, "Usher evicted a pod itself")

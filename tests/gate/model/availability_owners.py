@@ -8,6 +8,7 @@ from collections import Counter
 
 from tests.fakes.hold_cluster import BEGIN
 from tests.gate.model.availability_history import deletion_rank
+from tests.gate.model.availability_scale_downs import needs_extra_replica
 from tests.gate.model.availability_schedules import NEVER, Action, Moment
 
 _REACTION_SECONDS = 0.02
@@ -209,6 +210,11 @@ class ReplicaSetOwner(Owner):
         for revision, size in self._sizes.items():
             surplus += sorted(self._pods(revision), key=self._rank, reverse=True)[size:]
         return surplus
+
+    def _sync(self):
+        super()._sync()
+        workload, now = self._workload, self._cluster.seconds
+        workload.needs_extra_replica.record(now, is_true=needs_extra_replica(workload, now))
 
     def _rank(self, pod):
         *facts, age = deletion_rank(pod)

@@ -40,7 +40,7 @@ class PatienceJudge(Judge):
             limit = span.start + _RETRY_SECONDS + delay_of(self._scene)
             denial = workload.denials.at(span.start)
             is_prompted = denial and any(denial.start <= t <= span.start for t in workload.prompts)
-            if is_prompted and limit < min(span.end, self._cluster.seconds):
+            if is_prompted and limit < min(span.end, self._cluster.usher_stopped):
                 yield limit
 
     def _stalls(self, workload):

@@ -34,10 +34,10 @@ class ScaleDownJudge(Judge):
             self.fail(scale_down.time, f"{workload.spec.name} {BELOW_MINIMUM}: {change}")
 
 
-def may_keep_replica(workload, time):
-    """Whether the Deployment is in a rollout that could lose a needed pod with one replica."""
+def needs_extra_replica(workload, time):
+    """Whether the removal of a replica that surge has added could cost a rollout a working pod."""
     before, after = workload.replica_sets, workload.replica_sets.copy()
-    if len(before.active) < 2:
+    if workload.replicas <= workload.wanted or len(before.active) < 2:
         return False
     ready, replicas = workload.ready_by_revision(time), workload.replicas - 1
     after.scale(replicas, workload.revision, ready)

@@ -79,6 +79,5 @@ class UnreadyJudge(Judge):
             start, end = call.began - delay, call.answered
             if call.denial in ("", UNANSWERED) or start < pod.busy_until or pod.deleted <= end:
                 continue
-            was_ready = any(span.start <= end and start < span.end for span in pod.ready)
-            if not (was_ready or may_stay(pod, end)):
+            if not (pod.ready.overlaps(start, end) or may_stay(pod, end)):
                 yield call.began
