@@ -17,13 +17,13 @@ import pytest
 from cluster._drain.hold import pdbs as uncached_pdbs
 from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
 from controller._add_ons.gate_requests._surge_line import NO_LINE
-from controller._add_ons.hold_records.prompts import Prompts
 from controller._add_ons.keep_available import add_on as availability_add_on
 from controller._add_ons.keep_available import plan as availability_plan
 from controller._add_ons.keep_available import ties, workload_pass
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
 from controller._add_ons.keep_available.sizes import Sizes
+from controller._add_ons.prompts.add_on import Prompts
 from controller._add_ons.surge import plan as surge_plan
 from controller._add_ons.surge._karpenter import marker
 from controller._add_ons.surge._pod_states import PodStates
@@ -196,7 +196,7 @@ def test_pods_that_the_drain_may_have_made_unready_do_not_go_together(seed):
 
 
 def test_model_check_fails_if_no_controller_is_prompted(monkeypatch):
-    monkeypatch.setattr(Prompts, "repeat", AsyncMock())
+    monkeypatch.setattr(Prompts, "_prompt", AsyncMock())
     assert availability_model_reports(availability_patience.NOT_RETRIED, PATIENCE, (2, 5, 8))
 
 
