@@ -24,6 +24,7 @@ from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
 from controller._add_ons.keep_available.sizes import Sizes
 from controller._add_ons.prompts.add_on import Prompts
+from controller._add_ons.surge import _rollouts as surge_rollouts
 from controller._add_ons.surge import plan as surge_plan
 from controller._add_ons.surge._karpenter import marker
 from controller._add_ons.surge._pod_states import PodStates
@@ -31,7 +32,7 @@ from controller._add_ons.surge._removal import RemovalChecker
 from controller._add_ons.surge.model import Deployment
 from controller._add_ons.surge.reconciler import SurgeReconciler
 from rules._drain.hold import clock as product_clock
-from rules._drain.hold import phases
+from rules._drain.hold import phases, pod_view
 from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait
 from rules._drain.hold.node import NodeState
@@ -49,9 +50,11 @@ from tests.gate.model import (
     availability_peer_schedules,
     availability_place_schedules,
     availability_places,
+    availability_scale_downs,
     availability_schedules,
     availability_sizes,
     availability_undo_schedules,
+    availability_unready,
     clock_model,
     clock_schedules,
     expected_failures,
@@ -193,6 +196,26 @@ def test_undoing_a_surge_in_a_rollout_costs_no_working_pod(seed):
 def test_pods_that_the_drain_may_have_made_unready_do_not_go_together(seed):
     result = availability_model.run(seed, theme=PEERS)
     assert not result.violations, result.report()
+
+
+def test_model_check_fails_if_surge_ignores_the_split_of_a_scale_down(monkeypatch):
+    monkeypatch.setattr(surge_plan, "lowest_safe_replicas", lambda _, wanted: wanted)
+    assert availability_model_reports(availability_scale_downs.BELOW_MINIMUM, UNDO, UNDO_SEEDS)
+
+
+def test_model_check_fails_if_surge_keeps_its_replica_in_every_rollout(monkeypatch):
+    monkeypatch.setattr(surge_rollouts, "_keeps_minimum", lambda *_: False)
+    assert availability_model_reports(availability_costs.TRACE, UNDO, UNDO_SEEDS)
+
+
+def test_model_check_fails_if_every_unready_pod_goes_at_once(monkeypatch):
+    monkeypatch.setattr(pod_view, "may_be_unready_from_drain", lambda *_: False)
+    assert availability_model_reports(availability_places.TOO_MANY, PEERS, PEER_SEEDS)
+
+
+def test_model_check_fails_if_a_pod_that_broke_before_the_drain_is_held(monkeypatch):
+    monkeypatch.setattr(pod_view, "may_be_unready_from_drain", lambda *_: True)
+    assert availability_model_reports(availability_unready.NOT_AT_ONCE, PEERS, PEER_SEEDS)
 
 
 def test_model_check_fails_if_no_controller_is_prompted(monkeypatch):
