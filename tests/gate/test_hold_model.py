@@ -3,7 +3,8 @@
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
 eighth for each theme about turns. A half has owners that change their workloads, and another half
-has replacements that are denied or late. A quarter has workloads that only waiting keeps up.
+has replacements that are denied or late. A quarter has workloads that only waiting keeps up, a
+quarter has surges that are undone in broken rollouts, and a third has pods that turn unready.
 """
 
 import math
@@ -16,13 +17,14 @@ import pytest
 from cluster._drain.hold import pdbs as uncached_pdbs
 from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
 from controller._add_ons.gate_requests._surge_line import NO_LINE
-from controller._add_ons.hold_records.prompts import Prompts
 from controller._add_ons.keep_available import add_on as availability_add_on
 from controller._add_ons.keep_available import plan as availability_plan
 from controller._add_ons.keep_available import ties, workload_pass
 from controller._add_ons.keep_available.owner_sizes import OwnerSizes
 from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
 from controller._add_ons.keep_available.sizes import Sizes
+from controller._add_ons.prompts.add_on import Prompts
+from controller._add_ons.surge import _rollouts as surge_rollouts
 from controller._add_ons.surge import plan as surge_plan
 from controller._add_ons.surge._karpenter import marker
 from controller._add_ons.surge._pod_states import PodStates
@@ -30,7 +32,7 @@ from controller._add_ons.surge._removal import RemovalChecker
 from controller._add_ons.surge.model import Deployment
 from controller._add_ons.surge.reconciler import SurgeReconciler
 from rules._drain.hold import clock as product_clock
-from rules._drain.hold import phases
+from rules._drain.hold import phases, pod_view
 from rules._drain.hold import workload_answer as product_availability
 from rules._drain.hold.conditions import PolicyWait
 from rules._drain.hold.node import NodeState
@@ -45,10 +47,14 @@ from tests.gate.model import (
     availability_owner_schedules,
     availability_patience,
     availability_patience_schedules,
+    availability_peer_schedules,
     availability_place_schedules,
     availability_places,
+    availability_scale_downs,
     availability_schedules,
     availability_sizes,
+    availability_undo_schedules,
+    availability_unready,
     clock_model,
     clock_schedules,
     expected_failures,
@@ -69,9 +75,13 @@ SURGE_SEEDS = range(math.ceil(SCHEDULES / 6 / availability_schedules.PER_CLUSTER
 TURN_SEEDS = range(math.ceil(SCHEDULES / 8 / availability_schedules.PER_CLUSTER))
 OWNER_SEEDS = range(math.ceil(SCHEDULES / 2 / availability_schedules.PER_CLUSTER))
 PATIENCE_SEEDS = range(math.ceil(SCHEDULES / 4 / availability_schedules.PER_CLUSTER))
+UNDO_SEEDS = PATIENCE_SEEDS
+PEER_SEEDS = range(math.ceil(SCHEDULES / 3 / availability_schedules.PER_CLUSTER))
 OWNERS = availability_owner_schedules.THEME
 PATIENCE = availability_patience_schedules.THEME
+PEERS = availability_peer_schedules.THEME
 PLACES = availability_place_schedules.THEME
+UNDO = availability_undo_schedules.THEME
 
 
 def availability_model_reports(message, theme="", seeds=AVAILABILITY_SEEDS):
@@ -176,8 +186,40 @@ def test_no_workload_goes_down_that_waiting_would_have_saved(seed):
     assert not result.violations, result.report()
 
 
+@pytest.mark.parametrize("seed", UNDO_SEEDS)
+def test_undoing_a_surge_in_a_rollout_costs_no_working_pod(seed):
+    result = availability_model.run(seed, theme=UNDO)
+    assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", PEER_SEEDS)
+def test_pods_that_the_drain_may_have_made_unready_do_not_go_together(seed):
+    result = availability_model.run(seed, theme=PEERS)
+    assert not result.violations, result.report()
+
+
+def test_model_check_fails_if_surge_ignores_the_split_of_a_scale_down(monkeypatch):
+    monkeypatch.setattr(surge_plan, "lowest_safe_replicas", lambda _, wanted: wanted)
+    assert availability_model_reports(availability_scale_downs.BELOW_MINIMUM, UNDO, UNDO_SEEDS)
+
+
+def test_model_check_fails_if_surge_keeps_its_replica_in_every_rollout(monkeypatch):
+    monkeypatch.setattr(surge_rollouts, "_keeps_minimum", lambda *_: False)
+    assert availability_model_reports(availability_costs.TRACE, UNDO, UNDO_SEEDS)
+
+
+def test_model_check_fails_if_every_unready_pod_goes_at_once(monkeypatch):
+    monkeypatch.setattr(pod_view, "may_be_unready_from_drain", lambda *_: False)
+    assert availability_model_reports(availability_places.TOO_MANY, PEERS, PEER_SEEDS)
+
+
+def test_model_check_fails_if_a_pod_that_broke_before_the_drain_is_held(monkeypatch):
+    monkeypatch.setattr(pod_view, "may_be_unready_from_drain", lambda *_: True)
+    assert availability_model_reports(availability_unready.NOT_AT_ONCE, PEERS, PEER_SEEDS)
+
+
 def test_model_check_fails_if_no_controller_is_prompted(monkeypatch):
-    monkeypatch.setattr(Prompts, "repeat", AsyncMock())
+    monkeypatch.setattr(Prompts, "_prompt", AsyncMock())
     assert availability_model_reports(availability_patience.NOT_RETRIED, PATIENCE, (2, 5, 8))
 
 
