@@ -3,7 +3,7 @@
 import pytest
 
 from cli._forecast.objects.pod_fields import IN_TREE_DRIVERS
-from controller._add_ons.surge.deployments import ReplicaPodSpec
+from rules._drain.disruption.pod_volumes import SpecWithVolumes
 from rules.decode import decode_model
 
 POD_SCOPED = ["configMap", "downwardAPI", "emptyDir", "ephemeral", "gitRepo", "image", "secret"]
@@ -17,7 +17,7 @@ def written(source, containers=(WRITE,), init_containers=()):
         "containers": [{"volumeMounts": [each]} for each in containers],
         "initContainers": [{"volumeMounts": [each]} for each in init_containers],
     }
-    return decode_model(ReplicaPodSpec, spec).written_volumes
+    return decode_model(SpecWithVolumes, spec).written_volumes
 
 
 @pytest.mark.parametrize("type_", LASTING)
@@ -37,3 +37,8 @@ def test_volume_counts_only_if_some_container_can_write_to_it():
     assert not written(source, [READ], [READ])
     assert written(source, [READ, WRITE])
     assert written(source, [READ], [WRITE])
+
+
+def test_claims_are_named_whether_or_not_they_are_mounted():
+    volumes = [{"persistentVolumeClaim": {"claimName": "data"}}, {"emptyDir": {}}]
+    assert decode_model(SpecWithVolumes, {"volumes": volumes}).claim_names == {"data"}

@@ -273,3 +273,12 @@ async def test_queue_relies_on_surge_only_after_it_has_read_the_claim(modes, fai
     world.claim_failure = failure
     world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["spec"]["template"] = {"spec": world.spec}
     assert await SurgeOutlookReader(world).read(NAMESPACE, "Deployment/web") == outlook
+
+
+@pytest.mark.parametrize("labels", [{}, {SURGE_LABEL: "true"}])
+async def test_queue_relies_on_surge_for_a_written_volume_only_with_the_label(labels):
+    world = World(web=1)
+    template = {"metadata": {"labels": labels}, "spec": mounted({"hostPath": {}})}
+    world.stored[DEPLOYMENTS, Key(NAMESPACE, "web")]["spec"]["template"] = template
+    outlook = await SurgeOutlookReader(world).read(NAMESPACE, "Deployment/web")
+    assert ("hostPath volume data" in outlook.obstacle) is not bool(labels)

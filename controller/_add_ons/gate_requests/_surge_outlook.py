@@ -1,16 +1,19 @@
 """Reads whether surge could replace a pod, before other responders take it out of service."""
 
-from collections.abc import Iterator
 from typing import NamedTuple
 
 import structlog
 
-from cluster.client import Cluster, Document
+from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS
 from controller._add_ons.claims import ClaimReader
+from rules._drain.disruption.pod_volumes import SpecWithVolumes
 from rules._drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from rules._drain.disruption.workload_protection import opts_in_to_surge
+from rules.api import ApiType, ObjectMeta
+from rules.decode import decode
 
 _log = structlog.get_logger()
 
@@ -20,6 +23,11 @@ class SurgeOutlook(NamedTuple):
     """None if the workload is no Deployment, or if a read has failed."""
     obstacle: str = ""
     """Why surge starts no replacement, even if all replicas are ready."""
+
+
+class _Template(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    spec: SpecWithVolumes = SpecWithVolumes()
 
 
 class SurgeOutlookReader:
@@ -34,26 +42,21 @@ class SurgeOutlookReader:
             return SurgeOutlook()
         try:
             spec = (await self._cluster.get(DEPLOYMENTS, Key(namespace, name)))["spec"]
-            # Several ready replicas already share their claims.
-            doubtful = _claim_names(spec) if spec["replicas"] <= 1 else ()
-            claims = [await self._claims.read(Key(namespace, each)) for each in doubtful]
+            # Several ready replicas already share their volumes.
+            pod = decode(_Template, spec.get("template", {}) if spec["replicas"] <= 1 else {})
+            names = sorted(pod.spec.claim_names)
+            claims = [await self._claims.read(Key(namespace, each)) for each in names]
         except ClusterFailure as failure:  # the permissions come with surge
             _log.debug("cannot tell whether a Deployment can surge", name=name, error=str(failure))
             return SurgeOutlook()
-        strategy = spec.get("strategy", {})
+        strategy, is_allowed = spec.get("strategy", {}), opts_in_to_surge(pod.metadata.labels)
         facts = SurgeFacts(
             name,
             is_paused=spec.get("paused", False),
             strategy=strategy.get("type", "RollingUpdate"),
             max_surge=strategy.get("rollingUpdate", {}).get("maxSurge", "25%"),
             claims=claims,
+            written_volumes=() if is_allowed else sorted(pod.spec.written_volumes),
         )
         obstacle = find_surge_obstacle(facts)
         return SurgeOutlook(spec["replicas"], obstacle.message if obstacle else "")
-
-
-def _claim_names(deployment_spec: Document) -> Iterator[str]:
-    pod_spec = deployment_spec.get("template", {}).get("spec", {})
-    for volume in pod_spec.get("volumes", ()):
-        if source := volume.get("persistentVolumeClaim"):
-            yield source["claimName"]

@@ -1,14 +1,15 @@
-"""Finds the volumes without a claim that a pod writes to, and that outlive it.
+"""Finds the volumes that outlive a pod: its claims, and the others that it writes to.
 
-Such a volume has no access modes, so nothing says that it can take a second writer.
+A volume without a claim has no access modes, so nothing says that it can take a second writer.
 Source: ``VolumeSource`` in k8s.io/api/core/v1 of Kubernetes 1.37.2.
 """
 
-from collections.abc import Iterable, Iterator
-from typing import Any, Protocol
+from collections.abc import Iterator
+from typing import Any
 
 from msgspec import field, to_builtins
 
+from rules._model_parts.pod_parts import SpecWithNodeName
 from rules.api import ApiType
 
 
@@ -53,16 +54,35 @@ class VolumeMount(ApiType):
     read_only: bool = False
 
 
-class _Container(Protocol):
+class _Container(ApiType):
+    volume_mounts: tuple[VolumeMount, ...] = ()
+
+
+class SpecWithVolumes(SpecWithNodeName):
+    volumes: tuple[Volume, ...] = ()
+    containers: tuple[_Container, ...] = ()
+    init_containers: tuple[_Container, ...] = ()
+
     @property
-    def volume_mounts(self) -> tuple[VolumeMount, ...]: ...
+    def claim_names(self) -> set[str]:
+        claims = filter(None, (each.persistent_volume_claim for each in self.volumes))
+        return {each["claimName"] for each in claims}
+
+    @property
+    def written_volumes(self) -> set[str]:
+        """Describe each lasting volume that a container can write to, as in ``nfs volume data``."""
+        containers = (*self.init_containers, *self.containers)
+        mounts = (mount for each in containers for mount in each.volume_mounts)
+        written = {mount.name for mount in mounts if not mount.read_only}
+        return {
+            f"{type_} volume {volume.name}"
+            for volume in self.volumes
+            if volume.name in written
+            for type_ in _writable_types(volume)
+        }
 
 
-def written_volumes(volumes: Iterable[Volume], containers: Iterable[_Container]) -> Iterator[str]:
-    """Describe each such volume, as in ``nfs volume data``."""
-    mounts = (mount for each in containers for mount in each.volume_mounts)
-    written = {mount.name for mount in mounts if not mount.read_only}
-    for volume in (each for each in volumes if each.name in written):
-        for type_, source in to_builtins(volume).items():
-            if type_ in _LastingSources.__struct_encode_fields__ and not source.get("readOnly"):
-                yield f"{type_} volume {volume.name}"
+def _writable_types(volume: Volume) -> Iterator[str]:
+    for type_, source in to_builtins(volume).items():
+        if type_ in _LastingSources.__struct_encode_fields__ and not source.get("readOnly"):
+            yield type_
