@@ -4,6 +4,8 @@ import pytest
 
 from cli._forecast.objects.pod_fields import IN_TREE_DRIVERS
 from rules._drain.disruption.pod_volumes import SpecWithVolumes
+from rules._drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from rules._drain.disruption.workload_protection import opts_in_to_surge
 from rules.decode import decode_model
 
 POD_SCOPED = ["configMap", "downwardAPI", "emptyDir", "ephemeral", "gitRepo", "image", "secret"]
@@ -42,3 +44,11 @@ def test_volume_counts_only_if_some_container_can_write_to_it():
 def test_claims_are_named_whether_or_not_they_are_mounted():
     volumes = [{"persistentVolumeClaim": {"claimName": "data"}}, {"emptyDir": {}}]
     assert decode_model(SpecWithVolumes, {"volumes": volumes}).claim_names == {"data"}
+
+
+def test_written_volume_is_a_certain_obstacle_that_names_the_label_which_lifts_it():
+    obstacle = find_surge_obstacle(SurgeFacts(written_volumes=["nfs volume data"]))
+    assert obstacle.is_certain
+    assert obstacle.message.endswith("nfs volume data, and lacks the label usher.dev/surge=true")
+    assert opts_in_to_surge({"usher.dev/surge": "true"})
+    assert not opts_in_to_surge({"usher.dev/surge": "yes"})
