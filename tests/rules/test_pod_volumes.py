@@ -3,7 +3,9 @@
 import pytest
 
 from cli._forecast.objects.pod_fields import IN_TREE_DRIVERS
-from controller._add_ons.surge.deployments import ReplicaPodSpec
+from rules._drain.disruption.pod_volumes import SpecWithVolumes
+from rules._drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from rules._drain.disruption.workload_protection import opts_in_to_surge
 from rules.decode import decode_model
 
 POD_SCOPED = ["configMap", "downwardAPI", "emptyDir", "ephemeral", "gitRepo", "image", "secret"]
@@ -17,7 +19,7 @@ def written(source, containers=(WRITE,), init_containers=()):
         "containers": [{"volumeMounts": [each]} for each in containers],
         "initContainers": [{"volumeMounts": [each]} for each in init_containers],
     }
-    return decode_model(ReplicaPodSpec, spec).written_volumes
+    return decode_model(SpecWithVolumes, spec).written_volumes
 
 
 @pytest.mark.parametrize("type_", LASTING)
@@ -37,3 +39,16 @@ def test_volume_counts_only_if_some_container_can_write_to_it():
     assert not written(source, [READ], [READ])
     assert written(source, [READ, WRITE])
     assert written(source, [READ], [WRITE])
+
+
+def test_claims_are_named_whether_or_not_they_are_mounted():
+    volumes = [{"persistentVolumeClaim": {"claimName": "data"}}, {"emptyDir": {}}]
+    assert decode_model(SpecWithVolumes, {"volumes": volumes}).claim_names == {"data"}
+
+
+def test_written_volume_is_a_certain_obstacle_that_names_the_label_which_lifts_it():
+    obstacle = find_surge_obstacle(SurgeFacts(written_volumes=["nfs volume data"]))
+    assert obstacle.is_certain
+    assert obstacle.message.endswith("nfs volume data, and lacks the label usher.dev/surge=true")
+    assert opts_in_to_surge({"usher.dev/surge": "true"})
+    assert not opts_in_to_surge({"usher.dev/surge": "yes"})
