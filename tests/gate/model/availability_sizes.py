@@ -4,7 +4,7 @@ import math
 
 from tests.gate.model.availability_history import INSTANT, UNANSWERED
 from tests.gate.model.availability_judges import EARLY, TURN
-from tests.gate.model.availability_schedules import Action
+from tests.gate.model.availability_schedules import NEVER, Action
 from tests.gate.model.pod_judge import SLACK, Judge, delay_of
 
 STALLED = "has all of its pods, but gave no turn within a minute"
@@ -58,7 +58,8 @@ class SizeJudge(Judge):
             if not (pod.is_evicted and pod.ready.at(pod.deleted - INSTANT)):
                 continue
             time = pod.deleted
-            if time >= pod.calls[0].began + pod.spec.at_most - SLACK:
+            is_at_limit = time >= pod.calls[0].began + pod.spec.at_most - SLACK
+            if is_at_limit and _is_broken_for_good(pod.spec):
                 continue
             since = time - SLACK - (_TURN_LIFETIME if self._scene.leaderless_seconds else 0)
             size = workload.smallest_size(_start_of_size(workload, since, time), time)
@@ -69,6 +70,11 @@ class SizeJudge(Judge):
             unseen = sum(_may_be_unseen(each, since, time) for each in workload.pods)
             message = f"{pod.name} {EARLY}: {ready} of {size} are ready"
             self.check(ready + unseen >= needed, time, message)
+
+
+def _is_broken_for_good(spec):
+    """Whether a rollout's pods never become ready, so that only ``atMost`` can end a wait."""
+    return any(each.action is Action.RESTART and each.seconds == NEVER for each in spec.changes)
 
 
 def _start_of_size(workload, since, time):
