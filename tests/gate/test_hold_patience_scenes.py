@@ -99,7 +99,8 @@ def test_prompts_go_on_after_the_drain_is_stopped(kind):
 
 def test_only_pod_in_a_broken_rollout_gets_the_pods_of_a_scale_up_after_a_quotas_end():
     scale_up = Change(Moment.ANY_TIME, -2, Action.SCALE, 3)
-    after = drain(web("Deployment", 1, BROKEN_ROLLOUT, QUOTA, scale_up, at_most=280))["web"]
+    spec = web("Deployment", 1, BROKEN_ROLLOUT, QUOTA, scale_up)
+    after = drain(spec, drains=stopped_after(QUOTA_END + 70))["web"]
     assert first_replacement(after) < QUOTA_END + 35
     assert not after.outages
 
