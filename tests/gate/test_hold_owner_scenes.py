@@ -209,7 +209,8 @@ def test_failed_read_frees_no_place(monkeypatch, failure):
 
 @pytest.mark.slow
 def test_scale_down_that_needs_no_answer_is_no_slower_if_the_owner_is_not_found(monkeypatch):
-    spec = web("Deployment", scale(Moment.GRACE, 7, after=4), nodes=(NODE,) * 8)
+    """The next turn comes after the five seconds for which the deleted pod still counts."""
+    spec = web("Deployment", scale(Moment.GRACE, 7, after=4), nodes=(NODE,) * 8, startup=13)
     end_with_answers = evictions(drain(spec)["web"])[-1]
     monkeypatch.setattr(ClusterApi, "read_scale", Mock(side_effect=NotFound("no such owner")))
     assert evictions(drain(spec, may_read_scale=False)["web"])[-1] <= end_with_answers + 5
