@@ -94,7 +94,6 @@ class Leader(Objects):
         core.view.pods = PodCache()
         waits = core.waits
         waits.holds, waits.sizes_without_surge = self.holds, {}
-        waits.replicas_kept_by_surge = {}
         waits.causes = Mock(ReplacementCauses)
         waits.causes.of_surge.return_value = waits.causes.of_missing_pod.return_value = ""
         waits.causes.of_unready_pod.return_value = ""

@@ -195,6 +195,12 @@ def test_unready_pod_waits_while_a_ready_one_may_still_use_its_turn():
     assert turns(plan(workload("abc", "b"), "abc", turn, 20, protected="b")) == "b"
 
 
+def test_replica_that_surge_has_added_takes_a_place_only_outside_a_rollout():
+    surging = {"scale": 4, "without_surge": 3}
+    assert turns(plan(workload("abcd", "d", **surging), "abc")) == ""
+    assert turns(plan(workload("abcde", "de", new="de", **surging), "abc")) == "a"
+
+
 def test_message_counts_the_pods_that_are_unavailable_or_have_a_turn():
     answers = plan(workload("abcdefghijklmnopqrst", "t", scale=8), "abc")
     assert turns(answers) == "ab"

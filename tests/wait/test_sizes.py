@@ -23,8 +23,6 @@ TABLE = {
     "only pod and a denied surge": ({"scale": 2, "without_surge": 1}, Sizes(1, 1, 1, 1)),
     "surge has added a pod": ({"without_surge": 2}, Sizes(3, 3, 3, 2)),
     "surge in a rollout": ({"scale": 4, "without_surge": 3}, Sizes(5, 5, 4, 3)),
-    "replica kept for a rollout": ({"scale": 4, "without_surge": 3, "kept": 1}, Sizes(5, 5, 3, 3)),
-    "kept replica just removed": ({"scale": 3, "without_surge": 3, "kept": 1}, Sizes(5, 5, 3, 3)),
     "surge of a Deployment that is scaled to zero": ({"without_surge": 0}, Sizes(2, 2, 2, 2)),
 }
 

@@ -107,8 +107,6 @@ class WaitChecker:
         self.events = events
         self.sizes_without_surge: dict[Key, int] = {}
         """By workload, the replicas that the owner of a surging Deployment wants. Surge sets it."""
-        self.replicas_kept_by_surge: dict[Key, int] = {}
-        """By workload, the added replicas that replace no pod, and stay only for a rollout."""
 
     async def selects(self, key: Key) -> bool:
         """Whether a wait policy selects the cached pod."""

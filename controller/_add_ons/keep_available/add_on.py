@@ -358,7 +358,6 @@ class AvailabilityAddOn(AddOn):
             recorded=self._recorded_size(key, pods, self._holds_of(key)),
             scale=self._owners.answer(key),
             without_surge=self._core.waits.sizes_without_surge.get(key),
-            kept=self._core.waits.replicas_kept_by_surge.get(key, 0),
         )
 
     def _recorded_size(self, key: Key, pods: Sequence[CachedPod], holds: list[EvictionHold]) -> int:

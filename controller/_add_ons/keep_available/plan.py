@@ -281,7 +281,9 @@ def _places_for_turns(workload: Workload, applicants: Collection[Applicant], now
     stuck, broken = _stuck_pods(workload, waiting, now), _broken_pods(workload, waiting, now)
 
     without_stuck = sizes.expected - min(len(stuck), unavailable - emptied)
-    places = free_places(min(without_stuck, sizes.wanted), available)
+    # A rollout turns the replicas that surge has added into extra pods of its own.
+    size = sizes.to_regain if workload.has_extra_pods and sizes.rests_on_scale else sizes.wanted
+    places = free_places(min(without_stuck, size), available)
     has_lost_no_pod = _has_lost_no_pod(workload, waiting, now)
     if not emptied and (has_lost_no_pod or len(stuck | broken) == unavailable):
         places = max(places, 1)

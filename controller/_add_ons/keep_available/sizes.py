@@ -25,19 +25,17 @@ def compute_sizes(
     recorded: int = 0,
     scale: int | None = None,
     without_surge: int | None = None,
-    kept: int = 0,
 ) -> Sizes:
     """Return a workload's sizes. Each minimum skips the numbers that are unknown.
 
         remembered = max(existing, cached + departed, recorded)
         expected   = max(existing, min(remembered, scale), 2 if its owner wants several)
-        wanted     = min(expected, scale - kept)
+        wanted     = min(expected, scale)
         to_regain  = min(wanted, without_surge)
 
     ``cached`` counts the cache's pods, if the ``existing`` ones come from another read.
     ``departed`` pods have left the cache a moment ago. ``recorded`` is the largest size of a taken
     place. ``scale`` is the owner's answer, and ``without_surge`` its count before a running surge.
-    The ``kept`` replicas of that surge replace no pod, and stay only because of a rollout.
 
     A higher answer adds no expected pod. A scale-up that a quota denies would otherwise stall the
     drain, although no turn has cost the workload those pods.
@@ -46,11 +44,7 @@ def compute_sizes(
     remembered = max(existing, cached + departed, recorded)
     least = 2 if wants_several(scale, without_surge) else 0
     expected = max(existing, _min_known(remembered, scale), least)
-    wanted = expected
-    if scale is not None:
-        # The answer may be from before surge added those replicas, or after it removed them.
-        added = max(scale - (without_surge or scale), 0)
-        wanted = min(expected, scale - min(kept, added))
+    wanted = _min_known(expected, scale)
     return Sizes(
         existing,
         expected,

@@ -92,11 +92,7 @@ class PodStates:
         """Tell ``keepAvailable`` what the owner wants. The Deployment itself may say more."""
         self._core.waits.sizes_without_surge[_workload(deployment)] = replicas
 
-    def note_kept_replicas(self, deployment: Key, count: int) -> None:
-        self._core.waits.replicas_kept_by_surge[_workload(deployment)] = count
-
     def forget_size(self, deployment: Key) -> None:
-        self._core.waits.replicas_kept_by_surge.pop(_workload(deployment), None)
         self._core.waits.sizes_without_surge.pop(_workload(deployment), None)
 
     def is_only_pod(self, namespace: str, uid: str) -> bool:
