@@ -9,6 +9,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import aiohttp
 from msgspec import Raw, field
 
+from cluster._connection.apply import APPLY
 from cluster._connection.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster._responses.decoding import RequestAttributes, decode, describe_error
 from cluster._responses.paging import PageTooLarge, next_limit, smaller_limit
@@ -25,7 +26,6 @@ PAGE_SIZE: Final = 500
 """The page size for lists, as in client-go."""
 _NODE_PAGE_SIZE: Final = 100
 """A node lists up to 50 images, so 500 nodes would add 20 MiB to the peak memory."""
-_APPLY: Final = "application/apply-patch+yaml"
 _MERGE: Final = "application/merge-patch+json"
 _METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 _PROTOBUF: Final = "application/vnd.kubernetes.protobuf"
@@ -235,7 +235,7 @@ class Cluster(Transport):
         call = RequestAttributes("patch", resource, key.namespace, subresource)
         query = {"fieldManager": manager, "force": "true"} | _dry_run_params(dry_run)
         path = resource.path_of(key, subresource)
-        return await self.response_body(HttpRequest("PATCH", call, path, query, document, _APPLY))
+        return await self.response_body(HttpRequest("PATCH", call, path, query, document, APPLY))
 
     async def create(
         self, resource: Resource, namespace: str, document: Document, *, dry_run: bool = False

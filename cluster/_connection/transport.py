@@ -13,6 +13,7 @@ import msgspec
 import structlog
 
 from cluster import clock
+from cluster._connection.apply import APPLY, encode_apply
 from cluster._connection.configuration import Configuration, ConnectionSettings
 from cluster._connection.credential_failure import CredentialsUnavailable
 from cluster._connection.kubeconfig import ConfigurationError, Kubeconfig
@@ -179,7 +180,7 @@ class Transport:
                     settings.server + request.path,
                     params=request.query,
                     headers=self._headers(settings, request),
-                    data=msgspec.json.encode(request.body) if request.body is not None else None,
+                    data=_encode_body(request),
                     timeout=request.timeout,
                     ssl=settings.context or True,
                     server_hostname=settings.server_name,
@@ -240,6 +241,13 @@ class Transport:
                 "the machine's clock differs from the API server's, whose time is used instead",
                 seconds_ahead=ahead,
             )
+
+
+def _encode_body(request: HttpRequest) -> bytes | None:
+    if request.body is None:
+        return None
+    encode = encode_apply if request.content_type == APPLY else msgspec.json.encode
+    return encode(request.body)
 
 
 def _is_slow(error: Exception) -> bool:
