@@ -22,6 +22,7 @@ from typing import Any, Final, NamedTuple
 from weakref import WeakValueDictionary
 
 import kopf
+import yaml
 from kubernetes_asyncio import client, config
 
 NAME: Final = "db.acme.io/failover"
@@ -32,6 +33,8 @@ HEARTBEAT_SPACING: Final = timedelta(seconds=20)
 TURN_LIMIT: Final = timedelta(minutes=30)
 REQUEST_SECONDS: Final = 10
 MAX_RETRY_SECONDS: Final = 60
+MAX_MESSAGE: Final = 4000
+REJECTIONS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.FORBIDDEN, HTTPStatus.UNPROCESSABLE_ENTITY)
 
 Eviction = Mapping[str, Any]
 
@@ -167,20 +170,36 @@ async def report(
     heartbeat = previous.get("heartbeatTime")
     if heartbeat is None or time - datetime.fromisoformat(heartbeat) >= HEARTBEAT_SPACING:
         heartbeat = timestamp
-    entry = {"name": NAME, "heartbeatTime": heartbeat, "message": message}
+    text = message[:MAX_MESSAGE].encode(errors="replace").decode()  # without lone surrogates
+    entry = {"name": NAME, "heartbeatTime": heartbeat, "message": text}
     if is_complete:
         entry["completionTime"] = timestamp
+    try:
+        await apply(api, stored, entry)
+    except client.ApiException as error:
+        if error.status not in REJECTIONS:
+            raise
+        await apply(api, stored, entry | {"message": "the report was rejected"})
+        log.warning("the report %r was rejected: %s", message, error.body)
+
+
+async def apply(api: client.CustomObjectsApi, stored: Eviction, entry: Mapping[str, str]) -> None:
+    """Write the entry, unless the Eviction has changed since it was read."""
+    metadata = stored["metadata"]
+    patch = {
+        "apiVersion": f"{GROUP}/{VERSION}",
+        "kind": "Eviction",
+        "metadata": {key: metadata[key] for key in ("name", "resourceVersion")},
+        "status": {"responders": [entry]},
+    }
     await api.patch_namespaced_custom_object_status(
-        *path,
-        {
-            "apiVersion": f"{GROUP}/{VERSION}",
-            "kind": "Eviction",
-            "metadata": {key: stored["metadata"][key] for key in ("name", "resourceVersion")},
-            "status": {"responders": [entry]},
-        },
+        *(GROUP, VERSION, metadata["namespace"], PLURAL, metadata["name"]),
+        # The API server parses YAML, and rejects the library's JSON for an emoji. With the charset
+        # in the content type, the library sends these bytes as they are.
+        yaml.safe_dump(patch, default_style='"').encode(),
         field_manager=NAME,
         force=True,
-        _content_type="application/apply-patch+yaml",
+        _content_type="application/apply-patch+yaml; charset=utf-8",
         _request_timeout=REQUEST_SECONDS,
     )
 

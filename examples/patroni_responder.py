@@ -41,13 +41,28 @@ class MemberPod(NamedTuple):
     is_on_drained_node: bool = False
 
 
+class PatroniError(Exception):
+    """A failure whose text has no credentials, so that whoever drains may see it."""
+
+
 @responder(NAME)
 async def switch_over(turn: Turn) -> None:
+    """Report known causes of failure. Of an exception, the SDK publishes only the type."""
+    try:
+        await hold_until_safe(turn)
+    except PatroniError as error:
+        await turn.report(error)
+        raise
+
+
+async def hold_until_safe(turn: Turn) -> None:
     """Hold the pod until another member leads, or until MAX_WAIT has passed."""
     namespace = turn.pod.namespace
     scope = (await turn.get_pod()).labels.get(SCOPE_LABEL)
     if scope is None:
-        raise ValueError(f"the pod has no label {SCOPE_LABEL}; set PATRONI_KUBERNETES_SCOPE_LABEL")
+        raise PatroniError(
+            f"the pod has no label {SCOPE_LABEL}; set PATRONI_KUBERNETES_SCOPE_LABEL"
+        )
     async with connect() as kubernetes, aiohttp.ClientSession() as http:
         while True:
             async with _locks[namespace, scope], asyncio.timeout(STEP_TIMEOUT_SECONDS):
@@ -70,7 +85,7 @@ async def step(
     if leader is None or leader.get("state") not in ("running", "streaming", "in archive recovery"):
         return False, "waiting for the cluster to have a running leader"
     if leader["name"] not in pods:
-        raise ValueError(f"the leader {leader['name']} is not one of the pods {sorted(pods)}")
+        raise PatroniError(f"the leader {leader['name']} is not one of the pods {sorted(pods)}")
     if leader["name"] != name:
         return True, f"{leader['name']} is the leader"
     candidate = choose_candidate(members, pods)
@@ -114,7 +129,7 @@ async def read_members(
                 return list((await reply.json())["members"])
         except (aiohttp.ClientError, TimeoutError) as error:
             errors.append(f"{name}: {str(error) or 'timed out'}")
-    raise ConnectionError(f"no Patroni member answers: {'; '.join(errors) or 'no pod has an IP'}")
+    raise PatroniError(f"no Patroni member answers: {'; '.join(errors) or 'no pod has an IP'}")
 
 
 async def read_pods(api: client.ApiClient, namespace: str, scope: str) -> dict[str, MemberPod]:

@@ -51,7 +51,10 @@ async def drain(turn: Turn, settings: argparse.Namespace) -> None:
                 _last_failure[turn] = message
                 await turn.report(message)
                 await asyncio.sleep(min(2.0 ** (attempt - 1), LONGEST_PAUSE))
-    raise GiveUp(message) if settings.hand_over else RuntimeError(message)
+    if settings.hand_over:
+        raise GiveUp(message)
+    await turn.report(message)  # of an exception, the SDK publishes only the type
+    raise TimeoutError(message)
 
 
 async def run_command(turn: Turn, settings: argparse.Namespace) -> tuple[int, str]:

@@ -17,7 +17,7 @@ import os
 import signal
 from contextlib import suppress
 from datetime import timedelta
-from typing import Final
+from typing import Final, NoReturn
 
 from usher_responder import Turn, responder, run
 
@@ -33,14 +33,14 @@ async def switch_over(turn: Turn) -> None:
     expected = timedelta(seconds=SWITCHOVER_SECONDS)
     await turn.report("switching over to another replica", expected=expected)
     if not await succeeds("SWITCH_OVER", turn):
-        raise RuntimeError("no other replica could take over")
+        await fail(turn, "no other replica could take over")
     # Some tools exit with 0 even if the database rejects the switchover.
     for _ in range(SWITCHOVER_SECONDS):
         if not await succeeds("IS_PRIMARY", turn):
             await turn.report("another replica is the primary now")
             return
         await asyncio.sleep(1)
-    raise RuntimeError("the pod is still the primary after SWITCH_OVER")
+    await fail(turn, "the pod is still the primary after SWITCH_OVER")
 
 
 async def succeeds(command: str, turn: Turn) -> bool:
@@ -59,10 +59,16 @@ async def succeeds(command: str, turn: Turn) -> bool:
             os.killpg(process.pid, signal.SIGKILL)
         await process.communicate()
         raise
-    if process.returncode == 0 or (process.returncode == 1 and not stderr):
-        return process.returncode == 0
-    cause = stderr.decode(errors="replace").strip()
-    raise RuntimeError(f"{command} exited with status {process.returncode}: {cause}")
+    if process.returncode != 0 and (process.returncode != 1 or stderr):
+        details = stderr.decode(errors="replace").strip()
+        await fail(turn, f"{command} exited with status {process.returncode}", details)
+    return process.returncode == 0
+
+
+async def fail(turn: Turn, cause: str, details: str = "") -> NoReturn:
+    """Fail the attempt. Whoever drains sees ``cause``, but ``details`` go only to the log."""
+    await turn.report(cause)
+    raise RuntimeError(f"{cause}: {details}" if details else cause)
 
 
 if __name__ == "__main__":

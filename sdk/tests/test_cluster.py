@@ -1,6 +1,7 @@
 """How the SDK handles the API server's responses."""
 
 import asyncio
+import json
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -59,11 +60,12 @@ class Api:
         return await self._fake.get(where[2], where[4]), 200, {}
 
     async def patch_namespaced_custom_object_status_with_http_info(
-        self, *_: str, body: Document, **__: Any
+        self, *_: str, body: bytes, **__: Any
     ) -> Any:
         self._fail()
-        (report,) = body["status"]["responders"]
-        await self._fake.report(body, report)
+        patch = json.loads(body)
+        (report,) = patch["status"]["responders"]
+        await self._fake.report(patch, report)
         return {}, 200, {}
 
     async def list_namespaced_custom_object_with_http_info(self, *_: str, **__: Any) -> Any:
@@ -103,6 +105,30 @@ async def test_failed_report_is_retried_after_rereading_the_eviction(problem: Ex
     assert await Turn(cluster(api), NAME, eviction.document).run(work.work) == "completed"
     assert eviction.reports[-1]["message"] == "failed over"
     assert "completionTime" in eviction.reports[-1]
+
+
+@pytest.mark.parametrize(
+    ("status", "reason", "is_rejection"),
+    [
+        (400, "error decoding YAML", True),
+        (403, "forbidden", True),
+        (413, "too large", True),
+        (422, "invalid", True),
+        (500, 'admission webhook "a" denied the request', True),
+        (500, "etcd is unavailable", False),
+        (429, "too many requests", False),
+        (409, "conflict", False),
+    ],
+)
+async def test_only_a_rejection_replaces_the_message(
+    status: int, reason: str, *, is_rejection: bool
+) -> None:
+    fake = FakeEvictions()
+    eviction = fake.add(work)
+    api = Api(fake, None, client.ApiException(status=status, reason=reason))
+    await Turn(cluster(api), NAME, eviction.document).run(work.work)
+    assert "completionTime" in eviction.reports[-1]
+    assert (eviction.messages[-1] != "failed over") == is_rejection
 
 
 async def test_no_report_is_sent_for_a_deleted_or_recreated_eviction() -> None:

@@ -7,11 +7,12 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial, wraps
 from itertools import repeat
+from unittest.mock import AsyncMock
 
 import pytest
 from usher_responder import GiveUp, PodDetails, Responder, follower, respond
 from usher_responder import turn as turn_module
-from usher_responder.evictions import ForbiddenError
+from usher_responder.evictions import ForbiddenError, RejectedError
 from usher_responder.metrics import REGISTRY
 from usher_responder.protocol import format_time, pod_of
 from usher_responder.testing import FakeEvictions
@@ -56,6 +57,10 @@ def entry(eviction):
     return eviction.document["status"]["responders"][0]
 
 
+def failure(types):
+    return f"Failed: {types} (see the responder's log)"
+
+
 async def returns(turn): ...
 
 
@@ -97,7 +102,69 @@ async def test_failing_handler_is_retried():
     eviction = evictions.add(responder)
     async with running(responder, evictions):
         await until(lambda: "completionTime" in entry(eviction))
-    assert eviction.messages == ["Failed: no route", "Failed: ConnectionResetError", "60"]
+    assert eviction.messages == [failure("OSError"), failure("ConnectionResetError"), "60"]
+    assert eviction.outcome == "completed"
+
+
+async def test_only_the_type_of_an_error_and_the_last_report_are_published(caplog):
+    async def work(turn):
+        await turn.report("promoting db-1")
+        raise OSError("postgresql://admin:hunter2@db")
+
+    eviction = await take_turn(work)
+    assert eviction.messages[-1] == f"{failure('OSError')}. Last report: promoting db-1"
+    assert "hunter2" not in str(eviction.document)
+    assert "hunter2" in caplog.text
+
+
+class Censored(FakeEvictions):
+    """Rejects each report whose message has ``word``."""
+
+    def __init__(self, word):
+        super().__init__()
+        self._word = word
+
+    async def report(self, eviction, report):
+        if self._word in report["message"]:
+            raise RejectedError("the policy forbids it")
+        await super().report(eviction, report)
+
+
+@pytest.mark.parametrize(("error", "label"), [(None, "Completed"), (GiveUp("taboo"), "Gave up")])
+async def test_rejected_report_is_replaced_by_a_plain_one(error, label, caplog):
+    async def work(turn):
+        await turn.report("taboo")
+        await until(lambda: "heartbeatTime" in entry(eviction))
+        if error:
+            raise error
+
+    responder, evictions = Responder(NAME, work), Censored("taboo")
+    eviction = evictions.add(responder)
+    await evictions.take_turn(responder, eviction)
+    assert "completionTime" in entry(eviction)
+    assert eviction.messages[-1] == f"{label}: the report was rejected (see the responder's log)"
+    assert "'taboo' was rejected: the policy forbids it" in caplog.text
+
+
+async def test_handler_is_retried_although_every_report_of_its_failure_is_rejected():
+    responder = Responder(NAME, fails_once(lambda _: raises(OSError()), calls := []))
+    evictions = Censored("Failed")
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await until(lambda: eviction.outcome == "completed")
+    assert len(calls) == 2
+
+
+async def test_fake_stores_a_report_as_a_cluster_would():
+    async def work(turn):
+        await turn.report("caf\udce9 🚀", expected=timedelta(days=11 * 365))
+        await until(lambda: "heartbeatTime" in entry(eviction))
+
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    await evictions.take_turn(responder, eviction)
+    assert eviction.messages[-1] == "caf? 🚀"
+    assert not any("expectedCompletionTime" in each for each in eviction.reports)
 
 
 async def test_crash_loop_sends_no_heartbeats():
@@ -150,29 +217,22 @@ async def test_plain_functions_run_concurrently_and_can_read_their_pod():
     assert {each.messages[-1] for each in added} == {str(PodDetails(**pod))}
 
 
-@pytest.mark.parametrize(
-    "work",
-    [
-        lambda turn: turn.report("done"),
-        lambda turn: asyncio.get_running_loop().create_task(turn.report("done")),
-    ],
-    ids=["coroutine", "task"],
-)
-async def test_plain_function_may_return_an_awaitable(work):
-    responder, evictions = Responder(NAME, work), FakeEvictions()
+async def test_plain_function_may_return_an_awaitable():
+    responder, evictions = Responder(NAME, lambda turn: turn.report("done")), FakeEvictions()
     eviction = evictions.add(responder)
     await evictions.take_turn(responder, eviction)
     assert (eviction.outcome, eviction.messages[-1]) == ("completed", "done")
 
 
-async def test_report_sync_on_the_event_loop_fails_instead_of_deadlocking():
+async def test_report_sync_on_the_event_loop_fails_instead_of_deadlocking(caplog):
     async def work(turn):
         turn.report_sync("stuck")
 
     responder, evictions = Responder(NAME, work), FakeEvictions()
     eviction = evictions.add(responder)
     await evictions.take_turn(responder, eviction)
-    assert "await turn.report()" in eviction.messages[-1]
+    assert eviction.outcome == "failed"
+    assert "await turn.report()" in caplog.text
 
 
 async def test_on_cancel_hook_runs_after_the_handler_thread_stops_at_its_next_report():
@@ -225,6 +285,9 @@ async def test_handler_whose_cleanup_fails_is_not_retried_after_its_turn():
         (returns, "delete", ["on_pod_stays"]),
         (returns, "deadline", []),
         (returns, "deadline delete", ["on_pod_stays"]),
+        (waits, "deadline", []),
+        (waits, "deadline delete", ["on_cancel"]),
+        (waits, "deadline terminate delete", []),
         (returns, "evict delete", []),
         (returns, "terminate withdraw", []),
     ],
@@ -250,6 +313,57 @@ async def test_undo_hook_is_chosen_by_how_the_eviction_ends(work, events, expect
     async with running(responder, evictions):
         for event in events.split():
             actions[event]()
+    assert calls == expected
+
+
+def miss_deadline(evictions, eviction, seconds_ago):
+    end = evictions.now() - timedelta(seconds=seconds_ago)
+    condition = {"type": "Failed", "status": "True", "reason": "DeadlineExceeded"}
+    eviction.document["status"]["conditions"] = [
+        condition | {"lastTransitionTime": format_time(end)}
+    ]
+    evictions.end(eviction, "Completed" if "completionTime" in entry(eviction) else "Interrupted")
+
+
+@pytest.mark.parametrize(("work", "hook"), [(waits, "on_cancel"), (returns, "on_pod_stays")])
+@pytest.mark.parametrize("pod", ["stays", "is gone", "is terminating", "is unreadable"])
+async def test_undo_hook_runs_once_if_the_pod_outlasts_a_missed_deadline(work, hook, pod):
+    (responder, calls), evictions = with_hooks(work), FakeEvictions()
+    eviction = evictions.add(responder)
+    if pod == "is gone":
+        evictions.pods.clear()
+    elif pod == "is terminating":
+        evictions.pods[pod_of(eviction.document)] = PodDetails(None, {}, None, is_terminating=True)
+    elif pod == "is unreadable":
+        evictions.get_pod = AsyncMock(side_effect=ForbiddenError)
+    expected = [hook] if pod == "stays" else []
+    async with running(responder, evictions):
+        miss_deadline(evictions, eviction, seconds_ago=31)
+        await settle()
+        assert calls == expected
+        evictions.delete(eviction)
+    assert calls == expected
+
+
+async def test_undo_hook_of_a_missed_deadline_precedes_the_pods_next_turn():
+    async def work(turn):
+        calls.append("work")
+        await waits(turn)
+
+    (responder, calls), evictions = with_hooks(work), FakeEvictions()
+    first = evictions.add(responder)
+    async with running(responder, evictions):
+        miss_deadline(evictions, first, seconds_ago=0)
+        evictions.add(responder, uid=pod_of(first.document).uid)
+    assert calls == ["work", "on_cancel", "work"]
+
+
+@pytest.mark.parametrize(("minutes_ago", "expected"), [(1, ["on_cancel"]), (21, [])])
+async def test_restarted_responder_undoes_only_a_recently_missed_deadline(minutes_ago, expected):
+    (responder, calls), evictions = with_hooks(waits), FakeEvictions()
+    miss_deadline(evictions, evictions.add(responder), seconds_ago=60 * minutes_ago)
+    async with running(responder, evictions):
+        pass
     assert calls == expected
 
 
@@ -357,10 +471,10 @@ async def take_turn(work):
 
 @pytest.mark.parametrize("wrap", WRAPPERS)
 @pytest.mark.parametrize("work", [generator, async_generator])
-async def test_generator_that_a_wrapper_returns_fails_the_turn(wrap, work):
+async def test_generator_that_a_wrapper_returns_fails_the_turn(wrap, work, caplog):
     eviction = await take_turn(wrap(work))
     assert eviction.outcome == "failed"
-    assert "turn.report" in eviction.messages[-1]
+    assert "turn.report" in caplog.text
     assert "completionTime" not in entry(eviction)
 
 
@@ -415,14 +529,15 @@ def fails_once(first, calls):
 
 
 @pytest.mark.parametrize("work", LEAKS)
-async def test_cancelled_error_of_the_handler_is_reported_and_retried(work):
+async def test_cancelled_error_of_the_handler_is_reported_and_retried(work, caplog):
     assert (await take_turn(work)).outcome == "failed"
     responder, evictions = Responder(NAME, fails_once(work, calls := [])), FakeEvictions()
     eviction = evictions.add(responder)
     async with running(responder, evictions):
         await until(lambda: "completionTime" in entry(eviction))
     assert len(calls) == 2
-    assert any(each.startswith("Failed: CancelledError") for each in eviction.messages)
+    assert failure("RuntimeError") in eviction.messages
+    assert "CancelledError, although the turn was not cancelled" in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -515,7 +630,7 @@ async def in_task_group(*work):
         (
             [OSError("no route"), TimeoutError()],
             "failed",
-            "Failed: OSError: no route; TimeoutError",
+            failure("OSError; TimeoutError"),
         ),
     ],
 )

@@ -1,19 +1,24 @@
 """What becomes of each style of handler, and of the work that it returns."""
 
 import asyncio
+import collections
 import io
 import itertools
+import queue
 import sqlite3
+import subprocess
 import threading
 import types
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager
+from dataclasses import dataclass
 from functools import partial, wraps
 from unittest.mock import AsyncMock, MagicMock, Mock
 
 import aiohttp
 import pytest
 from aiohttp import web
+from kubernetes_asyncio import client
 from usher_responder import GiveUp, Responder, respond
 from usher_responder.testing import FakeEvictions
 
@@ -54,6 +59,21 @@ class Steps:
         return self._left.pop()()
 
 
+class Batch:
+    """A container that keeps its items private."""
+
+    def __init__(self, item):
+        self._items = [item]
+
+    def __iter__(self):
+        return iter(self._items)
+
+
+@dataclass(slots=True)
+class Result:
+    job: object
+
+
 class Scene:
     """One piece of work, in the forms from which the table builds its handlers."""
 
@@ -85,17 +105,9 @@ class Scene:
     def after_work(self, make_value):
         return lambda _: self.work() or make_value()
 
-    def pool_map(self, _):
+    def finished_futures(self, _):
         with ThreadPoolExecutor() as pool:
-            return pool.map(self.work, [1])
-
-    def used_context_manager(self, _):
-        with (manager := contextmanager(self.steps)()):
-            return manager
-
-    def thread_bound(self, _):
-        database = sqlite3.connect(":memory:")
-        return (step() for step in (database.close, self.work))
+            return [pool.submit(self.work)]
 
 
 def in_async_def(make):
@@ -133,93 +145,117 @@ def closed_cursor():
         return database.execute("SELECT 1")
 
 
+def in_queue(item):
+    jobs = queue.Queue()
+    jobs.put(item)
+    return jobs
+
+
+def in_cycle(item):
+    items = [item]
+    items.append(items)
+    return items
+
+
+def deeply_nested(item):
+    for _ in range(5000):
+        item = [item]
+    return item
+
+
 RAN = "completed after the work"
 SKIPPED = "completed without the work"
 FAILED = "failed"
 REPEATED = "failed after the work"
 REFUSED = "refused"
 
-# Each style has a function that builds it, its result in 0.13, and its result today.
 STYLES = {
-    "def": (lambda s: s.work, RAN, RAN),
-    "async def": (lambda s: s.async_work, RAN, RAN),
-    "partial": (lambda s: partial(s.work, 1), RAN, RAN),
-    "async partial": (lambda s: partial(s.async_work, 1), RAN, RAN),
-    "callable object": (lambda s: as_object(s.work), RAN, RAN),
-    "async callable object": (lambda s: as_object(s.async_work), RAN, RAN),
-    "mock": (lambda s: Mock(side_effect=s.work), RAN, RAN),
-    "async mock": (lambda s: AsyncMock(side_effect=s.work), RAN, RAN),
-    "wrapped async def": (lambda s: wrapped(s.async_work), RAN, RAN),
-    "under a context manager": (lambda s: timed()(s.work), RAN, RAN),
-    "under an async context manager": (lambda s: async_timed()(s.async_work), RAN, RAN),
-    "types.coroutine": (lambda s: s.legacy, RAN, RAN),
-    "partial of types.coroutine": (lambda s: partial(s.legacy, 1), RAN, RAN),
-    "object with types.coroutine": (lambda s: as_object(s.legacy), RAN, RAN),
-    "generator": (lambda s: s.steps, SKIPPED, REFUSED),
-    "async generator": (lambda s: s.async_steps, SKIPPED, REFUSED),
-    "wrapped generator": (lambda s: wrapped(s.steps), SKIPPED, FAILED),
-    "wrapped async generator": (lambda s: wrapped(s.async_steps), SKIPPED, FAILED),
-    "contextmanager": (lambda s: contextmanager(s.steps), SKIPPED, FAILED),
-    "asynccontextmanager": (lambda s: asynccontextmanager(s.async_steps), SKIPPED, FAILED),
-    "used context manager": (lambda s: s.used_context_manager, RAN, RAN),
-    "mock of a task": (lambda s: s.after_work(lambda: Mock(spec=asyncio.Task)), REPEATED, RAN),
-    "map of a closed pool": (lambda s: s.pool_map, RAN, RAN),
-    "iterator bound to its thread": (lambda s: s.thread_bound, SKIPPED, RAN),
+    "def": (lambda s: s.work, RAN),
+    "async def": (lambda s: s.async_work, RAN),
+    "partial": (lambda s: partial(s.work, 1), RAN),
+    "async partial": (lambda s: partial(s.async_work, 1), RAN),
+    "callable object": (lambda s: as_object(s.work), RAN),
+    "async callable object": (lambda s: as_object(s.async_work), RAN),
+    "mock": (lambda s: Mock(side_effect=s.work), RAN),
+    "async mock": (lambda s: AsyncMock(side_effect=s.work), RAN),
+    "wrapped async def": (lambda s: wrapped(s.async_work), RAN),
+    "under a context manager": (lambda s: timed()(s.work), RAN),
+    "under an async context manager": (lambda s: async_timed()(s.async_work), RAN),
+    "types.coroutine": (lambda s: s.legacy, RAN),
+    "partial of types.coroutine": (lambda s: partial(s.legacy, 1), RAN),
+    "object with types.coroutine": (lambda s: as_object(s.legacy), RAN),
+    "futures of a closed pool": (lambda s: s.finished_futures, RAN),
+    "generator": (lambda s: s.steps, REFUSED),
+    "async generator": (lambda s: s.async_steps, REFUSED),
+    "wrapped generator": (lambda s: wrapped(s.steps), FAILED),
+    "wrapped async generator": (lambda s: wrapped(s.async_steps), FAILED),
+    "contextmanager": (lambda s: contextmanager(s.steps), FAILED),
+    "asynccontextmanager": (lambda s: asynccontextmanager(s.async_steps), FAILED),
 }
 
-# Each has a function that builds it, its results in 0.13 if a def and if an async def returns it,
-# and its result today.
-RETURNED = {
-    "coroutine": (lambda s: s.async_work(), RAN, SKIPPED, RAN),
-    "types.coroutine": (lambda s: s.legacy(), RAN, SKIPPED, RAN),
-    "awaitable": (lambda s: Later(s.async_work), RAN, SKIPPED, RAN),
-    "nested awaitables": (
-        lambda s: Later(partial(asyncio.sleep, 0, Later(s.async_work))),
-        SKIPPED,
-        SKIPPED,
-        RAN,
-    ),
-    "request": (lambda s: s.session.post(s.url), RAN, SKIPPED, RAN),
-    "task": (lambda s: asyncio.get_running_loop().create_task(s.async_work()), RAN, SKIPPED, RAN),
-    "asyncio future": (
-        lambda s: asyncio.get_running_loop().run_in_executor(s.pool, s.work),
-        RAN,
-        SKIPPED,
-        RAN,
-    ),
-    "concurrent future": (lambda s: s.pool.submit(s.work), SKIPPED, SKIPPED, RAN),
-    "pool.map": (lambda s: s.pool.map(s.work, [1]), SKIPPED, SKIPPED, RAN),
-    "map": (lambda s: map(s.work, [1]), SKIPPED, SKIPPED, RAN),
-    "filter": (lambda s: filter(s.work, [1]), SKIPPED, SKIPPED, RAN),
-    "starmap": (lambda s: itertools.starmap(s.work, [()]), SKIPPED, SKIPPED, RAN),
-    "iterator": (lambda s: Steps(s.work), SKIPPED, SKIPPED, RAN),
-    "generator expression": (lambda s: (s.work() for _ in [1]), SKIPPED, SKIPPED, RAN),
-    "generator": (lambda s: s.steps(), SKIPPED, SKIPPED, RAN),
-    "async generator": (lambda s: s.async_steps(), SKIPPED, SKIPPED, RAN),
-    "map of coroutines": (lambda s: map(s.async_work, [1]), SKIPPED, SKIPPED, RAN),
-    "map of generators": (lambda s: map(s.steps, [1]), SKIPPED, SKIPPED, RAN),
-    "list of coroutines": (lambda s: ["text", s.async_work()], SKIPPED, SKIPPED, RAN),
-    "set of futures": (lambda s: {s.pool.submit(s.work)}, SKIPPED, SKIPPED, RAN),
-    "context manager": (lambda s: contextmanager(s.steps)(), SKIPPED, SKIPPED, FAILED),
-    "async context manager": (
-        lambda s: asynccontextmanager(s.async_steps)(),
-        SKIPPED,
-        SKIPPED,
-        FAILED,
-    ),
+AWAITED = {
+    "coroutine": lambda s: s.async_work(),
+    "types.coroutine": lambda s: s.legacy(),
+    "awaitable": lambda s: Later(s.async_work),
+    "nested awaitables": lambda s: Later(partial(asyncio.sleep, 0, Later(s.async_work))),
+    "request": lambda s: s.session.post(s.url),
+    "concurrent future": lambda s: s.pool.submit(s.work),
+}
+
+AWAITED_ON_THE_LOOP = {
+    "task": lambda s: asyncio.create_task(s.async_work()),
+    "asyncio future": lambda s: asyncio.get_running_loop().run_in_executor(s.pool, s.work),
+}
+
+LAZY = {
+    "map": lambda s: map(s.work, [1]),
+    "filter": lambda s: filter(s.work, [1]),
+    "starmap": lambda s: itertools.starmap(s.work, [()]),
+    "endless iterator": lambda s: map(s.work, itertools.count()),
+    "iterator": lambda s: Steps(s.work),
+    "generator expression": lambda s: (s.work() for _ in [1]),
+    "generator": lambda s: s.steps(),
+    "async generator": lambda s: s.async_steps(),
+    "map of coroutines": lambda s: map(s.async_work, [1]),
+    "context manager": lambda s: contextmanager(s.steps)(),
+    "async context manager": lambda s: asynccontextmanager(s.async_steps)(),
+}
+
+CONTAINERS = {
+    "list": lambda item: ["text", item],
+    "tuple": lambda item: (item,),
+    "set": lambda item: {item},
+    "deque": lambda item: collections.deque([item]),
+    "key": lambda item: {item: 1},
+    "value": lambda item: {"job": item},
+    "values": lambda item: {"job": item}.values(),
+    "items": lambda item: {"job": item}.items(),
+    "mapping proxy": lambda item: types.MappingProxyType({"job": item}),
+    "chain map": lambda item: collections.ChainMap({"job": item}),
+    "namespace": lambda item: types.SimpleNamespace(job=item),
+    "dataclass": Result,
+    "own container": Batch,
+    "queue": in_queue,
+    "cycle": in_cycle,
+    "twice": lambda item: [item, item],
+    "deep nesting": deeply_nested,
+    "result of a coroutine": lambda item: asyncio.sleep(0, {"jobs": [item]}),
 }
 
 VALUES = {
     "list": lambda: [1, "two", [3]],
     "string": lambda: "done",
+    "UserString": lambda: collections.UserString("done"),
     "dict": lambda: {"flushed": 3},
     "huge range": lambda: range(10**18),
-    "counter": itertools.count,
     "closed file": closed_file,
     "closed cursor": closed_cursor,
     "stream": lambda: asyncio.StreamReader(loop=Mock()),
+    "finished process": lambda: subprocess.CompletedProcess(["true"], 0),
+    "pod": client.V1Pod,
     "lock": threading.Lock,
     "class": lambda: Later,
+    "module": lambda: asyncio,
     "client": Client,
     "Mock": Mock,
     "MagicMock": MagicMock,
@@ -228,20 +264,21 @@ VALUES = {
     "list of mocks": lambda: [MagicMock()],
 }
 
-for name, (build, of_def, of_async_def, today) in RETURNED.items():
-    STYLES[f"def returns {name}"] = (lambda s, b=build: lambda _: b(s), of_def, today)
-    STYLES[f"async def returns {name}"] = (
-        lambda s, b=build: in_async_def(lambda _: b(s)),
-        of_async_def,
-        today,
-    )
+for forms, of_def, of_async_def in [
+    (AWAITED, RAN, RAN),
+    (LAZY, FAILED, FAILED),
+    (AWAITED_ON_THE_LOOP, None, RAN),
+]:
+    for name, build in forms.items():
+        if of_def:
+            STYLES[f"def returns {name}"] = (lambda s, b=build: lambda _: b(s), of_def)
+        STYLES[f"async def returns {name}"] = (
+            lambda s, b=build: in_async_def(lambda _: b(s)),
+            of_async_def,
+        )
 for name, make in VALUES.items():
-    STYLES[f"def returns {name}"] = (lambda s, m=make: s.after_work(m), RAN, RAN)
-    STYLES[f"async def returns {name}"] = (
-        lambda s, m=make: in_async_def(s.after_work(m)),
-        RAN,
-        RAN,
-    )
+    STYLES[f"def returns {name}"] = (lambda s, m=make: s.after_work(m), RAN)
+    STYLES[f"async def returns {name}"] = (lambda s, m=make: in_async_def(s.after_work(m)), RAN)
 
 
 @pytest.fixture
@@ -276,28 +313,53 @@ async def result_of(handler, scene):
 
 
 @pytest.mark.parametrize("style", STYLES)
-async def test_turn_completes_only_after_the_work_and_no_working_style_is_lost(style, scene):
-    build, released, today = STYLES[style]
-    result = await result_of(build(scene), scene)
-    assert result == today != SKIPPED
-    assert result == RAN or released != RAN
+async def test_turn_completes_only_after_the_work(style, scene):
+    build, expected = STYLES[style]
+    assert await result_of(build(scene), scene) == expected
 
 
+@pytest.mark.parametrize("container", CONTAINERS)
 @pytest.mark.parametrize(
-    "name", [name for name, row in RETURNED.items() if row[-1] == RAN and name != "request"]
+    ("build", "expected"),
+    [(AWAITED["coroutine"], RAN), (AWAITED["concurrent future"], RAN), (LAZY["map"], FAILED)],
+    ids=["coroutine", "future", "iterator"],
 )
+async def test_work_is_finished_or_fails_in_any_container(container, build, expected, scene):
+    assert await result_of(lambda _: CONTAINERS[container](build(scene)), scene) == expected
+
+
+async def test_returned_coroutines_run_in_order():
+    steps = []
+
+    async def step(number):
+        steps.append(number)
+
+    await take_turn(lambda _: [step(1), (step(2), step(3)), {"a": step(4), "b": step(5)}])
+    assert steps == [1, 2, 3, 4, 5]
+
+
+async def test_plain_function_that_needs_the_event_loop_is_called_once_and_fails(scene):
+    def handler(_):
+        scene.work()
+        asyncio.get_running_loop()
+
+    assert await result_of(handler, scene) == REPEATED
+
+
+@pytest.mark.parametrize("name", [name for name in AWAITED if name != "request"])
 @pytest.mark.parametrize(
-    ("error", "message"), [(OSError, "Failed: no standby"), (GiveUp, "Gave up: no standby")]
+    ("error", "message"),
+    [(OSError, "Failed: OSError (see the responder's log)"), (GiveUp, "Gave up: no standby")],
 )
 async def test_error_of_returned_work_is_that_of_the_handler(name, error, message, scene):
     scene.error = error("no standby")
-    eviction = await take_turn(lambda _: RETURNED[name][0](scene))
+    eviction = await take_turn(lambda _: AWAITED[name](scene))
     assert eviction.messages[-1] == message
 
 
-async def test_failure_names_the_context_manager(scene):
-    eviction = await take_turn(contextmanager(scene.steps))
-    assert "context manager Scene.steps, whose code has not run" in eviction.messages[-1]
+async def test_log_names_the_lazy_iterator(scene, caplog):
+    await take_turn(contextmanager(scene.steps))
+    assert "lazy iterator Scene.steps, which the SDK does not run" in caplog.text
 
 
 async def test_returned_file_and_response_are_not_read(scene):
@@ -319,43 +381,10 @@ async def cancel(task):
     assert task.cancelled()
 
 
-async def test_blocked_iterator_stalls_neither_heartbeats_nor_cancellation():
-    release, events = threading.Event(), []
-
-    def steps(turn):
-        try:
-            turn.report_sync("blocked")
-            yield release.wait(PATIENCE)
-            events.append("next item")
-        finally:
-            events.append("closed")
-
-    responder, evictions = Responder(NAME, in_async_def(steps)), FakeEvictions()
-    eviction = evictions.add(responder)
-    task = asyncio.create_task(evictions.take_turn(responder, eviction))
-    await until(lambda: "blocked" in eviction.messages)
-    await cancel(task)
-    release.set()
-    await until(lambda: events)
-    assert (events, eviction.outcome) == (["closed"], "")
-
-
-async def endless():
-    while True:
-        yield
-
-
 @pytest.mark.parametrize(
     "make",
-    [
-        Future,
-        lambda: [Future(), asyncio.sleep(0)],
-        lambda: (Future() for _ in [1]),
-        lambda: Later(asyncio.Event().wait),
-        lambda: map(str, itertools.count()),
-        endless,
-    ],
-    ids=["future", "list", "yielded future", "awaitable", "iterator", "async generator"],
+    [Future, lambda: [Future(), asyncio.sleep(0)], lambda: Later(asyncio.Event().wait)],
+    ids=["future", "list", "awaitable"],
 )
 async def test_cancellation_ends_the_wait_for_endless_work(make):
     responder, evictions = Responder(NAME, lambda _: make()), FakeEvictions()
@@ -377,7 +406,7 @@ async def test_work_is_not_started_after_a_swallowed_cancellation(scene):
             return scene.async_work()
 
     responder, evictions = Responder(NAME, handler), FakeEvictions()
-    responder.on_cancel(lambda _: map(events.append, ["undone"]))
+    responder.on_cancel(lambda _: events.append("undone"))
     eviction = evictions.add(responder)
     task = asyncio.create_task(respond(responder, evictions=evictions))
     await until(lambda: events)

@@ -69,7 +69,7 @@ async def test_failing_handler_reports_the_error_without_completing_the_turn() -
     eviction = evictions.add(work)
     await evictions.take_turn(work, eviction)
     assert eviction.outcome == "failed"
-    assert "connection refused" in eviction.messages[-1]
+    assert eviction.messages[-1] == "Failed: OSError (see the responder's log)"
     assert not any("completionTime" in report for report in eviction.reports)
 
 

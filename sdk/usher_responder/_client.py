@@ -13,6 +13,7 @@ from typing import Any, Final
 import aiohttp
 from kubernetes_asyncio import client, config, watch
 
+from usher_responder._apply import CONTENT_TYPE, encode_apply
 from usher_responder._interface import (
     REQUEST_SECONDS,
     ClusterError,
@@ -21,6 +22,7 @@ from usher_responder._interface import (
     ForbiddenError,
     Listing,
     MissingError,
+    RejectedError,
     ServerTime,
     UndecidedForbiddenError,
 )
@@ -48,6 +50,11 @@ _STARTUP_SECONDS: Final = 5.0
 """A starting API server answers 403 until it has loaded the RBAC rules, usually within a second."""
 _is_unserved: Final = re.compile("404 page not found|could not find the requested resource").search
 """Matches the 404 for a whole resource, which a starting API server may not serve yet."""
+_REJECTIONS: Final = (
+    HTTPStatus.BAD_REQUEST,
+    HTTPStatus.REQUEST_ENTITY_TOO_LARGE,
+    HTTPStatus.UNPROCESSABLE_ENTITY,
+)
 
 
 class _PermissionHistory:
@@ -97,10 +104,10 @@ class ClusterEvictions:
         await self._request(
             self._api.patch_namespaced_custom_object_status_with_http_info,
             *(GROUP, VERSION, metadata["namespace"], PLURAL, metadata["name"]),
-            body=status_patch(eviction, report),
+            body=encode_apply(status_patch(eviction, report)),
             field_manager=field_manager(report["name"]),
             force=True,
-            _content_type="application/apply-patch+yaml",
+            _content_type=CONTENT_TYPE,
         )
 
     @asynccontextmanager
@@ -204,6 +211,9 @@ def raise_as_cluster_error() -> Iterator[None]:
             raise ForbiddenError(message) from None
         if error.status == HTTPStatus.CONFLICT:
             raise ConflictError(message) from None
+        # A webhook can deny with any code.
+        if error.status in _REJECTIONS or "denied the request" in message:
+            raise RejectedError(message) from None
         raise ClusterError(message) from None
     # Timeouts are OSErrors, oversized lines ValueErrors, and empty token files ConfigExceptions.
     except (aiohttp.ClientError, OSError, ValueError, config.ConfigException) as error:

@@ -25,10 +25,3 @@ def refuse_generator_function(work: Callable[..., object]) -> None:
             continue
         if code.co_flags & (inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR):
             raise TypeError(_REFUSAL.format(code.co_qualname))
-
-
-def refuse_own_generator(work: Callable[..., object], result: object) -> None:
-    """Raise TypeError if ``result`` is the unfinished generator of the function ``work`` wraps."""
-    frame = getattr(result, "gi_frame", None) or getattr(result, "ag_frame", None)
-    if frame and frame.f_code == getattr(inspect.unwrap(work), "__code__", ""):
-        raise TypeError(_REFUSAL.format(frame.f_code.co_qualname))

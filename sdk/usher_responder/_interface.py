@@ -23,7 +23,11 @@ class ConflictError(ClusterError):
     """Another write has changed or created the object since it was read."""
 
 
-class ForbiddenError(ClusterError):
+class RejectedError(ClusterError):
+    """The API server or an admission rule has judged the request, and refused it."""
+
+
+class ForbiddenError(RejectedError):
     """The API server denied the request with 403 Forbidden."""
 
 
@@ -71,6 +75,14 @@ class PodReader(Protocol):
 
     async def get_pod(self, pod: Pod) -> PodDetails:
         """Fetch a pod. Raises MissingError if no pod has its name and UID."""
+
+
+@runtime_checkable
+class OutcomeRecorder(Protocol):
+    """Learns how a handler's attempts end. Optional for implementations of :class:`Evictions`."""
+
+    def record_outcome(self, namespace: str, name: str, outcome: str) -> None:
+        """Note the outcome of the latest attempt for this Eviction."""
 
 
 class ServerTime:

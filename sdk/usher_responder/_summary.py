@@ -17,6 +17,7 @@ from usher_responder.protocol import (
     creation_order,
     ended_at,
     has_condition,
+    has_missed_deadline,
     is_withdrawn,
     parse_time,
     pod_of,
@@ -40,6 +41,7 @@ class Summary(NamedTuple):
     """Whether the Eviction shows the responder's ``completionTime``."""
     end: datetime | None
     is_withdrawn: bool
+    has_missed_deadline: bool
     is_evicted: bool
     end_cause: str
     """Why a handler that is still running must stop, or "" while its turn is active."""
@@ -93,6 +95,7 @@ def _summarize(eviction: Document, responder: str) -> Summary:
         is_completed="completionTime" in entry,
         end=end,
         is_withdrawn=state is State.CANCELED or is_withdrawn(eviction),
+        has_missed_deadline=end is not None and has_missed_deadline(eviction),
         is_evicted=has_condition(eviction, "TargetEvicted"),
         end_cause=end_cause(eviction, responder),
     )

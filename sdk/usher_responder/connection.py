@@ -13,6 +13,7 @@ import aiohttp
 from kubernetes_asyncio import client, config
 
 from usher_responder._connector import Connector
+from usher_responder._files import read_file
 from usher_responder._proxies import Proxy, choose_proxy, exempt_from_python_proxies
 from usher_responder.kubeconfig import Loader
 
@@ -96,6 +97,9 @@ async def _load_kubeconfig(path: str, configuration: client.Configuration) -> Lo
     """Load a kubeconfig and reload its token every minute, which kubernetes-asyncio does not."""
     loader = Loader(path)
     await loader.load_and_set(configuration)
+    tls_files = (configuration.ssl_ca_cert, configuration.cert_file, configuration.key_file)
+    for file in filter(None, tls_files):
+        read_file(file)  # OpenSSL has no limit
     context = (loader.current_context or {}).get("name")
     token, loaded_at = configuration.api_key.get(_TOKEN_KEY, ""), monotonic()
 

@@ -9,6 +9,7 @@ from usher_responder._interface import (
     Listing,
     MissingError,
     PodReader,
+    RejectedError,
 )
 
 __all__ = [
@@ -20,4 +21,5 @@ __all__ = [
     "Listing",
     "MissingError",
     "PodReader",
+    "RejectedError",
 ]

@@ -27,6 +27,8 @@ _HANDLER_ATTEMPTS: Final = 50
 """With backoff, enough attempts to outlast the 20-minute heartbeat timeout."""
 _UNDO_ATTEMPTS: Final = 10
 """About two minutes of retries. The pod's next turn waits for them."""
+_LATE_EVICTION_SECONDS: Final = 30.0
+"""How long a drain may need to evict a pod after a deadline. Drain tools retry within 20 s."""
 _WATCH_LAG_SECONDS: Final = 5.0
 """A watch is replaced if it stays silent for this long after a read has shown a change."""
 
@@ -76,7 +78,7 @@ class ResponderRunner:
         """By Eviction UID. Kept while the pod may stay, so that nothing runs twice."""
         self._running: dict[Pod, _PodTasks] = {}
         self._undoable: dict[Pod, tuple[Summary, Work]] = {}
-        """Each pod's latest Eviction, and the hook to run if that Eviction is deleted."""
+        """Each pod's latest Eviction, and the hook to run if the pod outlasts it."""
         self._unreadable: set[str] = set()
         """The UIDs of the Evictions that were logged as unreadable."""
         self._watch_limit: asyncio.Timeout | None = None
@@ -96,6 +98,7 @@ class ResponderRunner:
                     _log.warning(self.trouble)
                     await asyncio.sleep(next(backoff))
         finally:
+            self._undoable.clear()  # so that no timer starts a hook
             pods = self._running.values()
             running = {task: job for pod in pods for task, job in pod.jobs.items()}
             for job in running.values():
@@ -180,10 +183,11 @@ class ResponderRunner:
         job = self._jobs.get(eviction.uid)
         if job is None:
             job = self._jobs[eviction.uid] = _TurnTask(eviction.pod)
-            # A recent withdrawal may have happened while the responder was restarting.
+            # A recent end may have happened while the responder was restarting.
             is_old = eviction.end is not None and self._evictions.now() - eviction.end >= SILENCE
-            job.is_final = eviction.is_withdrawn and is_old
+            job.is_final = (eviction.is_withdrawn or eviction.has_missed_deadline) and is_old
             if eviction.state is State.ACTIVE:
+                self._undo_missed_deadline(eviction.pod)
                 self._start_task(job, eviction, partial(self._run_handler, job))
         if job.is_final:
             return
@@ -194,9 +198,30 @@ class ResponderRunner:
         self._undoable.pop(eviction.pod, None)
         if may_undo and (hook := self._undo_hook(eviction)):
             if eviction.is_withdrawn:
-                self._start_undo(eviction, hook, is_deleted=False)
+                self._start_undo(eviction, hook)
             else:  # also after other failures: a drain may still evict the pod
                 self._undoable[eviction.pod] = eviction, hook
+                self._schedule_undo(eviction)
+
+    def _schedule_undo(self, eviction: Summary) -> None:
+        """After a missed deadline, undo the turn once a drain has had time to evict the pod."""
+        if eviction.has_missed_deadline and eviction.end:
+            elapsed = max((self._evictions.now() - eviction.end).total_seconds(), 0)
+            asyncio.get_running_loop().call_later(
+                _LATE_EVICTION_SECONDS - elapsed, self._undo_latest, eviction.pod, eviction.uid
+            )
+
+    def _undo_missed_deadline(self, pod: Pod) -> None:
+        """Start a scheduled hook early, so that it precedes the pod's next turn."""
+        latest = self._undoable.get(pod)
+        if latest and latest[0].has_missed_deadline:
+            self._undo_latest(pod, latest[0].uid)
+
+    def _undo_latest(self, pod: Pod, uid: str) -> None:
+        """Start the hook of this Eviction, unless it has started or has been superseded."""
+        latest = self._undoable.get(pod)
+        if latest and latest[0].uid == uid:
+            self._start_undo(*self._undoable.pop(pod))
 
     def _on_evicted(self, eviction: Summary) -> None:
         """Forget an Eviction whose pod is gone: nothing is left to run or to undo."""
@@ -209,19 +234,19 @@ class ResponderRunner:
         self._unreadable.discard(uid)
         if job := self._jobs.pop(uid, None):
             job.cancel(cause)
-            latest = self._undoable.get(job.pod)
-            if latest and latest[0].uid == uid:
-                self._start_undo(*self._undoable.pop(job.pod), is_deleted=True)
+            self._undo_latest(job.pod, uid)
 
     def _undo_hook(self, eviction: Summary) -> Work | None:
-        """Return the hook to run if ``eviction`` is withdrawn or deleted. None if interrupted."""
+        """Return the hook to run if the pod stays. None if a later responder has taken over."""
         if self._responder.undo_completed and eviction.is_completed:
             return self._responder.undo_completed
+        if eviction.has_missed_deadline and not eviction.is_completed:
+            return self._responder.undo
         return None if eviction.state is State.OVER else self._responder.undo
 
-    def _start_undo(self, eviction: Summary, hook: Work, *, is_deleted: bool) -> None:
+    def _start_undo(self, eviction: Summary, hook: Work) -> None:
         """Run ``hook`` as a separate job, which outlives the deletion of the Eviction."""
-        run = partial(_run_undo_hook, hook=hook, is_deleted=is_deleted)
+        run = partial(_run_undo_hook, hook=hook, is_withdrawn=eviction.is_withdrawn)
         self._start_task(_TurnTask(eviction.pod), eviction, run)
 
     def _start_task(
@@ -267,11 +292,11 @@ class ResponderRunner:
                 _log.info("%s: %s%s", turn, outcome, f" ({job.end_cause})" if is_cut_short else "")
 
 
-async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:
+async def _run_undo_hook(turn: Turn, hook: Work, *, is_withdrawn: bool) -> None:
     """Run an undo hook with retries, unless the pod is gone."""
     for delay in islice(backoff_delays(), _UNDO_ATTEMPTS):
         try:
-            if await _pod_still_exists(turn, is_deleted=is_deleted):
+            if await _pod_still_exists(turn, is_withdrawn=is_withdrawn):
                 await turn.call(hook)
                 _log.info("%s: the pod stays; undo hook finished", turn)
         except GiveUp:
@@ -287,15 +312,15 @@ async def _run_undo_hook(turn: Turn, hook: Work, *, is_deleted: bool) -> None:
     _log.error("%s: giving up on the undo hook", turn)
 
 
-async def _pod_still_exists(turn: Turn, *, is_deleted: bool) -> bool:
+async def _pod_still_exists(turn: Turn, *, is_withdrawn: bool) -> bool:
     try:
         return not (await turn.get_pod()).is_terminating
     except MissingError:
         return False
     except (ForbiddenError, NotImplementedError) as error:
-        # A withdrawn Eviction says that the pod stays. A deleted one may have gone with its pod.
-        if is_deleted and isinstance(error, UndecidedForbiddenError):
+        if is_withdrawn:  # only a withdrawal says that the pod stays
+            return True
+        if isinstance(error, UndecidedForbiddenError):
             raise
-        if is_deleted:
-            _log.warning("%s: skipping the undo hook, cannot read the pod: %s", turn, error)
-        return not is_deleted
+        _log.warning("%s: skipping the undo hook, cannot read the pod: %s", turn, error)
+        return False

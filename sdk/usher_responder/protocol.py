@@ -22,6 +22,8 @@ SILENCE: Final = timedelta(minutes=20)
 """The heartbeat timeout, after which a responder is interrupted (API reference, ``state``)."""
 MAX_MESSAGE: Final = 4000
 """Maximum characters in a message (API reference, ``message``)."""
+_MAX_ESTIMATE: Final = timedelta(days=10 * 365)
+"""How far ahead an estimate may be (API reference, ``expectedCompletionTime``)."""
 _MAX_MANAGER_LENGTH: Final = 128
 """Maximum characters in a field manager's name (apimachinery, ``ValidateFieldManager``)."""
 
@@ -103,6 +105,12 @@ def is_withdrawn(eviction: Document) -> bool:
     return any(each.get("reason") == "CanceledDueToNoRequesters" for each in conditions)
 
 
+def has_missed_deadline(eviction: Document) -> bool:
+    """Return whether a deadline has ended ``eviction``."""
+    conditions = _status_field_items(eviction, "conditions")
+    return any(each.get("reason") == "DeadlineExceeded" for each in conditions)
+
+
 def creation_order(eviction: Document) -> tuple[str, bool]:
     """Sort key for Evictions, oldest first. Within the same second, failed ones come first."""
     return eviction["metadata"]["creationTimestamp"], not has_condition(eviction, "Failed")
@@ -134,8 +142,11 @@ def progress_entry(entry: Document, told: Progress, now: datetime) -> Document:
     last = entry.get("heartbeatTime")
     if last is None or timestamp - parse_time(last) >= HEARTBEAT_SPACING:
         report["heartbeatTime"] = format_time(timestamp)
-    if told.expected_end is not None and told.expected_end > timestamp:
-        # The API rejects an estimate in the past.
+    if (
+        told.expected_end is not None
+        and timedelta() < told.expected_end - timestamp < _MAX_ESTIMATE
+    ):
+        # The API rejects any other estimate.
         report["expectedCompletionTime"] = format_time(told.expected_end)
     return report
 

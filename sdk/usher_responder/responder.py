@@ -22,9 +22,9 @@ class Responder:
         self.undo_completed: Work | None = None
 
     def on_cancel(self, undo: Work) -> Work:
-        """Register a hook for an eviction that is withdrawn during this responder's turn.
+        """Register a hook for an eviction that is withdrawn or misses its deadline during the turn.
 
-        The hook runs after the handler has stopped. It does not run for an interrupted turn,
+        The hook runs after the handler has stopped. It does not run when a turn times out,
         because the next responder may be working on the pod. It can run again after a restart.
         """
         refuse_generator_function(undo)
@@ -32,7 +32,7 @@ class Responder:
         return undo
 
     def on_pod_stays(self, undo: Work) -> Work:
-        """Register a hook for an eviction that is withdrawn after the turn has completed.
+        """Register a hook for an eviction that is withdrawn or misses its deadline after the turn.
 
         Use it to put the pod back into service. It can run again after a restart.
         """

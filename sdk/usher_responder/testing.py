@@ -12,6 +12,7 @@ If Usher is installed, its admission rules validate every report.
 """
 
 import asyncio
+import json
 from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 from copy import deepcopy
@@ -20,7 +21,9 @@ from datetime import UTC, datetime
 from typing import Any, Final
 from uuid import uuid4
 
-from usher_responder.evictions import ClusterError, Event, Listing, MissingError
+from usher_responder._apply import encode_apply
+from usher_responder._interface import ConflictError
+from usher_responder.evictions import ClusterError, Event, Listing, MissingError, RejectedError
 from usher_responder.protocol import (
     GROUP,
     VERSION,
@@ -45,10 +48,6 @@ except ImportError:  # Usher is not installed: reports are not validated
 _EVICTOR: Final = {"name": "imperative-eviction.k8s.io/evictor", "priority": 100}
 
 
-class RefusedError(ClusterError):
-    """A real cluster would have rejected the responder's status update."""
-
-
 @dataclass
 class FakeEviction:
     """An in-memory Eviction and the status updates that its responder has written."""
@@ -56,13 +55,13 @@ class FakeEviction:
     responder: str
     document: Document
     outcome: str = ""
-    """The result of ``take_turn``: "completed", "given up" or "failed"."""
+    """The result of the handler's latest attempt: "completed", "given up" or "failed"."""
     reports: list[Document] = field(default_factory=list)
     """Every entry that was written, in order."""
 
     @property
     def messages(self) -> list[str]:
-        """The status messages that the responder has written, in order."""
+        """The status messages that were written, in order. Quick reports replace each other."""
         return [report["message"] for report in self.reports]
 
 
@@ -129,8 +128,12 @@ class FakeEvictions:
 
     async def take_turn(self, responder: Responder, eviction: FakeEviction) -> None:
         """Call the handler once, without retries, and record the outcome."""
-        turn = Turn(self, responder.name, deepcopy(eviction.document))
-        eviction.outcome = await turn.run(responder.work)
+        await Turn(self, responder.name, deepcopy(eviction.document)).run(responder.work)
+
+    def record_outcome(self, namespace: str, name: str, outcome: str) -> None:
+        """Set the Eviction's ``outcome``. Used by the SDK."""
+        if eviction := self._stored.get((namespace, name)):
+            eviction.outcome = outcome
 
     def end(self, eviction: FakeEviction, state: str) -> None:
         """End the turn as ``Canceled`` or ``Interrupted``, as the controller would."""
@@ -182,9 +185,12 @@ class FakeEvictions:
         """Validate ``report`` and store it as the responder's entry in ``status.responders``."""
         await self._simulate_request()
         metadata = eviction["metadata"]
-        stored = self._stored[metadata["namespace"], metadata["name"]]
+        stored = self._stored.get((metadata["namespace"], metadata["name"]))
+        if stored is None:
+            raise MissingError(metadata["name"])
         if stored.document["metadata"]["resourceVersion"] != metadata["resourceVersion"]:
-            raise ClusterError("Conflict: the object has been modified")
+            raise ConflictError("the object has been modified")
+        report = json.loads(encode_apply(report))  # as a cluster receives it
         changed = deepcopy(stored.document)
         entry = responder_status(changed, stored.responder)
         start = entry["startTime"]
@@ -242,4 +248,4 @@ class FakeEvictions:
             namespace=new["metadata"]["namespace"],
         )
         if denied := evaluate(request).denied:
-            raise RefusedError("; ".join(f"{v.error.field}: {v.error.message}" for v in denied))
+            raise RejectedError("; ".join(f"{v.error.field}: {v.error.message}" for v in denied))

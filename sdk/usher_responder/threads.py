@@ -1,37 +1,47 @@
 """Calls handlers: an ``async def`` on the event loop, a plain ``def`` in its own thread."""
 
 import asyncio
+import contextvars
 import inspect
-import re
 import threading
 from collections.abc import Callable
-from contextlib import closing
-from typing import Final, TypeVar
+from concurrent.futures import Future
+from typing import TypeVar
 
-from usher_responder._handler_thread import HandlerThread
-from usher_responder._returned_work import ReturnedWork, discard
+from usher_responder._returned_work import discard, finish
 
 _T = TypeVar("_T")
-
-_NO_EVENT_LOOP: Final = re.compile(r"no (running|current) event loop")
 
 
 async def call_handler(
     handler: Callable[[_T], object], argument: _T, stopped: threading.Event
 ) -> None:
-    """Call ``handler``, and run the work that it returns to its end."""
-    with closing(HandlerThread()) as thread:
-        if inspect.iscoroutinefunction(handler):
-            result: object = handler(argument)
-        else:
-            try:
-                result = await _wait_for_thread(thread.submit(lambda: handler(argument)), stopped)
-            except RuntimeError as error:
-                if not _NO_EVENT_LOOP.search(str(error)):
-                    raise
-                # An asynchronous wrapper, such as ``lambda turn: asyncio.gather(...)``.
-                result = handler(argument)
-        await ReturnedWork(handler, thread, stopped).finish(result)
+    """Call ``handler`` once, and finish the work that it returns."""
+    if inspect.iscoroutinefunction(handler):
+        result: object = handler(argument)
+    else:
+        result = await _wait_for_thread(_start_thread(lambda: handler(argument)), stopped)
+    await finish(result, stopped, seen={})
+
+
+def _start_thread(function: Callable[[], object]) -> asyncio.Future[object]:
+    """Run ``function`` in a daemon thread.
+
+    An executor would limit the number of concurrent turns and block the exit of the process.
+    """
+    result: Future[object] = Future()
+    result.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            result.set_result(function())
+        except StopIteration as error:  # asyncio futures cannot carry it
+            result.set_exception(RuntimeError(repr(error)))
+        except BaseException as error:  # noqa: BLE001 - raised again on the event loop
+            result.set_exception(error)
+
+    threading.Thread(target=contextvars.copy_context().run, args=[run], daemon=True).start()
+    return asyncio.wrap_future(result)
 
 
 async def _wait_for_thread(finished: asyncio.Future[object], stopped: threading.Event) -> object:

@@ -9,8 +9,15 @@ from datetime import datetime, timedelta
 from itertools import islice
 from typing import Final, TypeAlias, cast
 
+from usher_responder._interface import OutcomeRecorder
 from usher_responder._summary import DELETED, end_cause
-from usher_responder.evictions import ClusterError, Evictions, MissingError, PodReader
+from usher_responder.evictions import (
+    ClusterError,
+    Evictions,
+    MissingError,
+    PodReader,
+    RejectedError,
+)
 from usher_responder.protocol import (
     Document,
     Pod,
@@ -39,6 +46,10 @@ _HEARTBEAT_SECONDS: Final = 300.0
 _RETRY_HEARTBEAT_DELAY_SECONDS: Final = 60.0
 """How long a retry must run before it sends heartbeats, so that a crash loop times out."""
 _MAX_BACKOFF_SECONDS: Final = 30.0
+_LABELS: Final = {"completed": "Completed", "given up": "Gave up", "failed": "Failed"}
+_SEE_LOG: Final = "see the responder's log"
+
+_BuildEntry: TypeAlias = Callable[[Document, Progress, datetime], Document]
 
 _log = logging.getLogger("usher_responder")
 
@@ -171,6 +182,7 @@ class Turn:
 
     async def _run_handler_once(self, work: Work, report_delay: float) -> str:
         reporter = asyncio.create_task(self._send_reports(report_delay))
+        initial = self._progress
         try:
             await self.call(work)
             self.outcome = "completed"
@@ -178,16 +190,24 @@ class Turn:
             self.outcome, self._progress = "given up", Progress(f"Gave up: {reason}")
         except Exception as error:  # noqa: BLE001 - user code can raise anything
             _log.exception("%s: handler failed", self)
-            self.outcome, self._progress = "failed", Progress(f"Failed: {_describe(error)}")
+            # The error's text can have credentials, and whoever drains can read the status.
+            types = _join(type(each).__name__ for each in _errors_in(error))
+            message = f"Failed: {types} ({_SEE_LOG})"
+            if self._progress is not initial:
+                message += f". Last report: {self._progress.message}"
+            self.outcome, self._progress = "failed", Progress(message)
         finally:
             reporter.cancel()
         await asyncio.wait([reporter])
         if self._stopped.is_set():  # the handler's cleanup replaced the cancellation with an error
             raise asyncio.CancelledError
+        label = _LABELS[self.outcome]
         if self.outcome != "failed":
-            await self._write_status(completion_entry)
-        elif not await self._write_status(message_entry):
+            await self._write_status(completion_entry, label)
+        elif not await self._write_status(message_entry, label, is_optional=True):
             self.on_over()
+        if isinstance(self._evictions, OutcomeRecorder):
+            self._evictions.record_outcome(self.pod.namespace, self.eviction, self.outcome)
         return self.outcome
 
     async def _send_reports(self, delay: float) -> None:
@@ -200,14 +220,17 @@ class Turn:
             end = self._progress.expected_end
             if self._progress_changed.is_set() or (end and self._evictions.now() < end):
                 self._progress_changed.clear()
-                if not await self._write_status(progress_entry):
+                if not await self._write_status(progress_entry, "Working"):
                     self.on_over()
                 await asyncio.sleep(REPORT_SPACING)
 
     async def _write_status(
-        self, build: Callable[[Document, Progress, datetime], Document]
+        self, build: _BuildEntry, label: str, *, is_optional: bool = False
     ) -> bool:
-        """Write the responder's status entry, with retries. Return False if the turn is over."""
+        """Write the responder's status entry, with retries. Return False if the turn is over.
+
+        An optional entry is not retried after a rejection.
+        """
         delays = backoff_delays()
         while True:
             try:
@@ -218,24 +241,28 @@ class Turn:
                     cause = end_cause(eviction, self._responder) if is_same else DELETED
                     _log.info("%s: the turn is over: %s", self, cause)
                     return False
-                entry = responder_status(eviction, self._responder)
-                report = build(entry, self._progress, self._evictions.now())
-                await self._evictions.report(eviction, report)
+                await self._write_entry(eviction, build, label)
             except MissingError:
                 _log.info("%s: the turn is over: %s", self, DELETED)
                 return False
             except ClusterError as error:
+                if is_optional and isinstance(error, RejectedError):
+                    _log.warning("%s: cannot update the status: %s", self, error)
+                    return True
                 _log.warning("%s: cannot update the status, retrying: %s", self, error)
                 await asyncio.sleep(next(delays))
             else:
                 return True
 
-
-def _describe(error: Exception) -> str:
-    """Return the error's text. For a group, name the errors inside it."""
-    if not isinstance(error, ExceptionGroup):
-        return str(error) or type(error).__name__
-    return _join(f"{type(each).__name__}: {each}".removesuffix(": ") for each in _errors_in(error))
+    async def _write_entry(self, eviction: Document, build: _BuildEntry, label: str) -> None:
+        """Write the handler's progress. If that is rejected, write ``label`` in its place."""
+        entry, progress = responder_status(eviction, self._responder), self._progress
+        try:
+            await self._evictions.report(eviction, build(entry, progress, self._evictions.now()))
+        except RejectedError as error:
+            plain = Progress(f"{label}: the report was rejected ({_SEE_LOG})")
+            await self._evictions.report(eviction, build(entry, plain, self._evictions.now()))
+            _log.warning("%s: the report %r was rejected: %s", self, progress.message, error)
 
 
 def _errors_in(error: BaseException) -> Iterator[BaseException]:

@@ -52,7 +52,10 @@ async def test_missing_switchover_candidate_fails_with_a_message(
     monkeypatch.setenv("SWITCH_OVER", "false")
     assert await _outcome_and_message("db-0") == (
         "failed",
-        "Failed: no other replica could take over",
+        (
+            "Failed: RuntimeError (see the responder's log). "
+            "Last report: no other replica could take over"
+        ),
     )
 
 
@@ -62,6 +65,7 @@ async def test_failed_role_check_does_not_release_the_pod(monkeypatch, check):
     outcome, message = await _outcome_and_message("db-0")
     assert outcome == "failed"
     assert "IS_PRIMARY exited with status" in message
+    assert "Forbidden" not in message
 
 
 async def test_switchover_without_effect_fails_so_that_it_is_retried(monkeypatch):

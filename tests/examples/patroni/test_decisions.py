@@ -3,8 +3,9 @@
 import aiohttp
 import pytest
 from aiohttp import web
+from usher_responder.testing import FakeEvictions
 
-from examples.patroni_responder import MemberPod, choose_candidate, step
+from examples.patroni_responder import MemberPod, PatroniError, choose_candidate, step, switch_over
 
 LEADER = {"name": "a", "role": "leader", "state": "running"}
 REPLICA = {"name": "b", "role": "replica", "state": "streaming", "lag": 0}
@@ -54,5 +55,13 @@ async def test_failed_switchover_or_patroni_error_never_releases_the_pod(aiohttp
         members.remove(LEADER)
         assert (await step(http, "b", pods))[0] is False
         members.clear()
-        with pytest.raises(ConnectionError, match="503"):
+        with pytest.raises(PatroniError, match="503"):
             await step(http, "a", pods)
+
+
+async def test_known_cause_of_a_failure_is_reported():
+    evictions = FakeEvictions()
+    eviction = evictions.add(switch_over)
+    await evictions.take_turn(switch_over, eviction)
+    assert eviction.outcome == "failed"
+    assert "the pod has no label cluster-name" in eviction.messages[-1]
