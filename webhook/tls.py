@@ -18,6 +18,8 @@ from webhook.settings import WebhookSettings
 
 # Forward secrecy and authenticated encryption; TLS 1.3 has no other suites.
 _CIPHERS: Final = "ECDHE+AESGCM:ECDHE+CHACHA20"
+_MAX_FILE_BYTES: Final = 2**20
+"""As much as a Secret can hold."""
 
 
 class CertificateError(ValueError):
@@ -142,9 +144,16 @@ def is_key_pair_empty(settings: WebhookSettings) -> bool:
 
 def _read_file_or_error(path: Path) -> bytes | str:
     try:
-        return path.read_bytes()
+        with path.open("rb") as file:
+            content = file.read(_MAX_FILE_BYTES + 1)
     except OSError as error:
         return f"{path}: {error.strerror}"
+    if len(content) > _MAX_FILE_BYTES:
+        return (
+            f"{path}: may not be larger than {_MAX_FILE_BYTES >> 20} MiB; "
+            "name a PEM file with only the certificates or the key"
+        )
+    return content
 
 
 def _parse_leaf(path: Path, content: bytes) -> x509.Certificate:

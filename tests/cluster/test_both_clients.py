@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import socket
+import ssl
 import sys
 from base64 import b64encode
 from contextlib import asynccontextmanager, suppress
@@ -396,6 +397,58 @@ async def test_runs_an_exec_plugin(network, connected):
         exec={"apiVersion": version, "command": sys.executable, "args": arguments}
     )
     assert await token_sent(connected) == "from-plugin"
+
+
+@both
+@pytest.mark.parametrize(
+    ("script", "message"),
+    [
+        ("yes 2>/dev/null | cat 2>/dev/null", "more than 1 MiB; make it print only"),
+        ("exit 3", "failed with exit code 3"),
+        ("echo hello", "did not print an ExecCredential"),
+    ],
+)
+async def test_unusable_plugin_output_is_refused(network, connected, script, message):
+    version = "client.authentication.k8s.io/v1beta1"
+    network.use_kubeconfig(exec={"apiVersion": version, "command": "sh", "args": ["-c", script]})
+    with pytest.raises(CONFIGURATION_ERRORS, match=message):
+        await token_sent(connected)
+
+
+@both
+async def test_plugin_may_return_a_client_certificate(network, connected):
+    version = "client.authentication.k8s.io/v1beta1"
+    status = {"clientCertificateData": LEAF.pem.decode(), "clientKeyData": "not a key"}
+    output = json.dumps({"apiVersion": version, "kind": "ExecCredential", "status": status})
+    arguments = ["-c", f"print({output!r})"]
+    network.use_kubeconfig(
+        exec={"apiVersion": version, "command": sys.executable, "args": arguments}
+    )
+    with pytest.raises((ssl.SSLError, ConfigurationError), match="PEM"):
+        await token_sent(connected)
+
+
+@both
+@pytest.mark.parametrize("file", ["config", "token", "ca.crt"])
+async def test_file_beyond_the_size_limit_is_refused(network, connected, file):
+    network.use_kubeconfig()
+    os.truncate(network.folder / file, 2**36)
+    with pytest.raises(CONFIGURATION_ERRORS, match="may not be larger than 32 MiB"):
+        await token_sent(connected)
+
+
+@both
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [("users: " + "[" * 100_000, "100 levels"), ("token: hunter2: a", "must be valid YAML")],
+    ids=["nesting", "syntax"],
+)
+async def test_unreadable_kubeconfig_is_refused_and_not_quoted(network, connected, text, message):
+    network.use_kubeconfig()
+    (network.folder / "config").write_text(text)
+    with pytest.raises(CONFIGURATION_ERRORS, match=message) as refusal:
+        await token_sent(connected)
+    assert "hunter2" not in str(refusal.value)
 
 
 @both

@@ -617,6 +617,20 @@ async def test_oidc_refresh_verifies_the_issuer_and_saves_the_tokens(client: Cli
     assert saved == config | {"id-token": fresh, "refresh-token": "second"}
 
 
+async def test_oversized_response_of_an_oidc_issuer_is_refused(client: Client) -> None:
+    async def issuer(_: web.Request) -> web.Response:
+        return web.Response(body=b" " * (2**20 + 1))
+
+    application = web.Application()
+    application.router.add_route("*", "/{path:.*}", issuer)
+    async with serving(application, None) as port:
+        config = {"idp-issuer-url": f"http://{HOST}:{port}", "client-id": "a", "refresh-token": "b"}
+        client.user = {"auth-provider": {"name": "oidc", "config": config}}
+        client.write()
+        with pytest.raises(ConfigurationError, match="larger than 1 MiB; check idp-issuer-url"):
+            await Configuration(client.kubeconfig).load()
+
+
 async def test_oidc_refresh_uses_the_socks_proxy_of_the_environment(client, monkeypatch):
     async def issuer(request):
         return web.json_response({"token_endpoint": str(request.url), "id_token": "fresh"})

@@ -338,6 +338,11 @@ def encrypt_key(folder: Path) -> None:
     )
 
 
+def make_certificate_endless(folder: Path) -> None:
+    (folder / "tls.crt").unlink()
+    (folder / "tls.crt").symlink_to("/dev/zero")
+
+
 @pytest.mark.parametrize(
     ("break_it", "text"),
     [
@@ -345,6 +350,7 @@ def encrypt_key(folder: Path) -> None:
         (lambda folder: (folder / "tls.crt").write_bytes(b"x"), "must be a certificate in PEM"),
         (lambda folder: (folder / "tls.key").write_bytes(b"x"), "and its key"),
         (encrypt_key, "must not be encrypted"),
+        (make_certificate_endless, "may not be larger than 1 MiB; name a PEM file"),
     ],
 )
 def test_invalid_key_pair_error_names_the_cause(

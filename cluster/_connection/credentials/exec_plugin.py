@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 from base64 import b64encode
+from contextlib import closing
 from pathlib import Path
 from typing import Final
 
@@ -22,6 +23,7 @@ from rules.api import ApiType
 
 _GROUP: Final = "client.authentication.k8s.io"
 _KIND: Final = "ExecCredential"
+_MAX_OUTPUT_BYTES: Final = 2**20
 
 
 class _ExecCredentialStatus(ApiType):
@@ -33,6 +35,25 @@ class _ExecCredentialStatus(ApiType):
 class _ExecCredential(ApiType):
     api_version: str = ""
     status: _ExecCredentialStatus = _ExecCredentialStatus()
+
+
+class _Output(asyncio.SubprocessProtocol):
+    """Collects a process's output, and kills the process beyond the limit."""
+
+    def __init__(self) -> None:
+        self.content = bytearray()
+        self.ended = asyncio.Event()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = transport
+
+    def pipe_data_received(self, _fd: int, data: bytes) -> None:
+        self.content += data
+        if len(self.content) > _MAX_OUTPUT_BYTES:
+            self._transport.close()
+
+    def connection_lost(self, _error: Exception | None) -> None:
+        self.ended.set()
 
 
 async def run_plugin(plugin: ExecConfig, cluster: Settings) -> Settings:
@@ -55,24 +76,28 @@ async def _run(plugin: ExecConfig, info: str, *, interactive: bool) -> bytes:
     """Return the plugin's standard output. Its standard error goes straight to the user."""
     variables = {variable.name: variable.value for variable in plugin.env}
     try:
-        process = await asyncio.create_subprocess_exec(
+        process, output = await asyncio.get_running_loop().subprocess_exec(
+            _Output,
             shutil.which(plugin.command) or plugin.command,  # which() finds .cmd files on Windows.
             *plugin.args,
             env={**os.environ, **variables, "KUBERNETES_EXEC_INFO": info},
             stdin=None if interactive else asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.PIPE,
+            stderr=None,
         )
     except OSError as error:
         reason = f"could not be started: {error.strerror}"
         raise _plugin_error(plugin, reason, *plugin.install_hint.splitlines()) from None
-    try:
-        output, _ = await process.communicate()
-    finally:
-        if process.returncode is None:
-            process.kill()
-    if process.returncode:
-        raise _plugin_error(plugin, f"failed with exit code {process.returncode}")
-    return output
+    with closing(process):
+        await output.ended.wait()
+    if len(output.content) > _MAX_OUTPUT_BYTES:
+        raise _plugin_error(
+            plugin,
+            f"printed more than {_MAX_OUTPUT_BYTES >> 20} MiB; "
+            f"make it print only its {_KIND}, and log to standard error",
+        )
+    if code := process.get_returncode():
+        raise _plugin_error(plugin, f"failed with exit code {code}")
+    return bytes(output.content)
 
 
 def _cluster_info(cluster: Settings) -> Settings:

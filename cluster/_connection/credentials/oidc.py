@@ -31,6 +31,7 @@ _log = structlog.get_logger()
 _EXPIRY_MARGIN_SECONDS: Final = 10
 """client-go's ``expiryDelta``."""
 _TIMEOUT: Final = aiohttp.ClientTimeout(total=30)
+_MAX_RESPONSE_BYTES: Final = 2**20
 
 
 async def id_token(config: Settings, files: Iterable[Path]) -> str:
@@ -90,12 +91,23 @@ async def _call_issuer(
         async with http.request(
             method, url, ssl=tls, proxy=proxy.url if proxy else None, **options
         ) as response:
-            return await response.json()
-    except (aiohttp.ClientError, OSError) as error:
+            return json.loads(await _read_response(response))
+    except (aiohttp.ClientError, OSError, ValueError) as error:
         route = f" (through {proxy})" if proxy else ""
         raise ConfigurationError(
             f"oidc: cannot refresh the id-token: {describe_error(error)}{route}"
         ) from None
+
+
+async def _read_response(response: aiohttp.ClientResponse) -> bytearray:
+    body = bytearray()
+    async for chunk in response.content.iter_any():
+        body += chunk
+        if len(body) > _MAX_RESPONSE_BYTES:
+            raise aiohttp.ClientPayloadError(
+                f"the response is larger than {_MAX_RESPONSE_BYTES >> 20} MiB; check idp-issuer-url"
+            )
+    return body
 
 
 def _save_tokens(file: Path, old: Settings, new: Settings) -> None:
