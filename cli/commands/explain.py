@@ -18,6 +18,7 @@ from cli._terminal.suggestions import did_you_mean
 from cli.validation._rule_docs import RuleDoc
 from rules import FAMILIES
 from rules._text.hazards import find_hazards, link_restarts
+from rules._text.texts import printable
 
 
 @click.command(
@@ -55,7 +56,7 @@ def _select_rule_docs(name: str | None) -> list[RuleDoc]:
     known = rule_docs() | finding_docs()
     if name not in known and name not in FAMILIES:
         hint = did_you_mean(name, [*known, *FAMILIES]) or "; 'usher explain' lists all of them"
-        raise InputError(f"no rule '{name}'{hint}")
+        raise InputError(f"no rule '{printable(name)}'{hint}")
     return [known[rule] for rule in FAMILIES.get(name, [name])]
 
 

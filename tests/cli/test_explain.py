@@ -147,6 +147,11 @@ def test_unknown_rule_exits_2_with_a_suggestion(usher: Usher, name: str, hint: s
     assert hint in run.stderr
 
 
+def test_unknown_rule_is_repeated_without_its_control_characters(usher: Usher) -> None:
+    (line,) = usher("explain", "a\n::error::b\x1b[2J").stderr.splitlines()
+    assert r"no rule 'a\x0a::error::b\x1b[2J'" in line
+
+
 def test_json_output_lists_every_rule_with_fixed_keys(usher: Usher) -> None:
     rules = json.loads(usher("explain", "-o", "json").stdout)["rules"]
     assert [rule["name"] for rule in rules] == list(rule_docs())
