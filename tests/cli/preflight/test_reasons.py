@@ -176,9 +176,8 @@ def test_responders_that_never_reported_get_a_warning() -> None:
     (remark,) = check_pod(one, known).remarks
     assert (remark.reason, remark.effect) == ("unheard-responders", DrainEffect.WARN)
     assert remark.text == (
-        f"has responders with no earlier report in this cluster ({FAILOVER}); "
-        "it waits 20m if they are not running; check their names and logs, and try one pod with "
-        "'usher evict'"
+        f"has responders with no earlier report in its namespace ({FAILOVER}); "
+        "it waits 20m if they are not running; check their names and logs"
     )
     (both,) = check_pod(one, replace(STRICT, heard=frozenset())).remarks
     assert "waits 40m if" in both.text

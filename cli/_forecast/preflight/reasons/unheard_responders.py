@@ -1,7 +1,7 @@
 """A responder that has not reported in any stored Eviction may not be running.
 
-Finished Evictions count too. Expect this warning on a cluster's first drain. The built-in surge and
-wait responders are exempt, unless surge is disabled.
+Finished Evictions count too, but only in the namespaces that the command reads. Expect this warning
+on a first drain. The built-in surge and wait responders are exempt, unless surge is disabled.
 
 Remedy: Check that the responder is running, and that the pod spells its name correctly.
 
@@ -25,7 +25,7 @@ from rules._text.hazards import BEFORE_SURGE
 from rules._text.times import format_duration
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
-_REMEDY: Final = "check their names and logs, and try one pod with 'usher evict'"
+_REMEDY: Final = "check their names and logs"
 _SURGE_REMEDY: Final = f"{BEFORE_SURGE} set the chart value surge.enabled=true"
 
 
@@ -45,7 +45,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     cost = format_duration(len(unheard) * HEARTBEAT_DEADLINE)
     return CheckFinding(
         DrainEffect.WARN,
-        f"has responders with no earlier report in this cluster ({', '.join(unheard)}); "
+        f"has responders with no earlier report in its namespace ({', '.join(unheard)}); "
         f"it waits {cost} if they are not running",
         ", and ".join(remedies),
     )
