@@ -138,7 +138,7 @@ class Server:
 
 
 def _is_apply(request):
-    return request.headers.get("Content-Type") == "application/apply-patch+yaml"
+    return request.headers.get("Content-Type", "").startswith("application/apply-patch+yaml")
 
 
 def _field_owner(request, document):
