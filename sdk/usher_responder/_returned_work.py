@@ -58,7 +58,8 @@ def _find_work(result: object, seen: dict[int, object]) -> Iterator[Any]:
         if _is_awaitable(value) or _is_lazy_iterator(value):
             yield value
         else:
-            pending += reversed(_contents(value))
+            # Numbers and strings are untracked, and skipping them keeps large results cheap.
+            pending += filter(gc.is_tracked, reversed(_contents(value)))
 
 
 def _is_awaitable(value: object) -> bool:
