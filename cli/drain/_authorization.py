@@ -7,9 +7,8 @@ rules that stop this user's ``kubectl drain``.
 from collections.abc import Mapping
 from typing import Any
 
-import click
-
 from cli._forecast.objects.pods import DrainedPod
+from cli._terminal.log_lines import echo_inert
 from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
 from cluster._responses.verdict import Verdict, verdict_of
 from cluster.client import Cluster
@@ -29,6 +28,6 @@ async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping
                 f"Warning: {'/'.join(pod.key)}: another webhook delays your eviction, and the "
                 f"controller retries it under its own identity: {failure}"
             )
-            click.echo(printable(warning), err=True)
+            echo_inert(printable(warning), err=True)
         elif verdict is not Verdict.BLOCKED_BY_PDB:
             raise

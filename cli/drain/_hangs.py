@@ -4,14 +4,13 @@ import asyncio
 from collections.abc import Iterable
 from typing import Final
 
-import click
-
 from cli._forecast.drain_remarks import DrainRemarks
 from cli._forecast.prediction.forecast import forecast_drain
 from cli._forecast.preflight.results import PreflightResult
 from cli._forecast.reading.drain import DrainReading, read_for_drain
 from cli._forecast.reading.preflight import explain_denials
 from cli._forecast.state import ClusterState
+from cli._terminal.log_lines import echo_inert
 from cli.drain._own_controller import with_lost_controller
 from cli.drain.spec import DrainSpec
 from cluster.client import Cluster
@@ -58,4 +57,4 @@ def _judge(
 
 def _print_unknown(causes: Iterable[str]) -> None:
     for cause in causes:
-        click.echo(printable(f"Unknown: whether the drain will finish: {cause}"), err=True)
+        echo_inert(printable(f"Unknown: whether the drain will finish: {cause}"), err=True)

@@ -12,6 +12,7 @@ from click.core import ParameterSource
 
 from cli._cluster.clients import ClusterOptions, run
 from cli._forecast.reading.targets import Targets
+from cli._terminal.log_lines import echo_inert
 from cli.drain._client import DrainClient
 from cli.drain._signals import canceled_by_signals
 from cli.drain.running import DrainRun
@@ -43,7 +44,7 @@ def run_drain(
             finally:
                 with suppress(OSError):  # the terminal or the pipe may be closed
                     for line in _describe_stop(course):
-                        click.echo(line, err=True)
+                        echo_inert(line, err=True)
 
     return run(run_and_report(), page="docs/draining.md")
 

@@ -6,13 +6,13 @@ from contextlib import contextmanager
 from datetime import datetime
 from typing import Final
 
-import click
 from rich.console import Console, RenderableType
 from rich.live import Live
 from rich.text import Text
 
 from cli._forecast.prediction.interruptions import Interruption
 from cli._forecast.preflight.results import PreflightResult
+from cli._terminal.log_lines import echo_inert
 from cli.drain import preflight_text, progress_text
 from cli.drain._volumes import occupied_nodes
 from cli.drain.as_json import preflight_json, remaining_pods_json
@@ -51,7 +51,7 @@ class DrainPrinter:
     ) -> None:
         """Print a dry run or a refusal, and warn if no controller is active."""
         if self._as_json:
-            click.echo(json.dumps(preflight_json(outlooks)))
+            echo_inert(json.dumps(preflight_json(outlooks)))
         else:
             self._print(
                 preflight_text.render(
@@ -141,9 +141,9 @@ class DrainPrinter:
     def print_summary(self, progress: DrainProgress) -> None:
         left = remaining_pods(progress)
         if self._as_json:
-            click.echo(json.dumps(remaining_pods_json(left)))
+            echo_inert(json.dumps(remaining_pods_json(left)))
             return
-        click.echo(progress_text.summary_line(progress) + self._scope)
+        echo_inert(progress_text.summary_line(progress) + self._scope)
         if left:
             self._print("\nRemaining pods:", *_render_remaining_pods(left))
 
@@ -151,12 +151,12 @@ class DrainPrinter:
         """Print what ``--withdraw`` did, and whose requests remain."""
         if self._as_json:
             done = {"withdrawn": result.count, "uncordoned": result.uncordoned}
-            click.echo(json.dumps(done | remaining_pods_json(result.left)))
+            echo_inert(json.dumps(done | remaining_pods_json(result.left)))
             return
         suffix = " (dry run)" if is_dry_run else ""
         for node in result.uncordoned:
-            click.echo(f"node/{node} uncordoned{suffix}")
-        click.echo(f"{pluralize(result.count, 'request')} withdrawn{self._scope}{suffix}")
+            echo_inert(f"node/{node} uncordoned{suffix}")
+        echo_inert(f"{pluralize(result.count, 'request')} withdrawn{self._scope}{suffix}")
         self._print(*_render_remaining_pods(result.left))
         _warn(
             f"Stop the drain that {printable(caller)} runs: a retry requests the eviction again."
@@ -165,7 +165,12 @@ class DrainPrinter:
 
     def _print(self, *parts: RenderableType) -> None:
         for part in parts:
-            self._console.print(part, soft_wrap=not self._console.is_terminal)
+            if self._console.is_terminal:
+                self._console.print(part)
+            else:
+                with self._console.capture() as capture:
+                    self._console.print(part, soft_wrap=True)
+                echo_inert(capture.get().removesuffix("\n"))
 
 
 class _StatusChangePrinter:
@@ -178,7 +183,7 @@ class _StatusChangePrinter:
         if before is None or before.unknown != progress.overview.unknown:
             _warn(f"Unknown: {reason}" for reason in progress.overview.unknown)
         for change in changes(before, progress.overview):
-            click.echo(json.dumps(change_json(change)) if self._as_json else change_line(change))
+            echo_inert(json.dumps(change_json(change)) if self._as_json else change_line(change))
         self._before = progress.overview
 
 
@@ -188,4 +193,4 @@ def _render_remaining_pods(pods: Iterable[RemainingPod]) -> Iterator[RenderableT
 
 def _warn(warnings: Iterable[str]) -> None:
     for warning in warnings:
-        click.echo(warning, err=True)
+        echo_inert(warning, err=True)

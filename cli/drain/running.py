@@ -5,8 +5,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-import click
-
 from cli._cluster.controller_settings import ControllerSettings
 from cli._cluster.upstream import find_ungated_namespaces
 from cli._forecast.objects.pods import DrainedPod
@@ -26,6 +24,7 @@ from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.reading.targets import Targets
 from cli._forecast.state import ClusterState
 from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli._terminal.log_lines import echo_inert
 from cli.drain._retries import retry_during_startup
 from cli.drain._volumes import DetachWait
 from cli.drain.drain import Drain
@@ -231,7 +230,7 @@ class DrainRun:
             ungated = await if_permitted(find_ungated_namespaces(cluster, namespaces), denials)
             context = replace(context, ungated=ungated or frozenset())
         for cause in explain_denials(denials):
-            click.echo(f"Unknown: how long policies and PDBs hold the pods: {cause}", err=True)
+            echo_inert(f"Unknown: how long policies and PDBs hold the pods: {cause}", err=True)
         return context
 
     async def _with_hangs(
@@ -264,7 +263,7 @@ class DrainRun:
         if is_dry_run and context.unchecked_replacements and not causes:
             causes = ["the gate is off or unavailable, and so does not report its settings"]
         for cause in causes:
-            click.echo(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
+            echo_inert(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
         return with_denied_surges(context, pods)
 
 
@@ -273,7 +272,7 @@ def _report_unreadable_pods(observer: StatusCache[DrainedPod], spec: DrainSpec) 
     pods = (each for each in observer.unreadable() if each.resource == PODS)
     missed = [each for each in pods if spec.pods is None or each.uid in spec.pods]
     for each in missed:
-        click.echo(f"Not evicted: {each}", err=True)
+        echo_inert(f"Not evicted: {each}", err=True)
     return bool(missed)
 
 

@@ -5,11 +5,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-import click
-
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.reading.preflight import Attempt, holds_by_pod_uid, list_holds, once
 from cli._forecast.reading.targets import list_pods
+from cli._terminal.log_lines import echo_inert
 from cli.drain._arrivals import is_uncordoned, read_node
 from cli.drain._retries import ignoring_missing_object, retry_during_startup
 from cli.drain.options import DryRun
@@ -125,7 +124,7 @@ async def _delete_holds(
         # A user may withdraw requests without the permissions for EvictionHolds.
         if dry_run is DryRun.NONE and not is_permission_missing(denied):
             raise
-        click.echo(f"Warning: the clocks of held pods stay: {denied.explanation}", err=True)
+        echo_inert(f"Warning: the clocks of held pods stay: {denied.explanation}", err=True)
         return []
     return holds
 

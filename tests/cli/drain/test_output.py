@@ -188,3 +188,14 @@ def test_dry_run_without_pods_names_its_nodes_and_its_pod_selector(capsys):
     printer = DrainPrinter(as_json=False, pod_selector="app=web")
     printer.print_preflight((), Overview(NOW, None, []), nodes=["node-1"])
     assert capsys.readouterr().out == "0 pods to evict on node-1 (only pods with app=web).\n"
+
+
+@pytest.mark.parametrize("as_json", [False, True])
+def test_message_is_no_command_in_the_log_of_a_ci_job(
+    capsys: pytest.CaptureFixture[str], *, as_json: bool
+) -> None:
+    stuck = RemainingPod(Key("shop", "db-0"), "u", "node-1", "was denied: ##[error]no")
+    DrainPrinter(as_json=as_json).print_summary(progress(stuck))
+    output = capsys.readouterr().out
+    assert "[error]no" in output
+    assert "##[" not in output
