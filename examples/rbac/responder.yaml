@@ -14,6 +14,10 @@ rules:
     resources: [evictionresponders]
     resourceNames: [db.acme.io/failover]
     verbs: [respond]
+  # Optional. The SDK's undo hooks need it to tell whether a pod has stayed.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

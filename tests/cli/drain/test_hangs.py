@@ -188,7 +188,9 @@ def test_each_problem_that_the_manual_lists_as_blocking_explains_a_hang():
     named = re.findall(r"\(findings.md#([a-z-]+)\)", section)
     problems = [name for name in named if not FINDINGS[name].is_note]
     drain_finishes = {"no-remaining-node", "over-limit"}
-    assert {name for name in problems if not FINDINGS[name].explains_hang} == drain_finishes
+    hang_is_unknown = {"unchecked-replacement"}
+    others = {name for name in problems if not FINDINGS[name].explains_hang}
+    assert others == drain_finishes | hang_is_unknown
 
 
 def test_hang_that_no_finding_explains_still_blocks(monkeypatch):
