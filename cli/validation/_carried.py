@@ -12,8 +12,8 @@ from cli.validation._embedded import Embedded, Misspelled, Responders, Steps, Un
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
 from cli.validation._misspellings import typo_message
 from cli.validation._placeholders import ANY_PLACEHOLDER, EXPRESSIONS, Placeholder, validate_around
-from cli.validation.findings import DocumentReport, Finding
-from cli.validation.reporting import field_warning
+from cli.validation.findings import DocumentReport, Finding, Severity
+from cli.validation.reporting import field_finding
 from cli.validation.responder_declarations import FIELD, NATIVE
 from cluster.files.documents import Document
 from cluster.files.positions import json_positions
@@ -38,6 +38,7 @@ def carried_reports(
     judged: Collection[Steps],
     placeholder: Placeholder,
     *,
+    ineffective: Severity,
     validate_object: _Validate,
     validate_responders: _Validate,
 ) -> Iterator[DocumentReport]:
@@ -50,8 +51,10 @@ def carried_reports(
             yield DocumentReport(1, skipped=True, findings=tuple(_unknown(manifest, found)))
         elif isinstance(found, Misspelled):
             message = typo_message(RESPONDERS_ANNOTATION)
-            warning = field_warning(manifest, checks.KNOWN_FIELDS, message, found.path)
-            yield DocumentReport(1, skipped=True, findings=(warning,))
+            typo = field_finding(
+                manifest, checks.KNOWN_FIELDS, message, found.path, severity=ineffective
+            )
+            yield DocumentReport(1, skipped=True, findings=(typo,))
         elif isinstance(found, Embedded):
             report = validate_around(placeholder, found.manifest, validate_object)
             yield _moved(report, manifest, "", found.path)

@@ -33,11 +33,20 @@ _CONSEQUENCES: Final = {
 """How dropping an unknown field changes what a policy does, by the field's parent."""
 
 
-def effect_findings(manifest: Manifest, decoded: ValidatedObject, root: Path) -> Iterator[Finding]:
-    """Yield the webhook's warnings that do not depend on how Usher is installed."""
+def effect_findings(
+    manifest: Manifest, decoded: ValidatedObject, root: Path, ineffective: Severity
+) -> Iterator[Finding]:
+    """Yield the webhook's warnings that do not depend on how Usher is installed.
+
+    Those about a responder that will not run get the severity ``ineffective``.
+    """
     if isinstance(decoded, AnyPolicy):
         for each in policy_warnings(decoded, empty_fields=find_empty_fields(manifest.value)):
-            yield field_warning(manifest, EFFECTIVE_POLICY, each.message, each.field)
+            is_responder = each.field.startswith("spec.responders[")
+            severity = ineffective if is_responder else Severity.WARNING
+            yield field_finding(
+                manifest, EFFECTIVE_POLICY, each.message, each.field, severity=severity
+            )
     elif isinstance(decoded, Pod):
         warnings = list(pod_warnings(decoded, root))
         if manifest.name.kind == "Deployment":
@@ -45,7 +54,9 @@ def effect_findings(manifest: Manifest, decoded: ValidatedObject, root: Path) ->
             if isinstance(labels, dict):
                 warnings += surge_label_warnings(labels, decoded.metadata.labels)
         for each in warnings:
-            yield field_warning(manifest, EFFECTIVE_RESPONDERS, each.message, each.field)
+            yield field_finding(
+                manifest, EFFECTIVE_RESPONDERS, each.message, each.field, severity=ineffective
+            )
 
 
 def null_findings(manifest: Manifest, value: Any, path: Path) -> Iterator[Finding]:

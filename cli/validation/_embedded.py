@@ -11,7 +11,7 @@ from cli.manifests.objects import Manifest, nested_value, read_manifests
 from cli.validation._mentions import SCHEMA_FIELD, concerns_usher, has_mention, is_fully_parsed
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import UNAPPLIED_PATCH, TargetLines, own_patch_key
-from cli.validation._placeholders import has_commented_statements, has_directives
+from cli.validation._placeholders import has_directives
 from cli.validation.responder_declarations import FIELD, find_responder_like_keys
 from cluster.files.documents import Document
 from cluster.files.positions import Step, format_field_path
@@ -141,8 +141,7 @@ class _Search:
 def _in_string(text: str, steps: Steps) -> Iterator[_Found]:
     """Read a string as YAML, since patches, chart values and manifests are often given so."""
     path = _path(steps)
-    is_template = has_directives(text) or has_commented_statements(text)
-    parts = [] if is_template else list(read_manifests("string", text.encode()))
+    parts = [] if has_directives(text) else list(read_manifests("string", text.encode()))
     documents = [
         replace(each, problems=())  # Helm accepts duplicate keys.
         for each in parts

@@ -66,14 +66,11 @@ _MARKER: Final = (
 _REASON: Final = "this value has a placeholder"
 EXPRESSIONS: Final = Placeholder(re.compile(_EXPRESSION), _REASON, can_be_syntax=True)
 ANY_PLACEHOLDER: Final = EXPRESSIONS._replace(pattern=re.compile(f"{_EXPRESSION}|{_MARKER}"))
-_DIRECTIVE: Final = re.compile(r"(?:^|[:-] ) *#(?:@ |@\w+/|\{\w)", re.MULTILINE)
-_CONTROL_WORD: Final = r"(?:if|else|elif|end|endif|endfor|for|range|with)\b"
-_COMMENTED_STATEMENT: Final = re.compile(
-    r"(?<!\S)#++[ \t]*+(?:\{[{%#]|<%|%\{"
-    rf"|[%@] ?{_CONTROL_WORD}"
-    rf"|.{{0,200}}?(?:\{{[{{%]|<[%<]|%\{{|\[[\[%]|\(\()[-~+]? *{_CONTROL_WORD})"
+_DIRECTIVE: Final = re.compile(r"^(?:[^#\n]*[:-] +#(?:@ |\{\w)| *#@(?: load\(|\w+/))", re.MULTILINE)
+"""A placeholder in the place of a value, or one of ytt's imports and annotations."""
+_COMMENT_OR_PLACEHOLDER: Final = re.compile(
+    rf"{ANY_PLACEHOLDER.pattern.pattern}|(?P<comment>(?<!\S)#[^\r\n]*)"
 )
-"""A comment that starts with an expression, or has a condition or a loop. Prose has neither."""
 _STATEMENT: Final = re.compile(r"^[ \t]*(?:% |@\w)[^\r\n]*", re.MULTILINE)
 """YAML reserves these characters, so such a line can only be meant for a template engine."""
 _TAG: Final = re.compile(r"(?<=[:\-,\[] )![A-Za-z][\w:/.]*(?=\s)")
@@ -81,21 +78,12 @@ _TAG: Final = re.compile(r"(?<=[:\-,\[] )![A-Za-z][\w:/.]*(?=\s)")
 
 def has_directives(text: str) -> bool:
     """Whether a YAML text has placeholders in the form of comments, which parsing would drop."""
-    return ("#@" in text or "#{" in text) and _is_outside_strings(_DIRECTIVE, text)
-
-
-def has_commented_statements(text: str) -> bool:
-    """Whether a YAML text has comments with which a template adds, drops or repeats lines."""
-    return "#" in text and _is_outside_strings(_COMMENTED_STATEMENT, text)
-
-
-def _is_outside_strings(pattern: re.Pattern[str], text: str) -> bool:
-    count = len(pattern.findall(text))
+    count = len(_DIRECTIVE.findall(text)) if "#@" in text or "#{" in text else 0
     if not count:
         return False
     parts = (each for each in read_manifests("text", text.encode()) if isinstance(each, Manifest))
     in_strings = "\n".join(string for each in parts for _, string in _strings(each.value, ()))
-    return count > len(pattern.findall(in_strings))
+    return count > len(_DIRECTIVE.findall(in_strings))
 
 
 def with_tags_as_placeholders(manifest: Manifest) -> Manifest:
@@ -114,8 +102,12 @@ def with_tags_as_placeholders(manifest: Manifest) -> Manifest:
 
 def without_placeholders(text: str, word: str) -> str:
     """Put a word in the place of each placeholder, and drop YAML tags. The lines stay in place."""
-    marked = ANY_PLACEHOLDER.pattern.sub(lambda found: "\0" + "\n" * found[0].count("\n"), text)
-    without_statements = re.sub(r"(?m)^[ \t\0]+(?=\r?$)", "", _STATEMENT.sub("", marked))
+
+    def mark(found: re.Match[str]) -> str:
+        return found["comment"] or "\0" + "\n" * found[0].count("\n")
+
+    marked = _COMMENT_OR_PLACEHOLDER.sub(mark, text)
+    without_statements = re.sub(r"(?m)^[ \t]*\0[ \t\0]*(?=\r?$)", "", _STATEMENT.sub("", marked))
     return _TAG.sub("", without_statements).replace("\0", word)
 
 

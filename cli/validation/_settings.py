@@ -39,7 +39,7 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
         bool,
         Option(
             "The files are the changed ones, as in a Git hook. Treat them as 'usher validate .' "
-            "would, so that a template among them is no error."
+            "would, so that a template among them is no error, and skip the deleted ones."
         ),
     ] = False
     old: Annotated[
@@ -106,10 +106,10 @@ class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
             "(native). Warns about pods that use only the other one."
         ),
     ] = "auto"
-    strict: Annotated[bool, Option("Make unknown fields errors.")] = False
+    strict: Annotated[bool, Option("Make unknown fields and annotations errors.")] = True
     fail_on_unchecked: Annotated[
         bool, Option("Exit with 1 if a file mentions Usher's API where it could not be judged.")
-    ] = False
+    ] = True
     allow_unchecked: Annotated[
         tuple[str, ...],
         Option(

@@ -85,6 +85,8 @@ class ValidationSettings:
     """Whether to report objects in other namespaces, which kubectl's flag rejects."""
     mode: str = "auto"
     strict: bool = False
+    ineffective: Severity = Severity.WARNING
+    """The severity of a declaration of responders that has no effect. A cluster admits it."""
     stored: StoredObjects = _NOTHING_STORED
     standing: bool = False
     """Validate the status too, as that of a stored object."""
@@ -178,9 +180,9 @@ def _validate_known_kind(
     findings = list(yaml_flaw_findings(manifest))
     if settings.operation != Operation.DELETE:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
-        findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
+        findings += _misplaced(manifest, settings)
         if new is not None and not settings.subresource:
-            findings += effect_findings(manifest, new, schema.root)
+            findings += effect_findings(manifest, new, schema.root, settings.ineffective)
         if isinstance(new, AnyPolicy) and settings.patch is None:  # a patch's null removes a field
             findings += null_findings(manifest, manifest.value.get("spec"), Path("spec"))
     unanswered: tuple[str, ...] = ()
@@ -196,6 +198,10 @@ def _validate_known_kind(
     findings = list(suppress(manifest, findings))
     ignores_status = _has_unvalidated_status(new, settings)
     return manifest_report(manifest, findings, unanswered=unanswered, ignores_status=ignores_status)
+
+
+def _misplaced(manifest: Manifest, settings: ValidationSettings) -> Iterator[Finding]:
+    return find_misplaced(manifest, settings.mode, settings.ineffective, strict=settings.strict)
 
 
 def _has_other_mentions(manifest: Manifest, schema: KindSchema) -> bool:
@@ -214,7 +220,7 @@ def _validate_unknown_kind(manifest: Manifest, settings: ValidationSettings) -> 
     if is_case_table(manifest):
         return manifest_report(manifest, (), skipped=True)
     findings = list(yaml_flaw_findings(manifest))
-    findings += find_misplaced(manifest, mode=settings.mode, strict=settings.strict)
+    findings += _misplaced(manifest, settings)
     if not isinstance(manifest.value, dict | list):  # an encrypted file, or an HTTP error page
         message = "skipped: a manifest is an object, not a single value"
         findings.append(field_warning(manifest, checks.JSON_VALUES, message))
@@ -270,7 +276,7 @@ def _validate_pod(
     findings: list[Finding] = []
     if is_whole:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
-        findings += effect_findings(manifest, pod, root)
+        findings += effect_findings(manifest, pod, root, settings.ineffective)
     request = _admission_request(manifest, pod, None, schema, settings)
     violations = _run_rules(request, settings).violations
     findings += (_to_finding(manifest, each, request, settings) for each in violations)
@@ -294,6 +300,7 @@ def _carried_reports(
         manifest,
         judged,
         carried_placeholder(manifest, has_final_variables=settings.has_final_variables),
+        ineffective=settings.ineffective,
         validate_object=partial(_validate, settings=others, alone=False),
         validate_responders=partial(
             _validate_pod, root=LIST_ROOT, settings=settings, is_whole=False

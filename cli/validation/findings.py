@@ -15,7 +15,7 @@ class Severity(StrEnum):
     """The severity of a finding, which matches how a cluster would treat the write."""
 
     ERROR = "error"
-    """The API server or the webhook would refuse the write."""
+    """The API server or the webhook would refuse the write, or ignore a part that matters."""
     WARNING = "warning"
     """It would be admitted with a warning."""
     NOTE = "note"
@@ -46,6 +46,11 @@ class Finding:
     """Whether it is unchecked, and ``--allow-unchecked`` covers its file."""
     denies_pods: bool = False
     """Whether it is a warning about an admitted update, and an error for the new pods."""
+
+    @property
+    def is_verdict(self) -> bool:
+        """False if it only says that something could not be judged."""
+        return not (self.broken or self.unchecked)
 
     @property
     def text(self) -> str:

@@ -22,7 +22,7 @@ from cli.validation._repository.run import RepositoryRun
 from cli.validation._settings import ValidateOptions
 from cli.validation._uid_mutation import fills_uids
 from cli.validation.admission import ValidationSettings
-from cli.validation.findings import Notice, Report
+from cli.validation.findings import Notice, Report, Severity
 from cli.validation.notices import notices
 from cli.validation.run import read_old_objects
 from cluster import clock
@@ -40,10 +40,9 @@ def validate(options: ValidateOptions) -> int:
         rules_url=options.rules_url,
     )
     only_files = inputs.has_only_files
-    only_named_files = only_files and not options.changed
-    stored = _read_old_objects(options.old, report, only_files=only_named_files)
+    stored = _read_old_objects(options.old, report)
     settings = _validation_settings(options, report, stored, inputs.manifests)
-    is_only = only_named_files and len(inputs.manifests) == 1
+    is_only = only_files and not options.changed and len(inputs.manifests) == 1
     with _rare_garbage_collection():
         RepositoryRun(inputs, options, settings, is_only=is_only).add_to(report)
     _log_skipped_objects(report, options)
@@ -80,6 +79,7 @@ def _validation_settings(
         is_namespace_given=is_on_command_line("namespace"),
         mode=options.mode,
         strict=options.strict,
+        ineffective=Severity.ERROR,
         stored=stored,
         patch=options.patch,
         field_manager=options.field_manager,
@@ -112,16 +112,14 @@ def _read_rbac(
     return manifests.authorizer if manifests.is_valid else None
 
 
-def _read_old_objects(old: str | None, report: Report, *, only_files: bool) -> StoredObjects:
-    """Read the existing objects in ``--old``. It may be missing unless all inputs are files."""
+def _read_old_objects(old: str | None, report: Report) -> StoredObjects:
+    """Read the existing objects in ``--old``, which may be an empty directory."""
     if old is None:
         return StoredObjects(())
+    is_file = old == STANDARD_INPUT or not is_directory(old)
     try:
-        is_file = old == STANDARD_INPUT or not is_directory(old)
         sources = list(confined(find_sources([old]), [old]))
     except NoManifests:
-        if only_files:
-            raise
         message = f"{old} contains no manifests, so every object is validated as new"
         report.notices.append(Notice(message))
         return StoredObjects(())

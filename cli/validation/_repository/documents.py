@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from enum import Enum, auto
-from functools import partial
+from functools import cached_property, partial
 from typing import Final, NamedTuple
 
 from cli.manifests.objects import Manifest, nested_value
@@ -26,6 +26,7 @@ from cli.validation._placeholders import (
     with_tags_as_placeholders,
 )
 from cli.validation._repository.files import decode_text
+from cli.validation._repository.scan import is_unrelated
 from cli.validation._repository.variables import AS_WRITTEN, Variables
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, Severity
@@ -59,9 +60,17 @@ class File:
     """A parsed file. Its findings depend on how it is used, and on the variables."""
 
     def __init__(
-        self, source: Source, settings: ValidationSettings, *, is_only: bool, is_deployment: bool
+        self,
+        source: Source,
+        settings: ValidationSettings,
+        *,
+        is_only: bool,
+        is_deployment: bool,
+        is_required: bool,
     ) -> None:
+        """A file ``is_required`` if it must be judged, whether or not it concerns Usher."""
         self.source = source
+        self._is_required = is_required
         self._settings = settings
         self._is_deployment = is_deployment
         loaded = source.loaded()
@@ -74,6 +83,15 @@ class File:
     @property
     def is_unparsable(self) -> bool:
         return any(not isinstance(each, Manifest) or each.value is None for each in self._parts)
+
+    @cached_property
+    def is_unrelated(self) -> bool:
+        """Whether it cannot fail the run by being unreadable, malformed or a template."""
+        if self._is_required or not is_unrelated(self.source):
+            return False
+        # Escapes can hide a mention in the text.
+        values = (each.value for each in self._parts if isinstance(each, Manifest))
+        return not any(concerns_usher(str(each)) for each in values)
 
     @property
     def is_text(self) -> bool:
@@ -109,11 +127,18 @@ class File:
                 validate_as_applied, settings=settings, variables=variables, alone=self._alone
             )
         return [
-            Checked(part, _validate_in_role(part, role, validate))
+            Checked(part, self._if_related(_validate_in_role(part, role, validate)))
             if isinstance(part, Manifest)
-            else Checked(None, report_unreadable(part))
+            else Checked(None, self._if_related(report_unreadable(part)))
             for part in self._parts
         ]
+
+    def _if_related(self, report: DocumentReport) -> DocumentReport:
+        """In an unrelated file, skip a document that cannot be judged."""
+        judged = tuple(each for each in report.findings if each.is_verdict)
+        if len(judged) == len(report.findings) or not self.is_unrelated:
+            return report
+        return replace(report, findings=judged, skipped=True)
 
     def _depends_on_variables(self, role: Role) -> bool:
         findings = (finding for each in self.checked(role) for finding in each.report.findings)

@@ -1,5 +1,6 @@
 """Read the files of a repository."""
 
+import errno
 import os
 import stat
 from collections.abc import Iterator
@@ -15,6 +16,17 @@ def is_own_file(path: str | Path) -> bool:
     """Whether a path names a regular file, and does not lead out of its repository."""
     # Unlike Path.is_file(), this does not raise for an inaccessible or overlong path.
     return os.path.isfile(path) and not is_link_to_outside(path)  # noqa: PTH113
+
+
+def is_missing(path: str) -> bool:
+    """Whether nothing is at a path, as with a broken link. An inaccessible file may exist."""
+    try:
+        Path(path).stat()
+    except OSError as error:
+        return error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP)
+    except ValueError:  # a null byte
+        return False
+    return False
 
 
 def read_bytes(path: str | Path) -> bytes | None:

@@ -8,6 +8,7 @@ from pathlib import PurePath
 from cli.manifests._searched import is_found_by_search
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, is_directory, search
 from cli.validation._repository.boundary import confined
+from cli.validation._repository.files import is_missing
 from cli.validation._repository.scan import is_scanned, other_files, scan
 from cli.validation._repository.selection import Selection, source_paths
 from cli.validation._settings import ValidateOptions
@@ -28,10 +29,20 @@ class Inputs:
 
 
 def find_inputs(options: ValidateOptions) -> Inputs:
-    changed = set(filter(_is_file, options.paths)) if options.changed else set()
-    named = [each for each in options.paths if each not in changed]
+    if not options.changed:
+        return _search(options.paths, options.paths, options.exclude)
+    # A deleted file, or a broken link, has nothing to validate.
+    paths = [each for each in options.paths if each == STANDARD_INPUT or not is_missing(each)]
+    deleted = sorted(Source(each).name for each in set(options.paths).difference(paths))
+    found = _find_changed(paths, options.exclude)
+    return replace(found, left_out=(*found.left_out, *deleted))
+
+
+def _find_changed(paths: Sequence[str], excluded: Sequence[str]) -> Inputs:
+    changed = set(filter(_is_file, paths))
+    named = [each for each in paths if each not in changed]
     changed = {each for each in changed if not any(map(PurePath(each).is_relative_to, named))}
-    found = _search([*named, *sorted(changed)], named, options.exclude)
+    found = _search([*named, *sorted(changed)], named, excluded)
     unparsed = {each for each in changed if not is_found_by_search(each)}
     if not unparsed:
         return found
@@ -39,7 +50,7 @@ def find_inputs(options: ValidateOptions) -> Inputs:
     others = [each for each in found.manifests if each.path in unparsed and is_scanned(each.path)]
     if not named and _is_any_deployed(others):
         # A search judges such a file only through the files that use it.
-        return _search([os.curdir], [os.curdir], options.exclude)
+        return _search([os.curdir], [os.curdir], excluded)
     return replace(found, manifests=manifests, others=others)
 
 

@@ -19,6 +19,7 @@ from cli.validation._repository.build import Builder, BuildError, BuildLimitErro
 from cli.validation._repository.documents import File, Role, validate_as_applied
 from cli.validation._repository.files import read_failure, read_text
 from cli.validation._repository.old import old_build
+from cli.validation._repository.scan import is_unrelated
 from cli.validation._repository.selection import Selection
 from cli.validation._repository.targets import Target
 from cli.validation._repository.unbuilt import Unbuilt, patches_usher
@@ -164,9 +165,12 @@ class Judge:
 
     def _note_unreadable(self, target: Target, paths: set[Path]) -> None:
         for path in sorted(paths):
-            if (failure := self._read_failure(target, path)) and not self._is_excluded(path):
-                name = Source(os.path.relpath(path)).name
-                self._add_to_build(target, unchecked(f"{name} could not be read: {failure}"))
+            failure = self._read_failure(target, path)
+            if failure and not self._is_excluded(path):
+                source = Source(os.path.relpath(path))
+                if not is_unrelated(source):
+                    note = unchecked(f"{source.name} could not be read: {failure}")
+                    self._add_to_build(target, note)
 
     def _read_failure(self, target: Target, path: Path) -> str | None:
         found, text = target.kustomization, self._text(path)
@@ -175,8 +179,7 @@ class Judge:
                 return None
             has_own_note = self._selection.contains(path) and is_found_by_search(str(path))
             return None if has_own_note else "it is not text"
-        is_linked = path in found.links.values()
-        return read_failure(path) or ("a link leads to no file" if is_linked else None)
+        return read_failure(path)
 
     def _roles(self, target: Target) -> dict[Path, Role]:
         """Return the role of each readable file, and note that the file has been judged."""
@@ -221,7 +224,9 @@ class Judge:
             settings = replace(self._settings, stored=stored or self._settings.stored)
         return [
             BuiltReport(
-                validate_as_applied(manifest, settings=settings, variables=target.variables), origin
+                validate_as_applied(manifest, settings=settings, variables=target.variables),
+                origin,
+                manifest,
             )
             for manifest, origin in built
         ]
@@ -279,7 +284,7 @@ class Judge:
                 self._add(
                     target, each, each.finding if self._needs_options(each, target) else verdict
                 )
-        for report, origin in in_scope:
+        for report, origin, manifest in in_scope:
             introduced = []
             # A generated object has only the mentions that its inputs have.
             is_generated = origin in target.kustomization.kustomizations
@@ -288,7 +293,9 @@ class Judge:
                     continue
                 causes = comparison.causes(finding, origin)
                 self._keep(target, causes)
-                if not causes and self._is_reported(target.file, finding, target):
+                if causes or not (finding.is_verdict or concerns_usher(str(manifest.value))):
+                    continue
+                if self._is_reported(target.file, finding, target):
                     # The build has no lines that a user could open.
                     introduced.append(replace(finding, line=1, column=1))
             if introduced or self._is_only_in_build(report, origin, target):
@@ -307,7 +314,7 @@ class Judge:
             if not self._patches_usher(base):
                 continue
             with suppress(BuildError):  # It may need what its overlay adds.
-                for report, origin in self._build(base):
+                for report, origin, _ in self._build(base):
                     for finding in report.findings:
                         if finding.severity == Severity.ERROR and outer.is_new(finding, origin):
                             self._add_to_build(base, corrected(replace(finding, line=1, column=1)))

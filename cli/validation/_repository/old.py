@@ -3,17 +3,18 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from cli.manifests.objects import Manifest, read_manifests
+from cli.manifests.objects import Manifest, read_manifest_file
 from cli.manifests.sources import Source
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.validation._placeholders import has_commented_statements, has_directives
+from cli.validation._placeholders import has_directives
 from cli.validation._repository.boundary import real_path
 from cli.validation._repository.build import Builder, BuildError
 from cli.validation._repository.files import read_text
 from cli.validation._repository.kustomizations import Reader
+from cli.validation._repository.scan import is_unrelated
 from cli.validation._repository.selection import source_paths
 from cli.validation._repository.targets import Target
-from cli.validation._repository.templates import is_flawed_by_placeholders, is_unparsable_and_unused
+from cli.validation._repository.templates import is_flawed_by_placeholders
 from cli.validation._repository.tree import kustomization_file
 from cli.validation.admission import report_malformed
 
@@ -62,23 +63,18 @@ def without_fragments(sources: Sequence[Source]) -> list[Source]:
     return [
         source
         for path, source in zip(paths, sources, strict=True)
-        if path in resources or not (path in fragments or _is_no_manifest(path, source))
+        if (path in resources or not (path in fragments or _is_template(path, source)))
+        and not (is_unrelated(source) and _is_malformed(source))
     ]
 
 
-def _is_no_manifest(path: Path, source: Source) -> bool:
+def _is_template(path: Path, source: Source) -> bool:
     text = None if source.failure else read_text(path)
-    if text is None:
-        return False
-    if has_commented_statements(text) and not _is_sound(path.name, text):
-        return True
-    if has_directives(text) or is_flawed_by_placeholders(path.name, text):
-        return True
-    return is_unparsable_and_unused(path, text)
+    return text is not None and (has_directives(text) or is_flawed_by_placeholders(path.name, text))
 
 
-def _is_sound(name: str, text: str) -> bool:
-    return all(
-        isinstance(each, Manifest) and not report_malformed(each).findings
-        for each in read_manifests(name, text.encode())
+def _is_malformed(source: Source) -> bool:
+    return any(
+        not isinstance(each, Manifest) or report_malformed(each).findings
+        for each in read_manifest_file(source)
     )

@@ -16,22 +16,13 @@ from cli.validation._case_files import is_case_file
 from cli.validation._mentions import lines_with_mentions, numbered, unchecked
 from cli.validation._placeholders import has_directives
 from cli.validation._repository.boundary import LinkLeavesRepositoryError, real_path
-from cli.validation._repository.commented import (
-    commented_templates,
-    without_lines,
-    without_structural_errors,
-)
 from cli.validation._repository.documents import File, Role
 from cli.validation._repository.files import is_chart_template
 from cli.validation._repository.inputs import Inputs
 from cli.validation._repository.judge import Judge
 from cli.validation._repository.scan import notes_at, other_files, scan
 from cli.validation._repository.selection import Selection, source_paths
-from cli.validation._repository.templates import (
-    has_object,
-    is_flawed_by_placeholders,
-    is_unparsable_and_unused,
-)
+from cli.validation._repository.templates import has_object, is_flawed_by_placeholders
 from cli.validation._settings import ValidateOptions
 from cli.validation.admission import ValidationSettings
 from cli.validation.findings import DocumentReport, FileReport, Finding, Report, Severity
@@ -39,7 +30,7 @@ from rules.request import Operation
 
 _TEMPLATES: Final = "templates"
 _INPUTS: Final = "inputs of Kustomize generators and transformers"
-_UNPARSABLE: Final = "unparsable files that are templates, not manifests, or unlisted"
+_UNRELATED: Final = "files that cannot be parsed, and do not mention Usher"
 _NO_TEXT: Final = "this file is not text in a supported encoding"
 _RENDER_FIRST: Final = "another tool must render this file first"
 
@@ -120,13 +111,19 @@ class RepositoryRun:
     def _account_for(self, path: Path) -> tuple[tuple[DocumentReport, ...], str]:
         """Return what to report for a parsed file, and the reason if it is left out."""
         file = self._file_at(path)
-        if self._is_unparsable_rbac(path):
+        if file.is_unparsable and self._is_rbac(path):
             return tuple(each.report for each in file.checked()), ""
+        if file.is_unparsable and file.is_unrelated and not self._has_error(path):
+            return (), _UNRELATED
         if isinstance(file.failure, LinkLeavesRepositoryError):
             return _as_document([unchecked(str(file.failure.strerror))]), ""
         if file.failure is not None:
             return tuple(each.report for each in file.checked()), ""
         return self._account_for_text(path, file)
+
+    def _has_error(self, path: Path) -> bool:
+        findings = (found for each in self._judge.documents(path) for found in each.findings)
+        return any(each.severity == Severity.ERROR for each in findings)
 
     def _account_for_text(self, path: Path, file: File) -> tuple[tuple[DocumentReport, ...], str]:
         documents = tuple(self._judge.documents(path))
@@ -134,37 +131,22 @@ class RepositoryRun:
         if self._is_template(path, has_findings=has_findings):
             lines = lines_with_mentions(numbered(file.text), is_yaml=True)
             return _as_document(notes_at(lines, _RENDER_FIRST)), _TEMPLATES
-        documents, unrendered = self._without_templates(path, documents)
-        is_broken = any(map(_syntax_error_lines, documents))
-        if unrendered and not is_broken:
-            notes = notes_at(file.unparsed_mentions(unrendered), _RENDER_FIRST)
-            return documents + _as_document(notes), _TEMPLATES
-        if reason := self._reason_to_leave_out(path, has_findings=has_findings):
-            documents = () if file.is_text else _as_document([unchecked(_NO_TEXT)])
-        elif is_broken:
+        broken = [line for each in documents for line in _syntax_error_lines(each)]
+        if broken and self._is_unparsable_template(path):
+            parsed = tuple(each for each in documents if not _syntax_error_lines(each))
+            notes = notes_at(file.unparsed_mentions(broken), _RENDER_FIRST)
+            return parsed + _as_document(notes), _TEMPLATES
+        if broken:
             return documents, ""
-        elif has_findings:
+        reason = ""
+        if has_findings:
             documents = _without_settled_notes(documents)
+        elif self._is_only_input(path):
+            reason = _INPUTS
+            is_searched = file.is_text or file.is_unrelated
+            documents = () if is_searched else _as_document([unchecked(_NO_TEXT)])
         notes = notes_at(file.unparsed_mentions(), "parsing the file loses this value")
         return documents + _as_document(notes), reason
-
-    def _without_templates(
-        self, path: Path, documents: tuple[DocumentReport, ...]
-    ) -> tuple[tuple[DocumentReport, ...], list[int]]:
-        """Drop what only rendering can decide. Also return a line of each document concerned."""
-        file = self._file_at(path)
-        broken = [line for each in documents for line in _syntax_error_lines(each)]
-        commented = commented_templates(file.text)
-        if not (broken or commented) or not self._may_be_rendered(path):
-            return documents, []
-        if broken and self._is_named(path):
-            return documents, []
-        unrendered = [lines.start for lines in commented]
-        documents = tuple(without_structural_errors(file, documents, commented))
-        if broken and is_flawed_by_placeholders(path.name, without_lines(file.text, commented)):
-            documents = tuple(each for each in documents if not _syntax_error_lines(each))
-            unrendered += broken
-        return documents, unrendered
 
     def _scan_other_files(self) -> Iterator[FileReport]:
         """Report the mentions in the files below the selected directories that were not parsed."""
@@ -191,10 +173,9 @@ class RepositoryRun:
     def _rbac_files(self) -> set[Path]:
         return set(source_paths(find_sources(self._options.rbac)))
 
-    def _is_unparsable_rbac(self, path: Path) -> bool:
-        """Such a file turns the identity guards off, so its error is never excused."""
-        is_unparsable = self._file_at(path).is_unparsable
-        return is_unparsable and path in self._selected and path in self._rbac_files
+    def _is_rbac(self, path: Path) -> bool:
+        """An error in such a file turns the identity guards off, so it is never excused."""
+        return path in self._selected and path in self._rbac_files
 
     def _source(self, path: Path) -> Source:
         return self._selected.get(path) or Source(os.path.relpath(path))
@@ -205,6 +186,8 @@ class RepositoryRun:
             self._settings,
             is_only=self._is_only and path in self._selected,
             is_deployment=self._is_deployment,
+            # A patch need not name the object that it changes.
+            is_required=bool(self._options.patch) or self._is_named(path) or self._is_rbac(path),
         )
 
     def _may_be_rendered(self, path: Path) -> bool:
@@ -225,12 +208,14 @@ class RepositoryRun:
         is_listed = path in self._judge.roles
         return has_findings and not is_listed and self._is_named(path) and is_chart_template(path)
 
-    def _reason_to_leave_out(self, path: Path, *, has_findings: bool) -> str:
-        if roles := self._judge.roles.get(path):
-            return _INPUTS if roles <= {Role.INPUT, Role.DATA} and not has_findings else ""
-        if not has_findings or self._is_named(path) or not self._is_deployment:
-            return ""
-        return _UNPARSABLE if is_unparsable_and_unused(path, self._file_at(path).text) else ""
+    def _is_unparsable_template(self, path: Path) -> bool:
+        if self._is_named(path) or not self._may_be_rendered(path):
+            return False
+        return is_flawed_by_placeholders(path.name, self._file_at(path).text)
+
+    def _is_only_input(self, path: Path) -> bool:
+        roles = self._judge.roles.get(path)
+        return roles is not None and roles <= {Role.INPUT, Role.DATA}
 
 
 def _syntax_error_lines(document: DocumentReport) -> list[int]:

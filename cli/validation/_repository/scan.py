@@ -3,6 +3,7 @@
 import io
 import json
 import os
+import stat
 from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import islice
 from pathlib import Path
@@ -13,7 +14,7 @@ from cli.manifests._searched import MANIFEST_SUFFIXES
 from cli.manifests.sources import STANDARD_INPUT, Source, is_directory
 from cli.validation._mentions import Line, concerns_usher, lines_with_mentions, unchecked
 from cli.validation._repository.boundary import is_link_to_outside, real_path
-from cli.validation._repository.files import read_text
+from cli.validation._repository.files import is_missing, read_text
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES, is_tool_folder
 from cli.validation.findings import Finding
 from cluster.files.content import encoding_of
@@ -77,7 +78,24 @@ def scan(source: Source) -> list[Finding]:
             lines = lines_with_mentions(_lines(text), is_yaml=is_yaml)
             return notes_at(lines, "Usher does not read this file as a manifest")
     except OSError as error:
+        if is_missing(source.path):
+            return []
         return [unchecked(f"could not be read: {error.strerror}")]
+
+
+def is_unrelated(source: Source) -> bool:
+    """Whether a file of any size or encoding is known not to concern Usher.
+
+    A broken link or a pipe has no content. A file that may not be read is unknown.
+    """
+    try:
+        mode = Path(source.path).stat().st_mode
+        if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
+            return True
+        with source.open() as file, _as_text(file) as text:
+            return not _has_piece_that_concerns_usher(text, "")
+    except OSError:
+        return is_missing(source.path)
 
 
 def may_concern_usher(folder: str, known: Container[str]) -> bool:
@@ -130,6 +148,11 @@ def _is_text_with_mention(file: IO[str], *, if_binary: bool = False) -> bool:
     piece = file.read(_BINARY_PROBE)
     if "\0" in piece:
         return if_binary
+    return _has_piece_that_concerns_usher(file, piece)
+
+
+def _has_piece_that_concerns_usher(file: IO[str], piece: str) -> bool:
+    """Search ``piece`` and the rest of the file."""
     while not concerns_usher(piece):
         following = file.read(_PIECE)
         if not following:

@@ -1,16 +1,12 @@
 """Recognize the files that cannot be judged as they are written."""
 
 import re
-from pathlib import Path
 from typing import Final, NamedTuple
 
 from cli.manifests.objects import Manifest, read_manifests
-from cli.validation._mentions import concerns_usher
 from cli.validation._placeholders import without_placeholders
-from cli.validation._repository.tree import kustomization_file
 
 _OBJECT: Final = re.compile(r"""(^|[{,])[ \t"']*(apiVersion|kind)["']?\s*:""", re.MULTILINE)
-_TEMPLATE: Final = re.compile(r"\{[{%]")
 
 
 class _Flaw(NamedTuple):
@@ -33,19 +29,6 @@ def is_flawed_by_placeholders(name: str, text: str) -> bool:
         if remaining is None or (word and remaining.line >= flaw.line and remaining != flaw):
             return True
     return False
-
-
-def is_unparsable_and_unused(path: Path, text: str) -> bool:
-    """Whether to leave out a file that is in a directory and that no kustomization lists."""
-    if concerns_usher(text.replace("\0", "")):  # UTF-16 and UTF-32 pad each character.
-        return False
-    is_manifest = has_object(text) and not _TEMPLATE.search(text)
-    if is_manifest and kustomization_file(path.parent) is None:
-        return False
-    return any(
-        not isinstance(part, Manifest) or part.value is None
-        for part in read_manifests(path.name, text.encode())
-    )
 
 
 def _first_flaw(name: str, text: str) -> _Flaw | None:

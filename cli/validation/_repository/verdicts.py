@@ -38,6 +38,7 @@ class Written(NamedTuple):
 class BuiltReport(NamedTuple):
     report: DocumentReport
     origin: Path | None
+    manifest: Manifest
 
 
 def is_unapplied_patch(finding: Finding) -> bool:
