@@ -1,7 +1,6 @@
 """Find what becomes of the objects in a case's files when the repository deploys them."""
 
 import os
-import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
@@ -14,7 +13,7 @@ from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
 from cli.validation._policies.groups import Group, groups_of
 from cli.validation._repository.boundary import repository_of
-from cli.validation._repository.build import Builder, BuildError, find_written
+from cli.validation._repository.build import Builder, BuildError, describe_output, find_written
 from cli.validation._repository.discovery import Discovery
 from cli.validation._repository.focus import Focus
 from cli.validation._repository.kustomizations import Reader
@@ -222,12 +221,8 @@ def _is_patched(built: Manifest, written: Manifest, patches: Sequence[Manifest])
 
 
 def _explain(target: Target, error: BuildError, other_remedy: str = "") -> str:
-    if target.kustomization.additions:
-        command = "the output of 'flux build kustomization' or 'argocd app manifests'"
-    else:
-        directory = shlex.quote(os.path.relpath(target.kustomization.directory))
-        flag = "--enable-helm " if "Helm" in error.obstacle.reason else ""
-        command = f"the output of: kustomize build {flag}{directory}"
+    flags = "--enable-helm " if "Helm" in error.obstacle.reason else ""
+    command = describe_output(target.kustomization, flags)
     return (
         f"{os.path.relpath(target.file)} can change it, and was not built: {error}; "
         f"{other_remedy}in object and policies, name a file with {command}"

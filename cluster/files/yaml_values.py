@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import yaml
 
-from cluster.files._tags import MERGE_TAG, is_custom_tag, parse_tagged_scalar, short_tag
+from cluster.files._tags import MERGE_TAG, is_custom_tag, parse_tagged_scalar
 from cluster.files.positions import SourcePosition, Step, format_field_path
 from cluster.files.scalars import parse_yaml_scalar
 from rules.decode import MAX_DEPTH
@@ -24,6 +24,9 @@ ALIAS_LIMIT: Final = (
     f"aliases must not expand to more than {MAX_VALUES} values or {MAX_DEPTH} levels"
 )
 DEPTH_LIMIT: Final = f"must not nest deeper than {MAX_DEPTH} levels"
+# These name neither the alias nor the tag, which may be a password that lacks its quotes.
+_UNKNOWN_ALIAS: Final = "an alias must name an anchor before it; quote a value that starts with '*'"
+_CUSTOM_TAG: Final = "must be plain JSON values, without a tag; quote a value that starts with '!'"
 
 MERGE: Final = "<<"
 """Merges the keys of a mapping, or of several, into this one (YAML 1.1 type repository)."""
@@ -220,7 +223,7 @@ class _DocumentBuilder:
         place = self._position_of(event)
         anchored = self._anchors.get(event.anchor or "")
         if anchored is None:
-            raise _InvalidDocument(f"the alias '*{event.anchor}' must name an anchor before it")
+            raise _InvalidDocument(_UNKNOWN_ALIAS)
         if self._expects_key and not isinstance(anchored.value, str | int | float):
             raise _InvalidDocument("a key must be a string, not an alias of another value")
         self.expanded += anchored.size
@@ -282,9 +285,8 @@ class _DocumentBuilder:
 
     def _report_custom_tag(self, tag: str | None, place: SourcePosition) -> None:
         if tag is not None and is_custom_tag(tag):
-            message = f"must be plain JSON values, without the tag {short_tag(tag)}"
             of_value = "" if self._expects_key else tag
-            self._report_problem(message, place, kubectl_accepts=True, custom_tag=of_value)
+            self._report_problem(_CUSTOM_TAG, place, kubectl_accepts=True, custom_tag=of_value)
 
     def _report_problem(
         self,

@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 from cli.manifests.objects import Manifest, nested_value
 from cli.validation._mentions import concerns_usher
 from cli.validation._repository.files import parsable_manifests, read_text
+from cli.validation._repository.kustomizations import Patch
 from cli.validation._repository.placement import TEMPLATE, Pairs, Placement
 from cli.validation._repository.tree import Tree
 from cli.validation._repository.variables import Variables
@@ -67,6 +68,8 @@ class Application:
     """All files that deploy the place in this way, if ``file`` is one of several."""
     placements: tuple[Placement, ...] = (Placement(),)
     """One for each of the ways in which they differ after the build."""
+    unapplied: tuple[Patch, ...] = ()
+    """The patches that a parent may add to it, if the parent was not built."""
 
 
 class Directories(NamedTuple):
@@ -87,6 +90,7 @@ class ArgoSource(NamedTuple):
     """The namespace of the objects that have none."""
     parameters: str = ""
     """Identifies the generators that give an ApplicationSet's parameters their values."""
+    unapplied: tuple[Patch, ...] = ()
 
 
 Declaration = Application | ArgoSource
@@ -137,7 +141,8 @@ def resolve(tree: Tree, declarations: Iterable[Declaration]) -> Iterator[Applica
         else:
             # An error that a source's own options cause is reported in its file.
             owner = each.file if each.fields.get("kustomize") else None
-            alike[repr((owner, each.fields, each.generators, each.is_template))].append(each)
+            key = owner, each.fields, each.generators, each.is_template, each.unapplied
+            alike[repr(key)].append(each)
     for sources in alike.values():
         deployers = frozenset(each.file for each in sources)
         source = sources[0]
@@ -151,7 +156,11 @@ def resolve(tree: Tree, declarations: Iterable[Declaration]) -> Iterator[Applica
                 placed = (_placed(found.placements[0], each, name) for each in placing)
                 placements = tuple(dict.fromkeys(placed)) or (Placement(),)
                 yield replace(
-                    found, deployers=deployers, is_template=is_template, placements=placements
+                    found,
+                    deployers=deployers,
+                    is_template=is_template,
+                    placements=placements,
+                    unapplied=source.unapplied,
                 )
 
 

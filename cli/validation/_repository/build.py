@@ -5,6 +5,8 @@ Most runs of the pre-commit hook build nothing, so only a build imports ``subpro
 
 import json
 import os
+import re
+import shlex
 import shutil
 import sys
 import tempfile
@@ -16,7 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from cli.manifests.objects import Manifest, nested_value, read_manifests
 from cli.validation._repository.boundary import real_path
-from cli.validation._repository.files import parsable_manifests
+from cli.validation._repository.files import parsable_manifests, read_text
 from cli.validation._repository.kustomizations import Kustomization, Obstacle, with_additions
 from cli.validation._repository.staging import RefusedFileError, Stager
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES
@@ -39,6 +41,8 @@ _ENVIRONMENT: Final = {
     "GOMAXPROCS": "2",  # The stack of each thread counts toward the memory limit.
 }
 _ORIGIN: Final = "config.kubernetes.io/origin"
+_SECRET: Final = re.compile(r"kind\W+Secret\b|secretGenerator|stringData|\bOpaque\b", re.IGNORECASE)
+"""Also matches a Secret that lacks its kind, because Kustomize prints such an object whole."""
 
 
 class BuildError(Exception):
@@ -98,7 +102,7 @@ class Builder:
             done = _run_kustomize(program, folder / found.directory.relative_to(root))
         if done.returncode != 0:
             errors = done.stderr.decode(errors="replace").replace(str(folder), str(root))
-            raise _failure(errors, done.returncode)
+            raise _failure(found, errors, done.returncode)
         if len(done.stdout) > MAX_BYTES:
             raise BuildLimitError(f"Kustomize's output is larger than {MAX_BYTES >> 20} MiB")
         built = []
@@ -122,12 +126,27 @@ def find_written(built: Manifest, written: Iterable[Manifest]) -> Manifest | Non
     return found[0] if len(found) == 1 else None
 
 
-def _failure(errors: str, exit_code: int) -> BuildError:
+def _failure(found: Kustomization, errors: str, exit_code: int) -> BuildError:
     if any(words in errors for words in _OUT_OF_MEMORY):
         return BuildLimitError(f"Kustomize needs more than {_MEMORY_MIB} MiB of memory")
+    if _has_secret(found):
+        reason = "Kustomize failed, and its message could show a Secret's values"
+        return BuildError(f"{reason}; read it in {describe_output(found)}", is_fault=True)
     lines = (line.strip() for line in errors.splitlines() if not line.startswith("# Warning"))
     message = " ".join(lines) or f"exit code {exit_code}"
     return BuildError(f"Kustomize failed: {message}", is_fault=True)
+
+
+def _has_secret(found: Kustomization) -> bool:
+    texts = (str(found.additions), *(read_text(path) or "" for path in found.files))
+    return any(map(_SECRET.search, texts))
+
+
+def describe_output(found: Kustomization, flags: str = "") -> str:
+    """Name the command with which a user can build a kustomization."""
+    if found.additions:
+        return "the output of 'flux build kustomization' or 'argocd app manifests'"
+    return f"the output of: kustomize build {flags}{shlex.quote(os.path.relpath(found.directory))}"
 
 
 def _pop_origin(manifest: Manifest, directory: Path) -> Path | None:

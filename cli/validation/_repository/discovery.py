@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Final
@@ -22,6 +23,7 @@ from cli.validation._repository.focus import Focus
 from cli.validation._repository.kustomizations import Patch, Reader
 from cli.validation._repository.targets import Target, find_targets
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES, Tree
+from cli.validation._repository.unapplied import patch_text, with_unknown_fields
 from cli.validation._repository.variables import Variables
 
 _MAX_NESTING: Final = 6
@@ -44,6 +46,7 @@ class Discovery:
         self._manifests: dict[Path, list[Manifest]] = {}
         """The files that may have applications."""
         self._as_written = cache(self._declared_in)
+        self._patches_added_by = cache(self._list_added_patches)
         self._hints: list[Application] = []
         self.unreadable = set(tree.unreadable)
         for folder, name in tree.files():
@@ -137,9 +140,33 @@ class Discovery:
                     yield from self._applications(origin or target.file, manifest, target.variables)
             return
         for file in files:
-            yield from self._as_written(file, target.variables)
+            if patches:
+                yield from self._before_patches(file, patches, target.variables)
+            else:
+                yield from self._as_written(file, target.variables)
         if is_path_patched:
             yield from hints.anything(self._tree, target.file)
+
+    def _before_patches(
+        self, file: Path, patches: Sequence[Patch], variables: Variables | None
+    ) -> Iterator[Declaration]:
+        """Yield a file's applications, and leave open what ``patches`` may change in them."""
+        for manifest in self._manifests[file]:
+            text = patch_text(patches, manifest.name.kind)
+            unapplied = self._patches_added_by(text)
+            for each in self._applications(file, with_unknown_fields(manifest, text), variables):
+                if isinstance(each, Application):
+                    yield replace(each, unapplied=unapplied)
+                else:
+                    yield each._replace(unapplied=unapplied)
+
+    def _list_added_patches(self, text: str) -> tuple[Patch, ...]:
+        """Return the patches that a patch of an application may add to its kustomization."""
+        added = [Patch(".*", text)] if "patches" in text else []
+        for file in self._tree.kustomization_files() if "components" in text else ():
+            if file.parent.name in text and self._reader.read(file).is_component:
+                added += self._reader.read(file).own_patches
+        return tuple(added)
 
 
 def _distinct(found: Iterable[Declaration]) -> list[Declaration]:

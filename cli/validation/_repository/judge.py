@@ -22,6 +22,7 @@ from cli.validation._repository.old import old_build
 from cli.validation._repository.scan import is_unrelated
 from cli.validation._repository.selection import Selection
 from cli.validation._repository.targets import Target
+from cli.validation._repository.unapplied import patch_text, unless_patched
 from cli.validation._repository.unbuilt import Unbuilt, patches_usher
 from cli.validation._repository.verdicts import (
     BuiltReport,
@@ -234,7 +235,7 @@ class Judge:
     def _judge_without_build(
         self, target: Target, scope: set[Path], written: Sequence[Written], error: BuildError
     ) -> None:
-        """Let the errors in a kustomization's own files stand, and judge each base by itself."""
+        """Judge a kustomization's own files as they are written, and each base by itself."""
         found = target.kustomization
         reason, is_fault = error.obstacle
         missing = [each for each in found.resources | found.patches if self._text(each) is None]
@@ -251,8 +252,9 @@ class Judge:
             )
         elif not self._is_excluded(target.file):
             self.unbuilt.add(self._file_at(target.file).source.name, reason, is_warning=is_warning)
-        self._keep(target, [each for each in written if each.path in found.own_files])
-        for base in target.base_targets():
+        unpatched = replace(target, unapplied=(*target.unapplied, *found.own_patches))
+        self._keep(unpatched, [each for each in written if each.path in found.own_files])
+        for base in unpatched.base_targets():
             if base_scope := scope & base.kustomization.files:
                 self._judge(base, base_scope)
 
@@ -295,9 +297,10 @@ class Judge:
                 self._keep(target, causes)
                 if causes or not (finding.is_verdict or concerns_usher(str(manifest.value))):
                     continue
-                if self._is_reported(target.file, finding, target):
+                verdict = unless_patched(finding, patch_text(target.unapplied, report.object.kind))
+                if self._is_reported(target.file, verdict, target):
                     # The build has no lines that a user could open.
-                    introduced.append(replace(finding, line=1, column=1))
+                    introduced.append(replace(verdict, line=1, column=1))
             if introduced or self._is_only_in_build(report, origin, target):
                 self._built[target.file][replace(report, findings=tuple(introduced))] = None
         if target.is_certain and target.kustomization.additions:
@@ -357,6 +360,9 @@ class Judge:
             self._add(target, each, each.finding)
 
     def _add(self, target: Target, written: Written, verdict: Finding | None) -> None:
+        if verdict is not None and target.unapplied and written.role == Role.RESOURCE:
+            kind = self._file_at(written.path).checked()[written.document].report.object.kind
+            verdict = unless_patched(verdict, patch_text(target.unapplied, kind))
         if verdict is not None and self._is_reported(written.path, verdict, target):
             in_file = self._verdicts.setdefault(written.path, {})
             in_file.setdefault((written.document, written.finding), []).append(verdict)

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from cli.manifests.objects import Manifest, read_manifests
 from cli.validation._patch_targets import matches_name, selects_own_kind
 from cli.validation._repository.boundary import is_inside, real_path, repository_of
-from cli.validation._repository.files import parsable_manifests, read_text
+from cli.validation._repository.files import is_own_file, parsable_manifests, read_text
 from cli.validation._repository.plugin_yaml import with_quoted_words
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES, kustomization_file
 
@@ -283,6 +283,9 @@ def _add_patches_and_inputs(found: Kustomization, document: Any) -> None:
     charts = _entries(document, "helmCharts", "helmChartInflationGenerator")
     if charts:
         found.block("it needs Helm")
+    if any(_is_misplaced_literal(found, each) for each in _secret_sources(document)):
+        # Any later obstacle would quote the entry.
+        found.block("a secretGenerator has a KEY=VALUE that names no file", is_fault=True)
     generators = [document, *_entries(document, "configMapGenerator", "secretGenerator"), *charts]
     files = map(_without_key, _fields(generators, "files"))
     data = set(_local_paths(found, [*files, *_fields(generators, *_DATA_FIELDS)]))
@@ -292,6 +295,19 @@ def _add_patches_and_inputs(found: Kustomization, document: Any) -> None:
     ]
     found.data |= data
     found.inputs.update(data, _local_paths(found, settings))
+
+
+def _secret_sources(document: Any) -> list[Any]:
+    is_generator = _entries(document, "kind") == ["SecretGenerator"]
+    generators = [document] if is_generator else _entries(document, "secretGenerator")
+    return _fields(generators, "files", *_DATA_FIELDS)
+
+
+def _is_misplaced_literal(found: Kustomization, source: Any) -> bool:
+    if not isinstance(source, str) or "=" not in source:
+        return False
+    scratch = Kustomization(found.directory)
+    return not any(map(is_own_file, _local_paths(scratch, [_without_key(source)])))
 
 
 def _without_key(source: Any) -> Any:
@@ -387,7 +403,7 @@ def _local_paths(
         elif "${" in entry or "{{" in entry:
             found.block(f"the path {entry} has a variable")
         elif re.search(r"[{\0\n]|:\s", entry):  # Kustomize could read it as YAML.
-            found.block(f"{entry} is not a path", is_fault=True)
+            found.block("it has an entry that is not a path", is_fault=True)
         elif path := _resolve(found, entry):
             yield path
         else:

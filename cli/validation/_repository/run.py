@@ -1,5 +1,6 @@
 """Validate the selected files and their kustomizations, and account for every mention."""
 
+import errno
 import os
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -25,7 +26,7 @@ from cli.validation._repository.selection import Selection, source_paths
 from cli.validation._repository.templates import has_object, is_flawed_by_placeholders
 from cli.validation._settings import ValidateOptions
 from cli.validation.admission import ValidationSettings
-from cli.validation.findings import DocumentReport, FileReport, Finding, Report, Severity
+from cli.validation.findings import DocumentReport, FileReport, Finding, Notice, Report, Severity
 from rules.request import Operation
 
 _TEMPLATES: Final = "templates"
@@ -77,6 +78,8 @@ class RepositoryRun:
             else:
                 report.files.append(FileReport(source.name, documents))
         report.notices += self._judge.unbuilt.notices()
+        if any(map(_fails_for_its_size, files)):
+            report.notices.append(Notice("split a file that is too large, or pass --exclude"))
         if self._is_deployment and self._has_policy(applied.values()):
             # Loading it takes longer than validating dozens of files.
             from cli.validation._policies.reporting import add_policy_notes  # noqa: PLC0415
@@ -216,6 +219,11 @@ class RepositoryRun:
     def _is_only_input(self, path: Path) -> bool:
         roles = self._judge.roles.get(path)
         return roles is not None and roles <= {Role.INPUT, Role.DATA}
+
+
+def _fails_for_its_size(file: File) -> bool:
+    is_too_large = file.failure is not None and file.failure.errno == errno.EFBIG
+    return is_too_large and file.source.path != STANDARD_INPUT and not file.is_unrelated
 
 
 def _syntax_error_lines(document: DocumentReport) -> list[int]:

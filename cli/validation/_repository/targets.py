@@ -12,7 +12,7 @@ from cli.manifests.objects import Manifest, read_manifests
 from cli.validation._repository.applications import Application, Reading
 from cli.validation._repository.boundary import real_path
 from cli.validation._repository.files import read_text
-from cli.validation._repository.kustomizations import Kustomization, Reader
+from cli.validation._repository.kustomizations import Kustomization, Patch, Reader
 from cli.validation._repository.placement import Placement
 from cli.validation._repository.tree import Tree, kustomization_file
 from cli.validation._repository.variables import Variables
@@ -33,6 +33,8 @@ class Target:
     """Whether Flux would write the kustomization, from the files that it finds."""
     placements: tuple[Placement, ...] = (Placement(),)
     """Applications that differ only in these share a target, which is validated once."""
+    unapplied: tuple[Patch, ...] = ()
+    """The patches that may change its objects later, in an overlay or parent that was not built."""
 
     @property
     def is_as_written(self) -> bool:
@@ -48,7 +50,8 @@ class Target:
         """Yield what can still be judged if the whole cannot be built."""
         for base in self.kustomization.bases:
             if file := kustomization_file(base.directory):
-                yield Target(file, base, self.deployers, self.variables, self.is_certain)
+                found = Target(file, base, self.deployers, self.variables, self.is_certain)
+                yield replace(found, unapplied=self.unapplied)
 
 
 def find_targets(
@@ -123,7 +126,7 @@ def _generated_by_flux(application: Application, tree: Tree, reader: Reader) -> 
 def _target(application: Application, file: Path, kustomization: Kustomization) -> Target:
     deployers = application.deployers or frozenset({application.file})
     found = Target(file, kustomization, deployers, application.variables, application.is_certain)
-    return replace(found, placements=application.placements)
+    return replace(found, placements=application.placements, unapplied=application.unapplied)
 
 
 def _as_written(application: Application, files: Iterable[Path]) -> Target:

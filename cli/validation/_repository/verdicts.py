@@ -1,8 +1,8 @@
 """Decide which findings in a target's files count.
 
-An error in a file stands unless builds show that it is corrected. Even then it is unchecked,
-because something unknown may apply the file without its overlays. The files supply line numbers, so
-an error of the build is reported in the file that has it, where there is one.
+An error in a file that a build corrects is still unchecked, because something unknown may apply the
+file without its overlays. The files supply line numbers, so an error of the build is reported in
+the file that has it, where there is one.
 """
 
 from collections import defaultdict
