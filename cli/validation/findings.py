@@ -43,7 +43,7 @@ class Finding:
     unchecked: bool = False
     """Whether it is a note about something that could not be judged."""
     accepted: bool = False
-    """Whether it is unchecked, and ``--allow-unchecked`` covers its file."""
+    """Whether it is unchecked, but its file is allowed to be, or does not mention Usher."""
     denies_pods: bool = False
     """Whether it is a warning about an admitted update, and an error for the new pods."""
 

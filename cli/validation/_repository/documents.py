@@ -31,6 +31,8 @@ from cli.validation._repository.variables import AS_WRITTEN, Variables
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, Severity
 from cli.validation.reporting import report_unreadable
+from cluster.files.documents import UnreadableDocument
+from cluster.files.yaml_values import DocumentError
 
 _ENCRYPTED: Final = Placeholder(
     re.compile(r"ENC\[AES256_GCM,[^\]]*\]?"), "SOPS has encrypted this value"
@@ -82,7 +84,16 @@ class File:
 
     @property
     def is_unparsable(self) -> bool:
-        return any(not isinstance(each, Manifest) or each.value is None for each in self._parts)
+        return self.first_syntax_error is not None
+
+    @property
+    def first_syntax_error(self) -> UnreadableDocument | DocumentError | None:
+        for part in self._parts:
+            if isinstance(part, UnreadableDocument):
+                return part
+            if part.value is None and part.problems:
+                return part.problems[-1]
+        return None
 
     @cached_property
     def is_unrelated(self) -> bool:

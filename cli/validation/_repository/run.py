@@ -117,7 +117,7 @@ class RepositoryRun:
         if file.is_unparsable and self._is_rbac(path):
             return tuple(each.report for each in file.checked()), ""
         if file.is_unparsable and file.is_unrelated and not self._has_error(path):
-            return (), _UNRELATED
+            return _as_document(_notes_on_unrelated(path, file)), _UNRELATED
         if isinstance(file.failure, LinkLeavesRepositoryError):
             return _as_document([unchecked(str(file.failure.strerror))]), ""
         if file.failure is not None:
@@ -219,6 +219,19 @@ class RepositoryRun:
     def _is_only_input(self, path: Path) -> bool:
         roles = self._judge.roles.get(path)
         return roles is not None and roles <= {Role.INPUT, Role.DATA}
+
+
+def _notes_on_unrelated(path: Path, file: File) -> list[Finding]:
+    """Say where a manifest cannot be parsed. Other files, and templates, are only left out."""
+    error = file.first_syntax_error
+    if (
+        error is None
+        or not has_object(file.text)
+        or is_flawed_by_placeholders(path.name, file.text)
+    ):
+        return []
+    reason = f"this file does not mention Usher, and cannot be parsed: {error.message}"
+    return [replace(unchecked(reason, error.line, error.column), accepted=True)]
 
 
 def _fails_for_its_size(file: File) -> bool:
