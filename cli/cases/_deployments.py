@@ -168,11 +168,15 @@ class Deployments:
         is_patch = path not in target.kustomization.resources
         built = self._builder.build(target.kustomization)
         for manifest, origin in built:
-            if origin is None or manifest.name.kind not in kinds:
+            if (
+                origin is None
+                or manifest.name.kind not in kinds
+                or not (is_patch or origin == path)
+            ):
                 continue
             siblings = (each.manifest for each in built if each.origin == origin)
             written = _as_written(manifest, siblings, self._lister.manifests_in(origin))
-            if origin == path or (is_patch and _is_patched(manifest, written, manifests)):
+            if origin == path or _is_patched(manifest, written, manifests):
                 yield Deployed(written, manifest, origin)
 
     def _without_build(self, target: Target, before: Deployed, error: BuildError) -> Deployed:

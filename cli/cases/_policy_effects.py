@@ -10,7 +10,8 @@ from cli.cases._assumed_policies import assumption_warnings
 from cli.cases._clusters import Cluster, Stated, possible_clusters
 from cli.cases._deployments import Deployed, Deployments
 from cli.cases._manifests import Sourced
-from cli.cases._policy_files import Definition, PolicyFiles
+from cli.cases._policy_files import Definition
+from cli.cases._policy_index import PolicyIndex
 from cli.cases._responders import ExpectedResponder
 from cli.cases.schema import Case
 from cli.validation._policies.labels import NAMESPACE_NAME, Labels
@@ -56,27 +57,28 @@ class _Outcome(NamedTuple):
 def apply_policies(
     case: Case,
     objects: Sequence[Sourced],
-    files: PolicyFiles,
+    index: PolicyIndex,
     stated: Stated,
     deployments: Deployments,
     settings: ValidationSettings,
 ) -> PolicyEffects:
     """Check each pod and pod template in ``objects``, in each way in which it is deployed."""
     has_expectations = case.selected_by is not None or case.responders is not None
-    if not (has_expectations or files.definitions or files.unbuilt):
+    if not (has_expectations or index.files.definitions or index.files.unbuilt):
         return PolicyEffects()
     workloads = _deployed_workloads(objects, deployments)
     if not workloads:
         faults = ["selectedBy and responders need a pod or a workload in object"]
         return PolicyEffects(faults if has_expectations else ())
     own_namespaces = list(deployments.of(each for each in objects if find_namespaces([each[1]])))
-    faults = (
-        [] if files.unbuilt else list(_naming_faults(case.selected_by or (), files.definitions))
-    )
+    names = case.selected_by or ()
+    faults = [] if index.files.unbuilt else list(_naming_faults(names, index))
     findings: list[Finding] = []
     warnings: list[str] = []
     remedies: list[str] = []
     for deployed in workloads:
+        templates = list(find_workloads(deployed.placed, settings.namespace))
+        files = index.files_for(deployed, templates, names, stated)
         may_meet = partial(deployments.may_meet, deployed)
         needed = [deployed, *filter(may_meet, files.unbuilt)]
         if unbuilt := [each for each in needed if each.failure]:
@@ -88,7 +90,7 @@ def apply_policies(
         omitted = [each for each in policies if each.is_omitted_for(deployed)]
         policies = [each for each in policies if not each.is_omitted_for(deployed)]
         selecting: list[Deployed] = []
-        for workload in find_workloads(deployed.placed, settings.namespace):
+        for workload in templates:
             for cluster in possible_clusters(workload, deployed, omitted, namespaces, stated):
                 remedies += _remedies_for_omitted(cluster)
             for cluster in possible_clusters(workload, deployed, policies, namespaces, stated):
@@ -148,7 +150,7 @@ def _locate(fault: str, cluster: Cluster) -> str:
 
 def _apply_in_cluster(case: Case, cluster: Cluster, settings: ValidationSettings) -> PolicyEffects:
     workload, labels, policies = cluster.workload, cluster.labels, cluster.policies
-    names = {each.given: _names_of(each) for each in policies}
+    names = {each.given: each.names for each in policies}
     matches = list(PolicySet(names).matches(workload, labels))
     matched = {each.given for each in matches}
     if unrendered := [each for each in policies if each.unknown_fields and each.given in matched]:
@@ -208,21 +210,14 @@ def _needs_values(policy: Definition) -> str:
     )
 
 
-def _naming_faults(names: Sequence[str], policies: Sequence[Definition]) -> Iterator[str]:
+def _naming_faults(names: Sequence[str], index: PolicyIndex) -> Iterator[str]:
     for name in names:
-        kinds = {each.given.manifest.name.kind for each in policies if name in _names_of(each)}
+        kinds = index.kinds.get(name)
         if not kinds:
-            hint = did_you_mean(name, {known for each in policies for known in _names_of(each)})
-            yield f"selectedBy: no policy '{name}' in policies{hint}"
+            yield f"selectedBy: no policy '{name}' in policies{did_you_mean(name, index.kinds)}"
         elif len(kinds) > 1:
             meant = " or ".join(f"{kind}/{name}" for kind in sorted(kinds))
             yield f"selectedBy: '{name}' is ambiguous; write {meant}"
-
-
-def _names_of(policy: Definition) -> set[str]:
-    """A case can use the name in the file or in the build, with or without the kind."""
-    written = policy.deployed.written.name
-    return {policy.given.name, str(policy.given), written.name, f"{written.kind}/{written.name}"}
 
 
 def _selection_faults(

@@ -38,6 +38,12 @@ class Definition(NamedTuple):
         return bool(self.deployed.how_to_deploy) and workload.target is not None
 
     @property
+    def names(self) -> set[str]:
+        """A case can use the name in the file or in the build, with or without the kind."""
+        written = self.deployed.written.name
+        return {self.given.name, str(self.given), written.name, f"{written.kind}/{written.name}"}
+
+    @property
     def written_spec(self) -> Any:
         return nested_value(self.deployed.written.value, "spec")
 

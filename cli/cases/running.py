@@ -2,21 +2,16 @@
 
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime
 from pathlib import Path
 
-from cli._terminal.exits import InputError
 from cli.cases._clusters import Stated
-from cli.cases._deployments import Deployments
+from cli.cases._inputs import SharedInputs
 from cli.cases._manifests import load_manifests, load_with_sources
 from cli.cases._policy_effects import PolicyEffects, apply_policies
-from cli.cases._policy_files import load_policies
 from cli.cases.schema import Case, CaseTable
-from cli.manifests.sources import Source, find_sources
 from cli.manifests.stored import StoredObject, StoredObjects
 from cli.validation._patching import PatchType
-from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
-from cli.validation._rbac.reading import RbacManifests
+from cli.validation._rbac.authorizer import with_implied_groups
 from cli.validation._uid_mutation import fills_uids
 from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
 from cli.validation.findings import DocumentReport, Finding, Severity
@@ -34,19 +29,19 @@ class Result:
     """What the verdict assumes or leaves out. A warning fails no case."""
 
 
-def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> Iterator[Result]:
-    """Run every case, with paths relative to ``folder`` and ``now`` as the default time.
+def run_cases(
+    table: CaseTable, folder: Path, policy: Policy, inputs: SharedInputs
+) -> Iterator[Result]:
+    """Run every case, with paths relative to ``folder``.
 
     Raises InputError for an unreadable file or an invalid policy.
     """
-    authorizer = _load_authorizer(table, folder)
-    is_namespace_given = "namespace" in table.model_fields_set
-    deployments = Deployments(_named_files(table, folder), is_namespace_given=is_namespace_given)
-    defaults = ValidationSettings(now=now, namespace=table.namespace)
-    shared = load_policies(table.policies or (), "policies", folder, defaults, deployments)
+    authorizer = inputs.authorizer(table, folder)
+    deployments = inputs.deployments(table)
+    shared = inputs.policies(table, folder, table.policies or (), "policies")
     for index, case in enumerate(table.cases):
         settings = ValidationSettings(
-            now=case.now or table.now or now,
+            now=case.now or table.now or inputs.now,
             policy=policy,
             operation=case.operation,
             subresource=case.subresource,
@@ -67,11 +62,10 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
         if case.is_creation:
             policies, labels = shared, table.namespace_labels
             if case.policies is not None:
-                field = f"cases[{index}].policies"
-                policies = load_policies(case.policies, field, folder, defaults, deployments)
+                policies = inputs.policies(table, folder, case.policies, f"cases[{index}].policies")
             if case.namespace_labels is not None:
                 labels = case.namespace_labels
-            stated = Stated(table.namespace if is_namespace_given else "", labels)
+            stated = Stated(table.namespace if table.is_namespace_given else "", labels)
             effects = apply_policies(case, parts, policies, stated, deployments, settings)
         faults = tuple(_case_failures(case, reports, effects, settings))
         if faults:
@@ -82,26 +76,6 @@ def run_cases(table: CaseTable, folder: Path, policy: Policy, now: datetime) -> 
             *effects.warnings,
         )
         yield Result(case.name, faults, tuple(dict.fromkeys(warnings)))
-
-
-def _named_files(table: CaseTable, folder: Path) -> list[Source]:
-    entries = list(table.policies or ())
-    for case in table.cases:
-        if isinstance(case, Case):
-            entries += [case.object, *(case.policies or ())]
-    return find_sources(str(folder / each) for each in entries if isinstance(each, str))
-
-
-def _load_authorizer(table: CaseTable, folder: Path) -> Authorizer | None:
-    if not table.rbac:
-        return None
-    sources = find_sources(str(folder / path) for path in table.rbac)
-    manifests = RbacManifests(sources, table.namespace)
-    for file in manifests.reports:
-        for document in file.documents:
-            for finding in document.findings:
-                raise InputError(f"{file.name}:{finding.line}: {finding.text}")
-    return manifests.authorizer
 
 
 def _load_old_objects(case: Case, folder: Path) -> StoredObjects:

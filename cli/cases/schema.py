@@ -117,6 +117,10 @@ class CaseTable(FileModel):
     mode: Literal["crd", "native", "auto"] = "auto"
     """Where the cluster reads a pod's responders: the annotation (crd) or the field (native)."""
 
+    @property
+    def is_namespace_given(self) -> bool:
+        return "namespace" in self.model_fields_set
+
     @model_validator(mode="after")
     def _check_policies_are_given(self) -> Self:
         for index, case in enumerate(self.cases):

@@ -5,9 +5,11 @@ from pathlib import Path
 
 import click
 
-from cli._terminal.exits import CLEAN, VIOLATIONS
+from cli._terminal.exits import CLEAN, VIOLATIONS, InputError
+from cli.cases._inputs import SharedInputs
 from cli.cases._search import find_case_tables
 from cli.cases.running import Result, run_cases
+from cli.validation._output._log_lines import inert, inert_with_position
 from cli.validation._output.junit import xml_attr, xml_text
 from cluster import clock
 from rules._text.texts import pluralize, printable
@@ -16,15 +18,23 @@ from rules.evaluate import Policy
 
 def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
     """Run ``usher test`` and return its exit code."""
-    now = clock.now()
-    results = {
-        source.name: list(run_cases(table, Path(source.path).parent, policy, now))
-        for source, table in find_case_tables(files).items()
-    }
+    try:
+        results = _run_files(files, policy)
+    except InputError as error:
+        raise InputError("\n".join(map(inert, error.message.splitlines()))) from None
     for line in _as_text(results) if output == "text" else _as_junit(results):
         click.echo(line)
     failed = any(result.faults for found in results.values() for result in found)
     return VIOLATIONS if failed else CLEAN
+
+
+def _run_files(files: Sequence[str], policy: Policy) -> dict[str, list[Result]]:
+    tables = find_case_tables(files)
+    inputs = SharedInputs(tables, clock.now())
+    return {
+        source.name: list(run_cases(table, Path(source.path).parent, policy, inputs))
+        for source, table in tables.items()
+    }
 
 
 def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
@@ -32,10 +42,10 @@ def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
     for file, result in cases:
         if result.faults or result.warnings:
             verdict = click.style("failed", fg="red") if result.faults else "passed"
-            yield f"{file}: {verdict}: {printable(result.name)}"
-        yield from (f"    {fault}" for fault in result.faults)
+            yield inert_with_position(f"{file}: {verdict}: {printable(result.name)}")
+        yield from (f"    {inert(printable(fault))}" for fault in result.faults)
         for warning in result.warnings:
-            yield f"    {click.style('warning', fg='yellow')}: {printable(warning)}"
+            yield f"    {click.style('warning', fg='yellow')}: {inert(printable(warning))}"
     total, failed = len(cases), sum(bool(result.faults) for _, result in cases)
     yield f"{pluralize(total, 'case')}: {total - failed} passed, {failed} failed"
 

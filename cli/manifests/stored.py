@@ -27,9 +27,11 @@ class StoredObjects:
         """Index ``objects`` by kind and name. ``is_file`` is false if ``--old`` is a directory."""
         self._objects = objects
         self._is_file = is_file
-        self._by_name: defaultdict[_Key, list[StoredObject]] = defaultdict(list)
+        self._by_name: defaultdict[_Key, dict[str, list[StoredObject]]] = defaultdict(dict)
+        """The objects of each kind and name, by namespace."""
         for stored in objects:
-            self._by_name[_object_key(stored.manifest)].append(stored)
+            named = self._by_name[_object_key(stored.manifest)]
+            named.setdefault(stored.manifest.name.namespace, []).append(stored)
 
     def find(self, manifest: Manifest, *, alone: bool) -> StoredObject | None:
         """Return the stored object that ``manifest`` updates, or None. Raises NoSingleMatch.
@@ -42,11 +44,10 @@ class StoredObjects:
         namespace = manifest.name.namespace
         if alone and self._is_file and len(self._objects) == 1:
             return self._objects[0] if _same_kind(self._objects[0].manifest, manifest) else None
-        named = self._by_name.get(_object_key(manifest), [])
-        exact = [stored for stored in named if stored.manifest.name.namespace == namespace]
-        found = exact or [
-            stored for stored in named if not (namespace and stored.manifest.name.namespace)
-        ]
+        named = self._by_name.get(_object_key(manifest), {})
+        found = named.get(namespace) or named.get("", [])
+        if not (found or namespace):
+            found = [stored for in_namespace in named.values() for stored in in_namespace]
         if len(found) > 1:
             raise NoSingleMatch(f"--old holds {len(found)} objects {manifest.name}; keep one")
         return found[0] if found else None

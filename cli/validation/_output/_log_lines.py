@@ -4,8 +4,8 @@ import re
 from typing import Final
 
 _PLAIN_START: Final = re.compile(r"[\w.][\w.-]*(?:[/\\]|:\d+:\d+: |: )|/|[A-Za-z]:\\|<stdin>:")
-_ACTIVE: Final = re.compile(r"[\u2028\u2029]|(?<=#)#(?=\w*\[)")
-"""Line separators, and ``##[command]``, which runners also recognize within a line."""
+_ACTIVE: Final = re.compile(r"[\u2028\u2029]|(?<=#)#(?=\w*\[)|\A(?=\s*::).")
+"""Line separators, ``##[command]`` anywhere in a line, and ``::command`` at its start."""
 
 
 def inert(line: str) -> str:

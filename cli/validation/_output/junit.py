@@ -72,5 +72,6 @@ def xml_attr(words: str) -> str:
 
 
 def xml_text(words: str) -> str:
-    """Escape XML text, replacing forbidden characters."""
-    return html.escape(_not_xml.sub("\ufffd", words))
+    """Escape XML text, replacing forbidden characters. A CI runner finds no command in it."""
+    text = html.escape(_not_xml.sub("\ufffd", words))
+    return text.replace("##", "#&#35;").replace("::", ":&#58;")

@@ -4,8 +4,9 @@ That code selects and merges. This module only sets aside what the input does no
 """
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any, Final, NamedTuple
 
 from msgspec.structs import replace
@@ -59,6 +60,11 @@ class Match(NamedTuple):
     """What else the match depends on. Empty if it is certain."""
 
 
+def known_namespace(namespace: str | None) -> str:
+    """Return "" for a namespace that is missing or has a placeholder, and so can be any."""
+    return namespace if namespace and is_dns_label(namespace) else ""
+
+
 class PolicySet:
     """Policies, in the order in which the webhook reads them."""
 
@@ -66,25 +72,49 @@ class PolicySet:
         self.policies = tuple(
             sorted(policies, key=lambda each: (each.namespace is None, each.name))
         )
-        self._index = SelectorIndex(
-            ("", each.policy.spec.pod_selector, each) for each in self.policies
-        )
-        self._compared: defaultdict[str, set[str]] = defaultdict(set)
+        self._positions = {each: position for position, each in enumerate(self.policies)}
+        by_namespace: defaultdict[str, list[GivenPolicy]] = defaultdict(list)
         for each in self.policies:
-            for key, values in requirements(each.policy.spec.pod_selector):
-                self._compared[key].update(values)
+            by_namespace[known_namespace(each.namespace)].append(each)
+        self._by_namespace = {name: _PodSelectors(each) for name, each in by_namespace.items()}
+
+    @cached_property
+    def _in_all_namespaces(self) -> "_PodSelectors":
+        return _PodSelectors(self.policies)
 
     def matches(
         self, workload: Workload, namespace_labels: Labels, skipped: Container[GivenPolicy] = ()
     ) -> Iterator[Match]:
-        labels, candidates = workload.labels, self.policies
-        if all(labels.decide(key, values) for key, values in self._compared.items()):
-            candidates = self._index.candidates("", labels.values)
-        for each in candidates:
-            if each not in skipped and each.may_apply_in(workload.namespace):
+        labels = workload.labels
+        if namespace := known_namespace(workload.namespace):
+            indexes = list(filter(None, map(self._by_namespace.get, (namespace, ""))))
+        else:
+            indexes = [self._in_all_namespaces]
+        candidates = {each for index in indexes for each in index.candidates(labels)}
+        for each in sorted(candidates, key=self._positions.__getitem__):
+            if each not in skipped:
                 found = _set_aside_unknown(each, workload, namespace_labels)
                 if policy_selects_pod(found.decided, labels.values, namespace_labels.values):
                     yield found
+
+
+class _PodSelectors:
+    """Finds the policies that may select a pod whose labels are known only in part."""
+
+    def __init__(self, policies: Sequence[GivenPolicy]) -> None:
+        self._index = SelectorIndex(("", each.policy.spec.pod_selector, each) for each in policies)
+        self._compared: defaultdict[str, set[str]] = defaultdict(set)
+        self._readers: defaultdict[str, list[GivenPolicy]] = defaultdict(list)
+        for each in policies:
+            for key, values in requirements(each.policy.spec.pod_selector):
+                self._compared[key].update(values)
+                self._readers[key].append(each)
+
+    def candidates(self, labels: Labels) -> Iterator[GivenPolicy]:
+        yield from self._index.candidates("", labels.values)
+        for key, values in self._compared.items():
+            if not labels.decide(key, values):
+                yield from self._readers[key]
 
 
 def _set_aside_unknown(given: GivenPolicy, workload: Workload, namespace_labels: Labels) -> Match:

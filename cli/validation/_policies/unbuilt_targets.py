@@ -1,11 +1,13 @@
 """Build further kustomizations in search of a policy's workloads, and name those that remain."""
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from contextlib import suppress
 from functools import cache
 from itertools import product
-from typing import Final
+from typing import Final, TypeAlias
 
 from cli.validation._policies.groups import Group, groups_of
 from cli.validation._policies.labels import ANY_VALUE, requirements
@@ -18,6 +20,8 @@ from cli.validation.findings import Notice
 from rules._text.texts import printable
 
 _MAX_NAMES: Final = 3
+_Comparisons: TypeAlias = Mapping[str, list[tuple[str, GivenPolicy]]]
+"""For each label's key, the values that selectors compare it with, and their policies."""
 
 
 class UnbuiltTargets:
@@ -30,17 +34,19 @@ class UnbuiltTargets:
         self._lister = Lister()
         self._listed_groups = cache(self._list_groups)
 
-    def groups(self, unused: Callable[[], Sequence[GivenPolicy]]) -> Iterator[Group]:
+    def groups(self, policies: PolicySet, unused: AbstractSet[GivenPolicy]) -> Iterator[Group]:
         """Build the targets in which a policy that is still unused may select a workload.
 
-        The others only show, as they are listed, which namespaces have workloads.
+        The others only show, as they are listed, which namespaces have workloads. The caller
+        removes from ``unused`` the policies that each group uses.
         """
+        compared = _comparisons(unused)
         for target in [each for each in self._targets if not each.kustomization.obstacle]:
-            if not (policies := unused()):
+            if not unused:
                 return
             if not self._may_have_pods(target):
                 continue
-            if not self._may_match(target, policies):
+            if not self._may_match(target, policies, unused, compared):
                 yield from self._listed_groups(target)
                 continue
             with suppress(BuildError):
@@ -82,25 +88,36 @@ class UnbuiltTargets:
         objects = list(self._lister.objects(target.kustomization))
         return list(groups_of(target, objects, self._default_namespace))
 
-    def _may_match(self, target: Target, policies: Sequence[GivenPolicy]) -> bool:
+    def _may_match(
+        self,
+        target: Target,
+        policies: PolicySet,
+        unused: AbstractSet[GivenPolicy],
+        compared: _Comparisons,
+    ) -> bool:
         """Besides the written labels, a build can only have those that its other files name."""
         found = target.kustomization
         others = found.files if found.copies_values else found.files - found.resources
         text = f"{found.additions} {target.variables} {[read_text(each) for each in others]}"
-        specs = [each.policy.spec for each in policies]
-        selectors = [each.pod_selector for each in specs]
-        selectors += [getattr(each, "namespace_selector", None) for each in specs]
         named = {
             key: ANY_VALUE
-            for selector in selectors
-            for key, values in requirements(selector)
-            if key in text and any(value in text for value in values or [""])
+            for key, values in compared.items()
+            if key in text and any(value in text and policy in unused for value, policy in values)
         }
-        candidates = PolicySet(policies)
         for group, added in product(self._listed_groups(target), ({}, named)):
             for each in group.workloads:
                 workload = each._replace(labels=each.labels.with_patterns(added))
                 labels = group.namespace_labels(each.namespace).with_patterns(added)
-                if any(candidates.matches(workload, labels)):
+                if any(found.given in unused for found in policies.matches(workload, labels)):
                     return True
         return False
+
+
+def _comparisons(policies: Iterable[GivenPolicy]) -> _Comparisons:
+    found: defaultdict[str, list[tuple[str, GivenPolicy]]] = defaultdict(list)
+    for each in policies:
+        spec = each.policy.spec
+        for selector in (spec.pod_selector, getattr(spec, "namespace_selector", None)):
+            for key, values in requirements(selector):
+                found[key] += ((value, each) for value in values or [""])
+    return found

@@ -1,8 +1,9 @@
 """Find the policies that select nothing, and those for which the input cannot tell."""
 
 from collections import defaultdict
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
 from functools import cache
+from itertools import chain
 
 from cli.validation._policies.check import SELECTED_WORKLOADS
 from cli.validation._policies.groups import Group
@@ -10,6 +11,7 @@ from cli.validation._policies.labels import Labels, decided_part
 from cli.validation._policies.matching import GivenPolicy, PolicySet
 from cli.validation._policies.notes import Note
 from cli.validation._policies.unbuilt_targets import UnbuiltTargets
+from cli.validation._policies.workloads import Workload
 from cli.validation._repository.placement import known_name
 from cli.validation.findings import Notice
 from rules._text.texts import printable
@@ -33,12 +35,16 @@ class PolicyUsage:
         self._used: set[GivenPolicy] = set()
         self._doubts: dict[GivenPolicy, str] = {}
         """What it depends on, for each policy that only may select a workload."""
+        self._unused = set(self._group_of)
+        """The policies that are neither used nor in doubt."""
+        self._by_namespace: defaultdict[str, list[tuple[Group, Workload]]] = defaultdict(list)
+        self._by_file: defaultdict[Hashable, list[tuple[Group, Workload]]] = defaultdict(list)
         for group in groups:
             self._add(group)
 
     def search_unbuilt_targets(self) -> None:
         """Look in the kustomizations that do not concern Usher, while a policy needs that."""
-        for group in self._unbuilt.groups(self._unused):
+        for group in self._unbuilt.groups(self._policies, self._unused):
             self._add(group)
 
     def results(self, already_named: Container[GivenPolicy]) -> Iterator[Note | Notice]:
@@ -49,12 +55,13 @@ class PolicyUsage:
                 not_judged[reason][str(known_name(policy.manifest.name))] = None
         # If the input has only policy files, the user expects no verdict on their selectors.
         is_verdict_expected = any(each.workloads or each.is_deployed for each in self._groups)
-        for policy in self._unused():
+        has_unseen_pods = bool(self._unused) and self._unbuilt.has_unseen_pods
+        unseen = self._unbuilt.describe_unseen() if self._unused else ""
+        for policy in filter(self._unused.__contains__, self._group_of):
             group = self._group_of[policy]
             if any(self._namespaces_in_reach(policy, group)):
-                yield self._unused_note(policy, group)
-            elif is_verdict_expected or self._unbuilt.has_unseen_pods:
-                unseen = self._unbuilt.describe_unseen()
+                yield self._unused_note(policy, group, unseen)
+            elif is_verdict_expected or has_unseen_pods:
                 reason = f"the input has no workload in the same namespace; {unseen}"
                 not_judged[reason][str(known_name(policy.manifest.name))] = None
         for reason, names in not_judged.items():
@@ -64,10 +71,15 @@ class PolicyUsage:
     def _add(self, group: Group) -> None:
         self._groups.append(group)
         for workload in group.workloads:
+            self._by_namespace[workload.namespace or self._default_namespace].append(
+                (group, workload)
+            )
+            self._by_file[group, group.origin(workload.manifest)].append((group, workload))
             labels = self._labels_of(group, workload.namespace)
             for found in self._policies.matches(workload, labels, skipped=self._used):
                 if not self._group_of[found.given].may_share_cluster(group):
                     continue
+                self._unused.discard(found.given)
                 if found.unknown:
                     unknown = " and ".join(found.unknown)
                     doubt = (
@@ -77,23 +89,20 @@ class PolicyUsage:
                 else:
                     self._used.add(found.given)
 
-    def _unused(self) -> list[GivenPolicy]:
-        matched = self._used | self._doubts.keys()
-        return [each for each in self._group_of if each not in matched]
-
     def _namespaces_in_reach(self, policy: GivenPolicy, own: Group) -> Iterator[Labels]:
         """Yield the namespace's labels for each workload that a policy could be meant for."""
-        default = self._default_namespace
-        for group in filter(own.may_share_cluster, self._groups):
-            for workload in group.workloads:
-                namespace = workload.namespace or default
-                is_near = policy.namespace is None or (policy.namespace or default) == namespace
-                if not is_near and group is own:
-                    is_near = own.origin(workload.manifest) == own.origin(policy.manifest)
-                if is_near and not workload.is_fragment and policy.may_apply_in(workload.namespace):
-                    yield self._labels_of(group, workload.namespace)
+        near: Iterable[list[tuple[Group, Workload]]] = self._by_namespace.values()
+        if policy.namespace is not None:
+            near = (
+                self._by_namespace.get(policy.namespace or self._default_namespace, []),
+                self._by_file.get((own, own.origin(policy.manifest)), []),
+            )
+        for group, workload in chain.from_iterable(near):
+            is_in_reach = own.may_share_cluster(group) and policy.may_apply_in(workload.namespace)
+            if is_in_reach and not workload.is_fragment:
+                yield self._labels_of(group, workload.namespace)
 
-    def _unused_note(self, given: GivenPolicy, group: Group) -> Note:
+    def _unused_note(self, given: GivenPolicy, group: Group, unseen: str) -> Note:
         policy = given.policy
         field, selector = "spec.podSelector", policy.spec.pod_selector
         subject = "the input's workloads in the policy's namespace"
@@ -107,7 +116,6 @@ class PolicyUsage:
                 field, selector = "spec.namespaceSelector", namespaces
                 subject = "the namespaces of the input's workloads"
         message = (
-            f"'{format_selector(selector or LabelSelector())}' selects none of {subject}; "
-            f"{self._unbuilt.describe_unseen()}"
+            f"'{format_selector(selector or LabelSelector())}' selects none of {subject}; {unseen}"
         )
         return Note(group, given.manifest, SELECTED_WORKLOADS, Path(field), message)
