@@ -7,13 +7,13 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-from cli.cases._changes import changing_fields
 from cli.cases._manifests import Sourced
 from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
 from cli.validation._policies.groups import Group, groups_of
 from cli.validation._repository.boundary import repository_of
 from cli.validation._repository.build import Builder, BuildError, describe_output, find_written
+from cli.validation._repository.changes import changing_fields
 from cli.validation._repository.discovery import Discovery
 from cli.validation._repository.focus import Focus
 from cli.validation._repository.kustomizations import Reader

@@ -13,8 +13,10 @@ from cli.validation._policies.groups import Group, groups_of
 from cli.validation._policies.labels import ANY_VALUE, requirements
 from cli.validation._policies.matching import GivenPolicy, PolicySet, policy_model
 from cli.validation._repository.build import Builder, BuildError
+from cli.validation._repository.changes import changing_fields
 from cli.validation._repository.files import read_text
-from cli.validation._repository.listed import Lister
+from cli.validation._repository.kustomizations import Kustomization
+from cli.validation._repository.listed import RENAMING_FIELDS, Lister
 from cli.validation._repository.targets import Target
 from cli.validation.findings import Notice
 from rules._text.texts import printable
@@ -28,7 +30,7 @@ class UnbuiltTargets:
     """The kustomizations that validation did not need to build, or could not."""
 
     def __init__(self, targets: Iterable[Target], builder: Builder, default_namespace: str) -> None:
-        self._targets = list(targets)
+        self._targets = dict.fromkeys(targets)
         self._builder = builder
         self._default_namespace = default_namespace
         self._lister = Lister()
@@ -50,9 +52,22 @@ class UnbuiltTargets:
                 yield from self._listed_groups(target)
                 continue
             with suppress(BuildError):
-                built = self._builder.build(target.kustomization)
-                self._targets.remove(target)
-                yield from groups_of(target, built, self._default_namespace)
+                groups = self._final_groups(target)
+                del self._targets[target]
+                yield from groups
+
+    def _final_groups(self, target: Target) -> Iterable[Group]:
+        """Build a target only if that can change more than names. Raises BuildError."""
+        if self._only_renames(target.kustomization):
+            return self._listed_groups(target)
+        built = self._builder.build(target.kustomization)
+        return groups_of(target, built, self._default_namespace)
+
+    def _only_renames(self, found: Kustomization) -> bool:
+        objects = self._lister.objects(found)
+        if any(changing_fields(found, each.manifest) - RENAMING_FIELDS for each in objects):
+            return False
+        return all(map(self._only_renames, found.bases))
 
     @property
     def has_unseen_pods(self) -> bool:

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import chain
+from typing import TypeAlias
 
 from cli.validation._policies.check import SELECTED_WORKLOADS
 from cli.validation._policies.groups import Group
@@ -18,6 +19,8 @@ from rules._text.texts import printable
 from rules.field import Path
 from rules.policies import ClusterResponderPolicy, LabelSelector, selector_matches
 from rules.policy._selector_text import format_selector
+
+_Workloads: TypeAlias = list[tuple[Group, Workload]]
 
 
 class PolicyUsage:
@@ -37,8 +40,8 @@ class PolicyUsage:
         """What it depends on, for each policy that only may select a workload."""
         self._unused = set(self._group_of)
         """The policies that are neither used nor in doubt."""
-        self._by_namespace: defaultdict[str, list[tuple[Group, Workload]]] = defaultdict(list)
-        self._by_file: defaultdict[Hashable, list[tuple[Group, Workload]]] = defaultdict(list)
+        self._by_namespace: defaultdict[str, _Workloads] = defaultdict(list)
+        self._by_file: defaultdict[Hashable, _Workloads] = defaultdict(list)
         for group in groups:
             self._add(group)
 
@@ -91,7 +94,7 @@ class PolicyUsage:
 
     def _namespaces_in_reach(self, policy: GivenPolicy, own: Group) -> Iterator[Labels]:
         """Yield the namespace's labels for each workload that a policy could be meant for."""
-        near: Iterable[list[tuple[Group, Workload]]] = self._by_namespace.values()
+        near: Iterable[_Workloads] = self._by_namespace.values()
         if policy.namespace is not None:
             near = (
                 self._by_namespace.get(policy.namespace or self._default_namespace, []),

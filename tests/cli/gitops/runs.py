@@ -10,6 +10,7 @@ import yaml
 from tools import ROOT
 
 FLAG = "--fail-on-unchecked"
+ONLY_ERRORS = "--no-fail-on-unchecked"
 HOOK = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_bytes())[0]["entry"].split()[2:]
 """The flags of the pre-commit hook."""
 RESPONDERS = """'[{"name": "acme.io/drain", "priority": 10000}]'"""
@@ -39,8 +40,11 @@ def write(files):
 
 
 def validate(usher, *arguments):
-    """Return the exit code, the findings as short texts, and the whole report."""
-    run = usher("validate", "-o", "json", *arguments)
+    """Return the exit code, the findings as short texts, and the whole report.
+
+    Without FLAG, the exit code tells an error from what is only unchecked.
+    """
+    run = usher("validate", ONLY_ERRORS, "-o", "json", *arguments)
     report = json.loads(run.stdout)
     found = [f"{f['file']}:{f['line']} {f['severity']} {f['rule']}" for f in report["findings"]]
     return run.exit_code, found, report

@@ -9,7 +9,7 @@ import pytest
 
 from cli.validation._repository import build
 from tests.cli.gitops.generator import generate
-from tests.cli.gitops.runs import FLAG, HOOK, printed_flags
+from tests.cli.gitops.runs import HOOK, ONLY_ERRORS, printed_flags
 
 pytestmark = pytest.mark.slow
 
@@ -46,7 +46,7 @@ def shared_builds(monkeypatch):
 
 
 def validate(usher, path):
-    run = usher("validate", "-o", "json", path)
+    run = usher("validate", ONLY_ERRORS, "-o", "json", path)
     return run.exit_code, json.loads(run.stdout)
 
 
@@ -116,9 +116,9 @@ def test_policy_without_a_workload_is_noted_or_named(usher, standalone_kustomize
 def test_hook_agrees_with_the_whole_run_under_the_printed_flags(usher, standalone_kustomize, seed):
     repository = generate(seed)
     repository.write(Path.cwd())
-    whole = usher("validate", FLAG, ".")
+    whole = usher("validate", ".")
     flags = printed_flags(whole)
-    hook = usher("validate", *HOOK, FLAG, *flags, selections(repository, seed)[-1])
+    hook = usher("validate", *HOOK, *flags, selections(repository, seed)[-1])
     if flags or whole.exit_code == 0:
         assert hook.exit_code == 0, hook.stdout
     elif repository.is_error_deployed:

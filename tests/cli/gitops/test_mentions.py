@@ -22,7 +22,7 @@ from tests.builders.repositories import (
     inline_patch,
     write_base,
 )
-from tests.cli.gitops.runs import FLAG, HOOK, printed_flags, validate, write
+from tests.cli.gitops.runs import FLAG, HOOK, ONLY_ERRORS, printed_flags, validate, write
 from tests.cli.gitops.wrappers import ANNOTATION, draw_file
 
 COUNT = int(os.environ.get("USHER_WRAPPERS", "150"))
@@ -60,19 +60,19 @@ def unchecked(usher, *arguments):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(COUNT))
-def test_invalid_value_in_any_wrapper_fails_with_the_flag_and_its_file_is_named(usher, seed):
+def test_invalid_value_in_any_wrapper_fails_and_its_file_is_named(usher, seed):
     name = plant(seed, is_valid=False)
-    run = usher("validate", FLAG, ".")
+    run = usher("validate", ".")
     assert run.exit_code in (1, 2), Path(name).read_bytes()
     assert name in run.stdout
-    assert name in usher("validate", ".").stdout
+    assert name in usher("validate", ONLY_ERRORS, ".").stdout
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(COUNT))
-def test_valid_value_in_any_wrapper_passes_without_the_flag(usher, seed):
+def test_valid_value_in_any_wrapper_is_no_error(usher, seed):
     name = plant(seed, is_valid=True)
-    run = usher("validate", ".")
+    run = usher("validate", ONLY_ERRORS, ".")
     assert run.exit_code == 0, (run.stdout, Path(name).read_bytes())
 
 
@@ -167,7 +167,7 @@ def test_link_out_of_the_repository_is_unchecked(usher, monkeypatch):
     assert usher("validate", "link.yaml").exit_code == 1
 
 
-@pytest.mark.parametrize("flags", [[], [FLAG]])
+@pytest.mark.parametrize("flags", [[], [ONLY_ERRORS]])
 def test_every_format_shows_what_is_unchecked(usher, flags):
     write({"db.yaml": POLICY, "a.cue": f"\n{POLICY}"})
 
@@ -177,11 +177,11 @@ def test_every_format_shows_what_is_unchecked(usher, flags):
     assert output("text").startswith("a.cue:2:1: note: unchecked: ")
     assert output("text").endswith(", 1 unchecked\n")
     assert json.loads(output("json"))["summary"]["unchecked"] == 1
-    assert output("github").startswith(f"::{'error' if flags else 'notice'} file=a.cue,line=2,")
+    assert output("github").startswith(f"::{'notice' if flags else 'error'} file=a.cue,line=2,")
     (result,) = json.loads(output("sarif"))["runs"][0]["results"]
-    assert (result["ruleId"], result["level"]) == ("checked-mentions", "error" if flags else "note")
+    assert (result["ruleId"], result["level"]) == ("checked-mentions", "note" if flags else "error")
     case = ET.fromstring(output("junit")).find(".//testcase[@classname='a.cue']")
-    assert "a.cue:2:1: unchecked" in case.find("failure" if flags else "system-out").text
+    assert "a.cue:2:1: unchecked" in case.find("system-out" if flags else "failure").text
 
 
 def test_repository_without_usher_gets_three_lines_at_most(usher):
@@ -239,7 +239,7 @@ def test_pattern_of_a_policy_engine_is_unchecked(usher, pod):
 )
 def test_placeholder_excuses_no_other_error(usher, text):
     write({"a.yaml": text})
-    assert usher("validate", ".").exit_code in (1, 2)
+    assert usher("validate", ONLY_ERRORS, ".").exit_code in (1, 2)
 
 
 @pytest.mark.parametrize(
@@ -253,9 +253,9 @@ def test_placeholder_excuses_no_other_error(usher, text):
 def test_template_fails_if_it_is_piped_or_deployed_without_rendering(usher, text):
     write({"app/db.yaml": text})
     assert unchecked(usher)
-    assert usher("validate", "-", stdin=text).exit_code in (1, 2)
+    assert usher("validate", ONLY_ERRORS, "-", stdin=text).exit_code in (1, 2)
     write({"argo.yaml": json.dumps(gitops_objects.application("db", path="app"))})
-    assert usher("validate", ".").exit_code in (1, 2)
+    assert usher("validate", ONLY_ERRORS, ".").exit_code in (1, 2)
 
 
 def test_function_call_in_place_of_an_annotation_is_unchecked(usher):

@@ -1,4 +1,4 @@
-"""A template is unchecked wherever its syntax stands, and prose in a comment is no template."""
+"""A template is unchecked wherever its syntax stands, and a comment makes no template."""
 
 import json
 import re
@@ -6,19 +6,22 @@ import re
 import pytest
 
 from tests.builders import gitops_objects
-from tests.cli.gitops.runs import POLICY, RESPONDERS, validate, with_reserved_priority, write
+from tests.cli.gitops.runs import FLAG, ONLY_ERRORS, POLICY, RESPONDERS, validate, write
 from tests.cli.gitops.wrappers import ANNOTATION
 
-CONDITIONS = [
-    ("# {{ if .a }}", "# {{ else }}", "# {{ end }}"),
-    ("#{{- if .a }}", "#{{- else }}", "#{{- end }}"),
-    ("    ## {% if a %}", "    ## {% else %}", "    ## {% endif %}"),
-    ("# <% if a %>", "# <% else %>", "# <% end %>"),
-    ("# %{ if a }", "# %{ else }", "# %{ endif }"),
-    ("# [[ if .a ]]", "# [[ else ]]", "# [[ end ]]"),
-    ("# in production {{ if .a }}", "# elsewhere {{ else }}", "# done {{ end }}"),
+COMMENTS = [
+    "# the chart uses {{ .Values.wait }}",
+    "# {{ .Values.wait }} was here",
+    "# {{ if .a }}",
+    "## {% if a %}",
+    "# ${WAIT} if set",
+    '# {"$imagepolicy": "a:b"}',
+    "# <your name>",
+    "# minAge: {{ .a }}",
+    "# minAge: #@ data.values.age",
+    "#@ jane: is this enough?",
+    "#{see the runbook}",
 ]
-LINES = POLICY.splitlines()
 WORKLOAD = f"""\
 apiVersion: apps/v1
 kind: Deployment
@@ -36,37 +39,52 @@ spec:
 """
 
 
-def with_branches(line, condition=CONDITIONS[0]):
-    start, otherwise, end = condition
-    return POLICY.replace(line, f"{start}\n{line}\n{otherwise}\n{line}\n{end}")
+@pytest.mark.parametrize("comment", COMMENTS)
+def test_comment_leaves_a_valid_file_checked(usher, comment):
+    text = POLICY.replace("  wait:", f"{comment}\n  wait:")
+    write({"a.yaml": text, "values.yaml": json.dumps({"extraObjects": [text]})})
+    assert validate(usher, FLAG, ".")[:2] == (0, [])
 
 
-@pytest.mark.parametrize("condition", CONDITIONS, ids=str)
-@pytest.mark.parametrize("line", [LINES[7], LINES[10]])
-def test_branches_in_comments_are_unchecked(usher, condition, line):
-    write({"a.yaml": with_branches(line, condition)})
-    assert validate(usher, ".")[:2] == (0, ["a.yaml:1 note checked-mentions"])
+@pytest.mark.parametrize("comment", COMMENTS)
+def test_comment_excuses_no_error(usher, comment):
+    write({"a.yaml": POLICY.replace("atMost: 10m", comment)})
+    assert validate(usher, ".")[:2] == (1, ["a.yaml:9 error required-fields"])
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        POLICY.replace("atMost: 10m", "# {{ .limit | nindent 4 }}"),
-        POLICY.replace("10m", "# {{ .limit | nindent 6 }}"),
-        POLICY.replace("10m", "10m # {{ else }}\n    - a"),
+        POLICY.replace("  wait:", "\t\n  wait:"),
+        POLICY.replace("  wait:", "  wait:\n\t# {{ .a }}"),
+        f"# a placeholder starts with {{{{\n{POLICY}a: b: {{c: {{d: e}}}}\n",
+    ],
+    ids=["tab", "tab-before-a-comment", "opened-in-a-comment"],
+)
+def test_syntax_error_without_a_placeholder_is_no_template(usher, text):
+    write({"a.yaml": text})
+    code, found, _ = validate(usher, ".")
+    assert (code, [each.split()[-1] for each in found]) == (2, ["readable-file"])
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        POLICY.replace("10m", "#@ data.values.wait"),
+        POLICY.replace("10m", "#{WAIT}#"),
+        "#@overlay/match by=overlay.all\n" + POLICY.replace("atMost: 10m", ""),
         POLICY.replace("10m", "!Ref Wait"),
-        with_branches(LINES[10]).replace("\n", "\r"),
         POLICY.replace("10m", "!Join [a, b]"),
         POLICY.replace("{}", "!include selector.yaml"),
         POLICY.replace("{}", "{matchLabels: {'{{ .key }}': a}}"),
         POLICY.replace("10m", "|-\n      {{ if .a }}\n      1h\n      {{ end }}"),
-        json.dumps({"extraObjects": [with_branches(LINES[7])]}),
+        json.dumps({"extraObjects": [POLICY.replace("10m", "#@ data.values.wait")]}),
         f"podAnnotations:\n  {ANNOTATION}: !include responders.json",
     ],
 )
 def test_template_syntax_in_other_places_is_unchecked(usher, text):
     write({"a.yaml": text})
-    code, found, report = validate(usher, "--strict", ".")
+    code, found, report = validate(usher, ".")
     assert (code, report["summary"]["unchecked"] > 0) == (0, True), found
 
 
@@ -81,40 +99,16 @@ def test_placeholder_for_any_key_value_or_line_is_no_error(usher, text, placehol
     found = (each for place in places for each in re.finditer(place, text))
     for number, each in enumerate(found):
         write({f"{number}.yaml": text[: each.start()] + placeholder + text[each.end() :]})
-    run = usher("validate", "--strict", ".")
+    run = usher("validate", ONLY_ERRORS, ".")
     assert run.exit_code == 0, "\n".join(
         each for each in run.stdout.splitlines() if "error:" in each
     )
 
 
-@pytest.mark.parametrize(
-    "comment",
-    [
-        "# the chart uses {{ .Values.wait }}",
-        "# ${WAIT} if set",
-        '# {"$imagepolicy": "a:b"}',
-        "# <your name>",
-        "# minAge: {{ .a }}",
-    ],
-)
-def test_prose_in_a_comment_excuses_no_error(usher, comment):
-    write({"a.yaml": POLICY.replace("atMost: 10m", comment)})
-    assert validate(usher, ".")[:2] == (1, ["a.yaml:9 error required-fields"])
-
-
-def test_values_of_a_commented_template_and_other_documents_are_still_judged(usher):
-    template = with_reserved_priority(with_branches(LINES[7]))
-    write({"a.yaml": f"{template}---\n{POLICY.replace(LINES[10], '')}"})
-    errors = {each.split()[-1] for each in validate(usher, ".")[1] if " error " in each}
-    assert errors == {"unreserved-priorities", "required-fields"}
-
-
-@pytest.mark.parametrize(
-    ("text", "code"), [(with_branches(LINES[10]), 2), (POLICY.replace("10m", "!Ref Wait"), 1)]
-)
-def test_template_that_is_applied_as_written_fails(usher, text, code):
-    assert usher("validate", "-", stdin=text).exit_code == code
+def test_tag_that_is_applied_as_written_fails(usher):
+    text = POLICY.replace("10m", "!Ref Wait")
+    assert usher("validate", ONLY_ERRORS, "-", stdin=text).exit_code == 1
     write(
         {"app/a.yaml": text, "argo.yaml": json.dumps(gitops_objects.application("db", path="app"))}
     )
-    assert validate(usher, ".")[0] == code
+    assert validate(usher, ".")[0] == 1
