@@ -18,7 +18,7 @@ Examples:
       --old stored.yaml --subresource status changed.yaml
   usher validate -o text -o sarif=usher.sarif --exclude 'legacy/*' manifests/
 
-Exit codes: 0 clean, 1 violations, 2 bad usage or input, 3 internal failure.
+Exit codes: 0 clean, 1 violations or unchecked mentions, 2 bad usage or input, 3 internal failure.
 """
 
 
@@ -29,7 +29,7 @@ def command(options: ValidateOptions) -> int:
 
     Checks Evictions, EvictionRequests, responder policies, pods, and pod templates in any kind.
     Other objects are counted as skipped. In directories, *.yaml, *.yml and *.json are validated.
-    Any other mention of Usher's API, in any file, is listed as unchecked. Kustomizations are built
-    with kustomize or kubectl from PATH. No network is used.
+    Any other mention of Usher's API, in any file, is listed as unchecked, and fails the run.
+    Kustomizations are built with kustomize or kubectl from PATH. No network is used.
     """
     return validate(options)

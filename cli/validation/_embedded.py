@@ -8,7 +8,13 @@ from typing import Any, Final, NamedTuple
 
 from cli.manifests._object_name import ObjectName
 from cli.manifests.objects import Manifest, nested_value, read_manifests
-from cli.validation._mentions import SCHEMA_FIELD, concerns_usher, has_mention, is_fully_parsed
+from cli.validation._mentions import (
+    ONLY_READ,
+    SCHEMA_FIELD,
+    concerns_usher,
+    has_mention,
+    is_fully_parsed,
+)
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import UNAPPLIED_PATCH, TargetLines, own_patch_key
 from cli.validation._placeholders import has_directives
@@ -21,8 +27,6 @@ from rules.field import Path
 _NOT_APPLIED: Final = frozenset(
     {SCHEMA_FIELD, "managedFields", "kubectl.kubernetes.io/last-applied-configuration"}
 )
-_ONLY_READ: Final = frozenset({"matchConditions", "paramKind"})
-"""The fields with which admission webhooks and policies choose objects."""
 _ANNOTATION_POINTER: Final = f"/annotations/{RESPONDERS_ANNOTATION.replace('/', '~1')}"
 _is_item_pointer = re.compile(rf"/{FIELD}/(-|\d+)\Z").search
 _HELM_PARAMETER: Final = "." + RESPONDERS_ANNOTATION.replace(".", r"\.")
@@ -115,7 +119,7 @@ class _Search:
             yield _responders(_path(steps).child("value"), value["value"])
         elif not (steps and _sets_nothing(value)):
             for key, item in value.items():
-                is_applied = key not in _NOT_APPLIED and key not in _ONLY_READ
+                is_applied = key not in _NOT_APPLIED and key not in ONLY_READ
                 if is_applied and (*steps, key) not in self._judged:
                     yield from self._in_field(key, item, steps)
 

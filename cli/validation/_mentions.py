@@ -14,6 +14,8 @@ from rules._text.texts import printable
 CHECKED_MENTIONS: Final = "checked-mentions"
 SCHEMA_FIELD: Final = "openAPIV3Schema"
 """What is below it only describes fields."""
+ONLY_READ: Final = ("matchConditions", "paramKind")
+"""The fields with which admission webhooks and policies choose objects."""
 
 _GAP: Final = r"(?:[^\w\n]{1,8}|~1)"
 """A dot or a slash, however a language escapes it."""
@@ -26,6 +28,7 @@ _MENTIONS: Final = (
 _RELATED: Final = ("usher.dev", "lifecycle.k8s.io", "eviction-responders")
 _QUOTE_OR_COMMENT: Final = re.compile(r""""[^"]*"|'[^']*'|["']|(?<!\S)#(?![@{])""")
 _SCHEMA_START: Final = re.compile(rf"""\s*["']?{SCHEMA_FIELD}["']?\s*[:=]""")
+_ONLY_READ_START: Final = re.compile(rf"\s*(?:{'|'.join(ONLY_READ)}):")
 _SEPARATOR: Final = re.compile(r"^(?=---(?:\s|\Z))", re.MULTILINE)
 
 
@@ -64,18 +67,19 @@ def numbered(text: str, first: int = 1) -> Iterator[Line]:
 
 
 def lines_with_mentions(lines: Iterable[Line], *, is_yaml: bool) -> Iterator[int]:
-    """Yield the number of each line with a mention, except in YAML comments and CRDs' schemas."""
-    schema_indent: int | None = None
+    """Yield the number of each line with a mention, except in YAML comments and ignored fields."""
+    ignored_indent: int | None = None
     previous = 0
     targets = TargetLines()
     for number, text in lines:
         indent = len(text) - len(text.lstrip())
         # Comments and the directives of a template can have any indentation.
         is_field = text[indent : indent + 1] not in ("", "#", "{")
-        if schema_indent is not None and (indent > schema_indent or not is_field):
+        if ignored_indent is not None and (indent > ignored_indent or not is_field):
             continue
-        schema_indent = indent if _SCHEMA_START.match(text) else None
-        if schema_indent is not None or number == previous:
+        is_ignored = _SCHEMA_START.match(text) or (is_yaml and _ONLY_READ_START.match(text))
+        ignored_indent = indent if is_ignored else None
+        if is_ignored or number == previous:
             continue
         content = _without_comment(text) if is_yaml and "#" in text else text
         if targets.is_mention(content) or has_mention(content) or has_misspelling(content):

@@ -1,7 +1,7 @@
 """The checks of ``usher validate``, in addition to the admission rules.
 
 They cover what an API server rejects while decoding, and declarations that would have no effect.
-The webhook also warns about the latter.
+The webhook admits the latter with a warning.
 """
 
 from typing import Any, Final
@@ -28,7 +28,8 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
 
         The text is UTF-8, or UTF-16 with a byte order mark.
 
-        Why: kubectl would stop at it. Other documents of the file are still validated.
+        Why: kubectl would stop at it. Other documents of the file are still validated. In a
+        directory, a file that does not mention Usher is left out instead.
         Source: docs/validate-and-audit.md (Usher's own).
         Admitted: one object per document, with '---' between documents
         Refused: a file that was truncated; tabs for indentation; a Helm template
@@ -72,14 +73,15 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         In pods, only responder lists are checked. The value of usher.dev/responders-unblock,
         usher.dev/release and usher.dev/fail-closed should be 'true' or 'false'.
 
-        Why: API servers drop unknown fields, so a misspelled one has no effect. With --strict this
-        is an error, as with fieldValidation=Strict. In a policy it always is:
-        podSelector: {app: db} would select every pod, and timezone would leave a window in UTC.
+        Why: API servers drop unknown fields, so a misspelled one has no effect. This is an error,
+        as with fieldValidation=Strict, and a warning with --no-strict or in 'usher audit'. In a
+        policy it is always an error: podSelector: {app: db} would select every pod, and timezone
+        would leave a window in UTC. In 'usher validate', so is a misspelled key for responders.
         Source: v1alpha1/types.go.
         Admitted: {requester: ops.acme.io/drain}
         Refused: {requestor: ops.acme.io/drain}
         """,
-        Enforcement.WARN,
+        Enforcement.DENY,
     ),
     STORED_OBJECT: (
         """An update must match exactly one stored object.
@@ -116,8 +118,8 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         """Responders should be declared where the cluster looks for them: in pods or templates.
 
         Built-in responders should be spelled correctly, and surge should have the lowest priority.
-        The label usher.dev/surge should be 'true' or 'false'. The webhook also warns about these
-        three, and about a misplaced surge label.
+        The label usher.dev/surge should be 'true' or 'false'. The webhook warns about these three,
+        and about a misplaced surge label. In 'usher audit' and 'usher test', this is a warning.
 
         Why: responders or the label usher.dev/surge in a Deployment's own metadata have no effect.
         API servers without spec.evictionResponders drop it (--mode crd), and those that have it
@@ -126,7 +128,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         Admitted: the annotation usher.dev/eviction-responders in spec.template.metadata
         Refused: the same in metadata of a Deployment; --mode crd and spec.evictionResponders alone
         """,
-        Enforcement.WARN,
+        Enforcement.DENY,
     ),
     policy_warnings.EFFECTIVE_POLICY: (
         """A policy should be able to do what it says.
@@ -134,9 +136,11 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         It should have wait or responders, spell built-in responders correctly, give surge the
         lowest priority, and have an atMost that spans the longest gap between its windows. Its
         durations should have units, and no false, empty or null field should change what it holds.
-        A null label is an error. The webhook cannot see nulls, but also warns if a feature that the
-        policy needs is off, its namespace is excluded, or its atMost exceeds the cluster's limit.
-        It warns too of a wait that selects every pod and has no condition.
+        A null label is an error, and so is a responder that would not run.
+
+        The webhook cannot see nulls, but also warns if a feature that the policy needs is off, its
+        namespace is excluded, or its atMost exceeds the cluster's limit. It warns too of a wait
+        that selects every pod and has no condition.
 
         The webhook denies a write that sets or changes responders if the chart value
         registration.pods.policies is off, because no pod would get them.
@@ -152,7 +156,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     CHECKED_MENTIONS: (
         """Each mention of Usher's API should be in a place where it can be judged.
 
-        This is a note, which fails the run only with --fail-on-unchecked. Render the file and
+        This is a note, which fails the run, except with --no-fail-on-unchecked. Render the file and
         validate the result, and accept the file with --allow-unchecked.
 
         Why: an invalid value would pass in silence.

@@ -1,5 +1,6 @@
 """``usher test``: tables of cases."""
 
+import json
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -140,3 +141,18 @@ def test_invalid_case_file_exits_2_with_a_message(
     (folder / "cases.yaml").write_text(TABLE.replace(old, new), encoding="utf-8")
     run = usher("test", "tests/cases.yaml")
     assert (run.exit_code, message in run.stderr) == (2, True), run.stderr
+
+
+@pytest.mark.parametrize("output", ["text", "junit"])
+@pytest.mark.parametrize("text", ["::error::a", " ::error::a", "##[error]a", "a\n::error::a"])
+@pytest.mark.parametrize("is_valid", [True, False])
+def test_names_and_messages_are_no_workflow_commands(usher, output, text, is_valid):
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": []}}
+    custom = {"apiVersion": "acme.io/v1", "kind": text, "spec": {"template": template}}
+    case = {"name": text, "object": custom, "responders": ["acme.io/drain"]}
+    table = {"cases": [case]} if is_valid else {"cases": [case], text: 1, "other": 1}
+    Path(f"{text}.yaml").write_text(json.dumps(table))
+    run = usher("test", "-o", output, f"{text}.yaml")
+    assert run.exit_code == (1 if is_valid else 2)
+    lines = (run.stdout + run.stderr).splitlines()
+    assert [each for each in lines if each.lstrip().startswith("::") or "##[" in each] == []

@@ -112,6 +112,14 @@ def test_documented_old_flag_examples_detect_a_forbidden_change(
     assert "[immutable-fields]" in run.stdout
 
 
+def test_documented_pull_request_check_accepts_a_new_directory(repository: Path) -> None:
+    without_manifests = "git commit-tree -m empty $(git mktree </dev/null)"
+    _shell(f"git update-ref refs/remotes/origin/main $({without_manifests})", repository)
+    run = _shell(_blocks("sh")[2], repository)
+    assert run.returncode == 0, run.stdout + run.stderr
+    assert "every object is validated as new" in run.stderr
+
+
 @pytest.fixture(scope="module")
 def runner(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A fresh CI machine, with Python, pip and git but without Usher.
@@ -122,7 +130,6 @@ def runner(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("runner")
     upstream, python = folder / "usher", folder / "python"
     _git("clone", "--quiet", str(ROOT), str(upstream))
-    _git("-C", str(upstream), "tag", "--force", "v0.16.0")
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", python], check=True)
     (packages,) = python.glob("lib/python*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
@@ -136,7 +143,8 @@ def _git(*arguments: str) -> None:
 
 
 def _run_job(steps: list[str], repository: Path, runner: Path) -> subprocess.CompletedProcess[str]:
-    """Run all steps of a job as they stand."""
+    """Run all steps of a job, with the commit that the page asks for."""
+    commit = f"$(git -C {runner / 'usher'} rev-parse HEAD)"
     settings = {
         "PATH": f"{runner / 'python' / 'bin'}:{os.environ['PATH']}",
         "GIT_CONFIG_COUNT": "2",
@@ -152,7 +160,7 @@ def _run_job(steps: list[str], repository: Path, runner: Path) -> subprocess.Com
         "USHER_NOW": "2026-07-01T12:00:00Z",
     }
     return subprocess.run(
-        ["bash", "-eo", "pipefail", "-c", "\n".join(steps)],
+        ["bash", "-eo", "pipefail", "-c", "\n".join(steps).replace("@COMMIT", f"@{commit}")],
         cwd=repository,
         env=os.environ | settings,
         capture_output=True,
@@ -189,7 +197,7 @@ def test_documented_pre_commit_hook_runs(repository: Path) -> None:
     (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_bytes())
     used = _yaml_block(".pre-commit-config")["repos"][0]["hooks"][0]
     assert hook["id"] == used["id"]
-    command = f"{hook['entry']} {' '.join(used['args'])} manifests/drain.yaml"
+    command = f"{hook['entry']} manifests/drain.yaml"
     assert _shell(command, repository).returncode == 0
 
 
@@ -208,7 +216,11 @@ def test_every_flag_that_the_page_names_exists() -> None:
     for name in ("validate", "replay", "explain", "serve", "audit", "nodes"):
         command = group.get_command(click.Context(group), name)
         assert command is not None
-        known |= {option for parameter in command.params for option in parameter.opts}
+        known |= {
+            option
+            for parameter in command.params
+            for option in (*parameter.opts, *parameter.secondary_opts)
+        }
     ours = re.sub(r"^(git|kubectl|\$ kustomize) .*?(\||$)", "", PAGE, flags=re.MULTILINE)
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) <= known
 

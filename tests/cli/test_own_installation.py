@@ -7,14 +7,14 @@ from functools import reduce
 import pytest
 
 from tests.chart.matrix import MATRIX
-from tests.cli.gitops.runs import FLAG, write
+from tests.cli.gitops.runs import write
 from tests.cli.gitops.wrappers import ANNOTATION
 from tools import ROOT
 from tools.generate.rendering import render
 
 pytestmark = pytest.mark.slow
 
-CI_COMMAND = ["validate", FLAG, "-o", "github", "-o", "sarif=usher.sarif"]
+CI_COMMAND = ["validate", "-o", "github", "-o", "sarif=usher.sarif"]
 FEATURES = [
     *["reports", "pods", "fail-closed", "surge", "cert-manager", "separate", "node-health"],
     *["roles", "metrics", "network-policy"],
@@ -50,6 +50,13 @@ def test_kustomize_bases_pass(usher, standalone_kustomize):
     for path in ("manifests/", "bases/"):
         run = usher(*CI_COMMAND, path)
         assert run.exit_code == 0, run.stdout
+
+
+def test_copies_of_the_charts_and_the_gitops_examples_pass(usher, standalone_kustomize):
+    for folder in ("charts", "examples/gitops"):
+        shutil.copytree(ROOT / folder, folder)
+    run = usher(*CI_COMMAND, ".")
+    assert run.exit_code == 0, run.stdout
 
 
 def test_admission_policy_is_unchecked_only_if_it_can_set_responders(usher):

@@ -116,17 +116,19 @@ class RepositoryRun:
         file = self._file_at(path)
         if file.is_unparsable and self._is_rbac(path):
             return tuple(each.report for each in file.checked()), ""
-        if file.is_unparsable and file.is_unrelated and not self._has_error(path):
-            return _as_document(_notes_on_unrelated(path, file)), _UNRELATED
+        if file.is_unparsable and file.is_unrelated and not self._may_fail(path):
+            notes = [] if self._is_only_input(path) else _notes_on_unrelated(path, file)
+            return _as_document(notes), _UNRELATED
         if isinstance(file.failure, LinkLeavesRepositoryError):
             return _as_document([unchecked(str(file.failure.strerror))]), ""
         if file.failure is not None:
             return tuple(each.report for each in file.checked()), ""
         return self._account_for_text(path, file)
 
-    def _has_error(self, path: Path) -> bool:
+    def _may_fail(self, path: Path) -> bool:
+        """Even an unrelated file can fail for what it does to the objects of other files."""
         findings = (found for each in self._judge.documents(path) for found in each.findings)
-        return any(each.severity == Severity.ERROR for each in findings)
+        return any(each.severity == Severity.ERROR or each.unchecked for each in findings)
 
     def _account_for_text(self, path: Path, file: File) -> tuple[tuple[DocumentReport, ...], str]:
         documents = tuple(self._judge.documents(path))

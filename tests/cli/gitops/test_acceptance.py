@@ -7,6 +7,7 @@ import pytest
 
 from tests.cli.gitops.runs import (
     FLAG,
+    ONLY_ERRORS,
     POLICY,
     advice,
     printed_flags,
@@ -92,7 +93,7 @@ def test_configuration_file_takes_the_patterns_of_exclude(usher, pattern, code):
 def test_flags_are_printed_only_if_they_make_the_run_pass(usher):
     write({"db.yaml": TEMPLATE})
     assert advice(usher("validate", FLAG, "-o", "github", ".")) == "--allow-unchecked db.yaml"
-    assert not advice(usher("validate", "."))
+    assert not advice(usher("validate", ONLY_ERRORS, "."))
     write({"other.yaml": with_reserved_priority(POLICY)})
     assert not advice(usher("validate", FLAG, "."))
 

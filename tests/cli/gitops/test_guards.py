@@ -196,10 +196,11 @@ def test_links_within_the_repository_are_built(usher, repository):
     assert validate(usher, ".")[:2] == (1, ["prod/kustomization.yaml:1 error required-fields"])
 
 
-def test_pipe_in_a_directory_is_an_error_and_is_not_opened(usher, repository):
+def test_pipe_in_a_directory_is_left_out_and_is_not_opened(usher, repository):
     os.mkfifo("pipe.yaml")
     os.mkfifo("pipe.txt")
-    assert validate(usher, ".")[:2] == (2, ["pipe.yaml:1 error readable-file"])
+    code, found, report = validate(usher, ".")
+    assert (code, found, report["leftOut"]) == (0, [], ["pipe.yaml"])
 
 
 def aliases(levels):
@@ -218,7 +219,8 @@ def test_file_beyond_a_limit_does_not_reach_kustomize(
 ):
     fake_kustomize(monkeypatch, "open('../ran', 'w')")
     write({"kustomization.yaml": "resources: [db.yaml, a.yaml]", "a.yaml": aliases(levels)})
-    assert (usher("validate", ".").exit_code, Path("../ran").exists()) == (code, is_run)
+    run = usher("validate", ".", "a.yaml")
+    assert (run.exit_code, Path("../ran").exists()) == (code, is_run)
 
 
 def test_build_past_the_time_limit_is_an_error(usher, repository, monkeypatch):

@@ -1,4 +1,4 @@
-"""A file that cannot be read is an error or unchecked, and never counts as empty."""
+"""An unreadable file that may mention Usher is an error or unchecked, and never counts as empty."""
 
 import errno
 import json
@@ -9,22 +9,12 @@ import pytest
 
 from cluster.files.content import MAX_BYTES
 from tests.builders import gitops_objects
-from tests.cli.gitops.runs import FLAG, HOOK, POLICY, validate, write
+from tests.cli.gitops.runs import FLAG, POLICY, validate, write
 from tests.cli.unprivileged import run_unprivileged
 
 
 def too_large(name, _):
     os.truncate(name, MAX_BYTES + 1)
-
-
-def dangling_link(name, _):
-    Path(name).unlink()
-    Path(name).symlink_to("gone")
-
-
-def link_to_itself(name, _):
-    Path(name).unlink()
-    Path(name).symlink_to(Path(name).name)
 
 
 def failing_disk(name, monkeypatch):
@@ -36,23 +26,22 @@ def failing_disk(name, monkeypatch):
     monkeypatch.setattr("builtins.open", open_or_fail)
 
 
-@pytest.mark.parametrize("damage", [too_large, dangling_link, link_to_itself, failing_disk])
+@pytest.mark.parametrize("damage", [too_large, failing_disk])
 @pytest.mark.parametrize("name", ["app/a.json", "app/a.yaml"])
 def test_unreadable_manifest_is_an_error(usher, monkeypatch, damage, name):
-    write({name: "{}", "app/kustomization.yaml": "resources: []", "db.yaml": POLICY})
+    write({name: POLICY, "app/kustomization.yaml": "resources: []", "db.yaml": POLICY})
     damage(name, monkeypatch)
     for arguments in (["--allow-unchecked", "*", "."], ["--old", "app", "db.yaml"]):
         assert validate(usher, *arguments)[:2] == (2, [f"{name}:1 error readable-file"])
 
 
-@pytest.mark.parametrize("damage", [dangling_link, link_to_itself, failing_disk])
-def test_other_unreadable_file_is_unchecked(usher, monkeypatch, damage):
+def test_other_unreadable_file_is_unchecked(usher, monkeypatch):
     write({"a.jsonnet": "{}", "db.yaml": POLICY})
-    damage("a.jsonnet", monkeypatch)
+    failing_disk("a.jsonnet", monkeypatch)
     assert validate(usher, FLAG, ".")[:2] == (1, ["a.jsonnet:1 note checked-mentions"])
 
 
-@pytest.mark.parametrize("damage", [too_large, dangling_link, link_to_itself, failing_disk])
+@pytest.mark.parametrize("damage", [too_large, failing_disk])
 @pytest.mark.parametrize("path", ["prod", "prod/kustomization.yaml"])
 def test_unreadable_resource_of_a_selected_overlay_is_unchecked(usher, monkeypatch, damage, path):
     write({"db.yaml": POLICY, "prod/kustomization.yaml": "resources: [../db.yaml]"})
@@ -74,16 +63,6 @@ def test_unreadable_overlay_of_a_selected_file_is_named(usher, monkeypatch):
 def test_mention_in_another_encoding_is_not_missed(usher, encoding, name, code):
     Path(name).write_bytes(f"{POLICY}# é".encode(encoding))
     assert validate(usher, FLAG, ".")[0] == code
-
-
-def test_encrypted_manifest_is_unchecked(usher):
-    Path("a.yaml").write_bytes(b"\0{{ a }}" + bytes(range(256)))
-    assert validate(usher, FLAG, ".")[:2] == (1, ["a.yaml:1 note checked-mentions"])
-    write({"argo.yaml": json.dumps(gitops_objects.application("db", path="."))})
-    for arguments in (["."], [*HOOK, "argo.yaml"]):
-        assert validate(usher, FLAG, "--allow-unchecked", "a.yaml", *arguments)[0] == 0
-    write({"kustomization.yaml": "resources: [a.yaml]"})
-    assert validate(usher, FLAG, "kustomization.yaml")[0] == 1
 
 
 @pytest.mark.slow

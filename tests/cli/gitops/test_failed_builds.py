@@ -1,0 +1,140 @@
+"""A failed build gives no false error, and its message shows no Secret."""
+
+import json
+
+import pytest
+
+from tests.builders import gitops_objects
+from tests.builders.policy_manifests import labeled, policy, workload
+from tests.builders.repositories import COMPONENT, inline_patch
+from tests.cli.gitops.runs import FLAG, POLICY, validate, with_reserved_priority, write
+
+pytestmark = pytest.mark.usefixtures("standalone_kustomize")
+
+INCOMPLETE = POLICY.replace("    atMost: 10m\n", "")
+COMPLETION = "- {op: add, path: /spec/wait/atMost, value: 1h}"
+COMPLETING_PATCHES = [{"target": {"kind": "ResponderPolicy"}, "patch": COMPLETION}]
+PASSWORD = "madeUpPassword7"
+SECRET = f"apiVersion: v1\nkind: Secret\nmetadata: {{name: db}}\ndata:\n  password: {PASSWORD}\n"
+OVERLAY = "resources: [db.yaml, secret.yaml]\n" + inline_patch("ResponderPolicy", COMPLETION)
+
+
+def write_parent(child, path, value):
+    """Write a kustomization that needs the network, and sets a field of the ``child``."""
+    patch = json.dumps([{"op": "add", "path": path, "value": value}])
+    kustomization = {
+        "resources": ["child.yaml", gitops_objects.URL],
+        "patches": [{"target": {"kind": child["kind"]}, "patch": patch}],
+    }
+    write({"root/child.yaml": json.dumps(child), ".git/HEAD": ""})
+    write({"root/kustomization.yaml": json.dumps(kustomization)})
+
+
+def errors(usher):
+    return [each for each in validate(usher, ".")[1] if " error " in each]
+
+
+@pytest.mark.parametrize(
+    ("own", "rule"),
+    [
+        ({}, "well-formed-wait"),
+        ({"APP": "shop"}, "required-fields"),
+        ({"WAIT": "soon"}, "well-formed-wait"),
+    ],
+    ids=str,
+)
+def test_variable_that_an_unapplied_patch_may_define_is_unchecked(usher, own, rule):
+    child = gitops_objects.flux("app", "app", postBuild={"substitute": own})
+    write_parent(child, "/spec/postBuild", {"substitute": {"WAIT": "4h"}})
+    write({"app/db.yaml": POLICY.replace("10m", "${WAIT}")})
+    code, found, report = validate(usher, ".")
+    assert (code, found) == (0, ["app/db.yaml:11 note well-formed-wait"])
+    assert "Flux substitutes a variable" in report["findings"][0]["message"]
+    write_parent(child, "/spec/interval", "1h")
+    assert errors(usher) == [f"app/db.yaml:11 error {rule}"]
+
+
+@pytest.mark.parametrize(
+    ("child", "path", "value"),
+    [
+        (gitops_objects.flux("app", "app"), "/spec/patches", COMPLETING_PATCHES),
+        (gitops_objects.flux("app", "app"), "/spec/components", ["../limits"]),
+        (
+            gitops_objects.application("app", path="app"),
+            "/spec/source/kustomize",
+            {"patches": COMPLETING_PATCHES},
+        ),
+    ],
+    ids=["flux-patches", "flux-components", "argo-cd"],
+)
+def test_error_that_an_unbuilt_parent_may_correct_is_unchecked(usher, child, path, value):
+    write_parent(child, path, value)
+    write({"limits/kustomization.yaml": COMPONENT + inline_patch("ResponderPolicy", COMPLETION)})
+    write({"app/db.yaml": INCOMPLETE, "app/kustomization.yaml": "resources: [db.yaml]"})
+    assert (errors(usher), validate(usher, FLAG, "app")[0]) == ([], 1)
+    write({"app/db.yaml": with_reserved_priority(INCOMPLETE)})
+    assert errors(usher) == ["app/db.yaml:8 error unreserved-priorities"]
+
+
+@pytest.mark.parametrize("resource", ["../base", "../base/db.yaml"])
+def test_error_is_unchecked_only_if_an_unbuilt_overlay_patches_its_field(usher, resource):
+    overlay = f"resources: [{resource}, {gitops_objects.URL}]\n"
+    write({"prod/kustomization.yaml": overlay + inline_patch("ResponderPolicy", COMPLETION)})
+    write({"base/db.yaml": with_reserved_priority(INCOMPLETE)})
+    if resource == "../base":
+        write({"base/kustomization.yaml": "resources: [db.yaml]"})
+    assert errors(usher) == ["base/db.yaml:8 error unreserved-priorities"]
+    assert "base/db.yaml:9 note required-fields" in validate(usher, ".")[1]
+    write({"prod/kustomization.yaml": overlay + inline_patch("Deployment", COMPLETION)})
+    assert "base/db.yaml:9 error required-fields" in errors(usher)
+
+
+@pytest.mark.parametrize(
+    ("child", "path"),
+    [
+        (gitops_objects.flux("app", "app", targetNamespace="old"), "/spec/targetNamespace"),
+        (gitops_objects.application("app", path="app"), "/spec/destination/namespace"),
+    ],
+    ids=["flux", "argo-cd"],
+)
+def test_namespace_that_an_unapplied_patch_may_set_is_unknown(usher, child, path):
+    write_parent(child, path, "shop")
+    deployment, protect = workload(), policy(labeled(app="web"))
+    deployment["metadata"].pop("namespace", None)
+    protect["metadata"]["namespace"] = "shop"
+    case = {"name": "web", "object": "app/web.yaml", "policies": [protect], "selectedBy": []}
+    write({"app/web.yaml": json.dumps(deployment), "cases.yaml": json.dumps({"cases": [case]})})
+    run = usher("test", "cases.yaml")
+    assert (run.exit_code, "not judged" in run.stdout) == (1, True), run.stdout
+
+
+@pytest.mark.parametrize(
+    ("secret", "more"),
+    [
+        (SECRET + "  2024: old\n", ""),
+        (SECRET.replace(PASSWORD, f"*{PASSWORD}"), ""),
+        (SECRET.replace("kind: Secret", "type: Opaque"), ""),
+        (SECRET, f"secretGenerator: [{{name: a, literals: [password={PASSWORD}, verbose]}}]"),
+        (SECRET, f"secretGenerator: [{{name: a, files: [password={PASSWORD}]}}]"),
+        (SECRET, f"secretGenerator: [{{name: a, envs: [password={PASSWORD}]}}]"),
+        (SECRET, f"secretGenerator: [{{name: a, files: ['url=https://a:{PASSWORD}@db']}}]"),
+        (SECRET, f"secretGenerator:\n- name: a\n  literals:\n  - !{PASSWORD} a"),
+        (SECRET, f"components: [{json.dumps(SECRET)}]"),
+    ],
+)
+def test_no_output_quotes_a_secret(usher, secret, more):
+    write({"kustomization.yaml": f"{OVERLAY}\n{more}", "db.yaml": POLICY, "secret.yaml": secret})
+    case = {"name": "a", "object": workload(), "policies": ["db.yaml"], "selectedBy": ["db"]}
+    write({"cases.yaml": json.dumps({"cases": [case]})})
+    for arguments in (["validate", "."], ["validate", "secret.yaml"], ["test", "cases.yaml"]):
+        run = usher(*arguments)
+        assert PASSWORD not in run.stdout + run.stderr
+    assert "not built" in usher("validate", ".").stderr
+
+
+def test_kustomizes_message_is_replaced_by_its_command_only_beside_a_secret(usher):
+    failing = "\npatchesStrategicMerge: ['{apiVersion: v1, kind: Pod, metadata: {name: gone}}']"
+    write({"a/kustomization.yaml": OVERLAY + failing, "a/db.yaml": POLICY, "a/secret.yaml": SECRET})
+    assert "the output of: kustomize build a" in usher("validate", ".").stderr
+    write({"a/secret.yaml": SECRET.replace("Secret", "ConfigMap")})
+    assert "Pod.v1.[noGrp]/gone" in usher("validate", ".").stderr
