@@ -204,7 +204,7 @@ def test_json_on_a_yaml_path_may_use_surrogate_pairs() -> None:
         ("a: !!binary a", "must fit its tag !!binary", (1, 4)),
         ("a: !!int b", "must fit its tag !!int", (1, 4)),
         ("a: !!timestamp today", "must fit its tag !!timestamp", (1, 4)),
-        ("a: !Ref b", "without the tag !Ref", (1, 4)),
+        ("a: !Ref b", "without a tag", (1, 4)),
         ("a: .nan", "not a JSON number", (1, 4)),
         ("a: &x [*x]", "must name an anchor before it", (1, 8)),
         ("a: *x", "must name an anchor before it", (1, 4)),

@@ -172,7 +172,7 @@ def test_keyboard_interrupt_exits_130(usher: Usher, monkeypatch: pytest.MonkeyPa
 @needs_program("bash")
 def test_closed_pipe_exits_141_without_a_traceback(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("---\nkind: Pod\nspec: {}\n" * 20_000, encoding="utf-8")
-    command = shlex.join([sys.executable, "-m", "cli.main", "validate", str(tmp_path)])
+    command = shlex.join([sys.executable, "-m", "cli.main", "validate", str(tmp_path / "a.yaml")])
     run = subprocess.run(
         ["bash", "-c", f"{command} | head -1; exit ${{PIPESTATUS[0]}}"],
         cwd=ROOT,

@@ -60,7 +60,7 @@ def manifests(usher: Usher) -> None:
 
 
 def _run(usher: Usher, format_: str, *arguments: str) -> str:
-    run = usher("validate", "-o", format_, "--now", NOW, *arguments, ".")
+    run = usher("validate", "-o", format_, "--now", NOW, "--no-strict", *arguments, ".")
     if format_ not in ("text", "github"):
         summary = run.stderr.splitlines()[0]
         assert summary == "2 files, 5 documents: 4 errors, 1 warning, 1 skipped"
@@ -212,6 +212,8 @@ def test_notes_become_github_notices(usher: Usher) -> None:
 
 
 WARNED: Final = MANIFESTS["clean.yaml"].replace("  intent", "  intend: x\n  intent")
+LENIENT: Final = ("validate", "--no-strict")
+"""With it, the unknown field of WARNED is a warning."""
 
 
 @pytest.mark.parametrize(
@@ -230,15 +232,15 @@ def test_a_warning_that_fails_the_run_is_shown_as_a_failure(
     usher: Usher, format_: str, failure: str, warning: str
 ) -> None:
     Path("file.yaml").write_text(WARNED, encoding="utf-8")
-    lenient = usher("validate", "-o", format_, "file.yaml")
+    lenient = usher(*LENIENT, "-o", format_, "file.yaml")
     assert (lenient.exit_code, failure in lenient.stdout, warning in lenient.stdout) == (0, 0, 1)
-    strict = usher("validate", "-o", format_, "--fail-on-warnings", "file.yaml")
+    strict = usher(*LENIENT, "-o", format_, "--fail-on-warnings", "file.yaml")
     assert (strict.exit_code, failure in strict.stdout, warning in strict.stdout) == (1, 1, 0)
 
 
 def test_one_run_can_write_several_report_formats(usher: Usher) -> None:
     Path("file.yaml").write_text(WARNED, encoding="utf-8")
-    run = usher("validate", "-o", "junit=usher.xml", "-o", "text", "-o", "json=a.json", "file.yaml")
+    run = usher(*LENIENT, "-o", "junit=usher.xml", "-o", "text", "-o", "json=a.json", "file.yaml")
     finding, summary = run.stdout.splitlines()
     assert "[known-fields]" in finding
     assert summary == "1 file, 1 document: 0 errors, 1 warning, 0 skipped"
@@ -280,12 +282,12 @@ def test_findings_in_helm_output_point_to_the_template(usher: Usher) -> None:
     run = usher("validate", "-", stdin=text)
     assert run.stdout.startswith("<stdin>:9:")
     assert "(EvictionRequest shop/drain-db-0, from web/templates/drain.yaml)" in run.stdout
-    assert usher("validate", "-o", "github", "-", stdin=text).stdout.startswith(
+    assert usher(*LENIENT, "-o", "github", "-", stdin=text).stdout.startswith(
         "::warning file=<stdin>,line=9,"
     )
     Path("charts/web/templates").mkdir(parents=True)
     Path("charts/web/templates/drain.yaml").touch()
-    assert usher("validate", "-o", "github", "-", stdin=text).stdout.startswith(
+    assert usher(*LENIENT, "-o", "github", "-", stdin=text).stdout.startswith(
         "::warning file=charts/web/templates/drain.yaml,line=1,"
     )
 

@@ -47,9 +47,10 @@ def findings(usher, document, *arguments):
         ),
     ],
 )
-def test_ineffective_policy_is_a_warning(usher, command, spec, field):
-    wanted = [("warning", "effective-policy", field)]
-    assert findings(usher, policy(**spec), command) == (0, wanted)
+def test_ineffective_policy_is_reported(usher, command, spec, field):
+    is_error = command == "validate" and "responders" in spec
+    wanted = [("error" if is_error else "warning", "effective-policy", field)]
+    assert findings(usher, policy(**spec), command) == (1 if is_error else 0, wanted)
     assert findings(usher, policy(**spec), command, "--fail-on-warnings") == (1, wanted)
 
 
@@ -93,7 +94,7 @@ def test_port_of_the_wrong_type_is_an_error(usher, port):
 
 
 @pytest.mark.parametrize(("template_labels", "count"), [({}, 1), (SURGE, 0)])
-def test_surge_label_on_a_deployment_but_not_its_template_is_a_warning(
+def test_surge_label_on_a_deployment_but_not_its_template_is_an_error(
     usher, template_labels, count
 ):
     deployment = {
@@ -102,8 +103,8 @@ def test_surge_label_on_a_deployment_but_not_its_template_is_a_warning(
         "metadata": {"name": "web", "labels": SURGE},
         "spec": {"template": {"metadata": {"labels": template_labels}}},
     }
-    wanted = [("warning", "effective-responders", "metadata.labels[usher.dev/surge]")] * count
-    assert findings(usher, deployment, "validate") == (0, wanted)
+    wanted = [("error", "effective-responders", "metadata.labels[usher.dev/surge]")] * count
+    assert findings(usher, deployment, "validate") == (count, wanted)
 
 
 @pytest.mark.parametrize(("name", "count"), [("responders-unblock", 0), ("responders-unlock", 1)])
@@ -136,5 +137,5 @@ def test_boolean_label_or_annotation_must_be_true_or_false(
     metadata = {"name": "a", part: {key: value}}
     document = {"apiVersion": api_version, "kind": kind, "metadata": metadata}
     _, found = findings(usher, document, "validate")
-    wanted = [("warning", f"metadata.{part}[{key}]")] * count
+    wanted = [("error", f"metadata.{part}[{key}]")] * count
     assert [(severity, field) for severity, _, field in found] == wanted

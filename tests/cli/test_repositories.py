@@ -90,11 +90,13 @@ def test_incomplete_base_fails_alone_or_if_any_overlay_does_not_complete_it(ushe
     assert validate(usher, "test")[:2] == expected
 
 
-def test_error_in_a_base_is_reported_if_kustomize_is_missing(usher, no_kustomize):
+def test_error_that_an_overlay_may_correct_is_unchecked_if_kustomize_is_missing(
+    usher, no_kustomize
+):
     write_base(INCOMPLETE_POLICY)
     write_overlay(POLICY_PATCH)
-    code, found, report = validate(usher, ".")
-    assert (code, found) == (1, ["base/db.yaml:6 error required-fields", UNBUILT_OVERLAY])
+    code, found, report = validate(usher, "--fail-on-unchecked", ".")
+    assert (code, found) == (1, ["base/db.yaml:6 note required-fields", UNBUILT_OVERLAY])
     assert report["summary"]["warnings"] == 1
     assert "prod/kustomization.yaml" in report["notices"][0]
     assert "neither kustomize nor kubectl" in report["notices"][0]
@@ -235,7 +237,7 @@ def test_validate_lists_the_files_that_it_skips(usher, no_kustomize):
     left_out = {
         "app/broken.yaml": "apiVersion: v1\nkind: [",
         "app/config.json": "{}",
-        "app/unlisted.yaml": DEPLOYMENT + "a: [",
+        "app/template.yaml": DEPLOYMENT + "{{ end }}",
         "playbook.yaml": "kind: {{ kind }}\n{% if a %}\n",
         "tsconfig.json": '{\n  /* see: docs */\n  "a": 1, // b\n  "c": 2\n}',
     }
@@ -248,10 +250,10 @@ def test_validate_lists_the_files_that_it_skips(usher, no_kustomize):
     assert usher("validate", "tsconfig.json").exit_code == 2
 
 
-@pytest.mark.parametrize("text", [DEPLOYMENT + "a: [", POLICY + "a: ["])
-def test_unparsable_manifest_in_a_directory_fails(usher, text):
-    write({"db.yaml": text})
-    assert usher("validate", ".").exit_code == 2
+@pytest.mark.parametrize(("text", "code"), [(DEPLOYMENT, 0), (POLICY, 2)])
+def test_unparsable_manifest_in_a_directory_fails_if_it_mentions_usher(usher, text, code):
+    write({"db.yaml": text + "a: ["})
+    assert usher("validate", ".").exit_code == code
 
 
 def test_old_pod_with_braces_in_a_value_is_not_a_template(usher):

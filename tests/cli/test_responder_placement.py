@@ -28,7 +28,7 @@ def _found(usher: Usher, text: str, *arguments: str) -> list[tuple[str, str, str
 
 
 @pytest.mark.parametrize("text", [DEPLOYMENT, ROLLOUT], ids=["Deployment", "Rollout"])
-@pytest.mark.parametrize("strict", [(), ("--strict",)], ids=str)
+@pytest.mark.parametrize("flags", [(), ("--no-strict",)], ids=str)
 @pytest.mark.parametrize(
     ("part", "written", "field", "rule"),
     [
@@ -79,13 +79,13 @@ def _found(usher: Usher, text: str, *arguments: str) -> list[tuple[str, str, str
     ],
 )
 def test_misplaced_responders_are_reported(
-    usher: Usher, text: str, strict: tuple[str, ...], part: str, written: str, field: str, rule: str
+    usher: Usher, text: str, flags: tuple[str, ...], part: str, written: str, field: str, rule: str
 ) -> None:
     manifest = text % (PARTS | {part: written})
-    ((severity, path, name),) = _found(usher, manifest, *strict)
+    ((severity, path, name),) = _found(usher, manifest, *flags)
     assert (path, name) == (field, rule)
-    is_field = rule == "known-fields" and "annotations" not in field
-    assert severity == ("error" if strict and is_field else "warning")
+    is_only_unknown = field.endswith("[usher.dev/x]")
+    assert severity == ("warning" if flags and is_only_unknown else "error")
 
 
 @pytest.mark.parametrize("text", [DEPLOYMENT, ROLLOUT], ids=["Deployment", "Rollout"])

@@ -1,11 +1,13 @@
 """Which documents ``usher validate`` checks, as which kind, and where its findings point."""
 
 import json
+import os
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from cluster.files.content import MAX_BYTES
 from rules.api import Pod as PodShape
 from rules.decode import KIND_SCHEMAS
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, POD, REQUEST
@@ -197,13 +199,13 @@ def test_control_and_invalid_bytes_in_file_names_are_escaped(usher: Usher) -> No
 
 def test_an_unreadable_file_does_not_stop_the_others(usher: Usher, monkeypatch: Any) -> None:
     _write(REQUEST, "a.yaml")
-    _write("kind: [", "b.yaml")
-    Path("c.yaml").symlink_to("c.yaml")
+    _write(REQUEST + "a: [", "b.yaml")
+    os.truncate(_write(REQUEST, "c.yaml"), MAX_BYTES + 1)
     _write(REQUEST.replace("Eviction\n", "x\n", 9), "d.yaml")
     run = usher("validate", ".")
     assert run.exit_code == 2
-    assert "c.yaml:1:1: error: could not be read: Too many levels of symbolic links" in run.stdout
-    assert "b.yaml:2:1" in run.stdout or "b.yaml:1:" in run.stdout
+    assert "c.yaml:1:1: error: could not be read: may not be larger than 32 MiB" in run.stdout
+    assert any(each.startswith("b.yaml:") and "error" in each for each in run.stdout.splitlines())
     assert "d.yaml:" in run.stdout
 
 
@@ -334,17 +336,17 @@ def test_control_characters_do_not_reach_the_terminal(usher: Usher) -> None:
 # --- severities ---------------------------------------------------------------------------------
 
 
-def test_unknown_fields_are_warnings_or_with_strict_errors(usher: Usher) -> None:
+def test_unknown_fields_are_errors_or_without_strict_warnings(usher: Usher) -> None:
     text = REQUEST.replace("  intent", "  requestor: x\n  intent").replace("uid:", "uuid: x, uid:")
     _write(text)
-    run = usher("validate", "-o", "json", "file.yaml")
+    run = usher("validate", "-o", "json", "--no-strict", "file.yaml")
     assert run.exit_code == 0
     assert _found(run) == [
         ("warning", 7, "spec.target.pod.uuid", "known-fields"),
         ("warning", 9, "spec.requestor", "known-fields"),
     ]
-    assert usher("validate", "file.yaml", "--fail-on-warnings").exit_code == 1
-    strict = usher("validate", "-o", "json", "--strict", "file.yaml")
+    assert usher("validate", "file.yaml", "--no-strict", "--fail-on-warnings").exit_code == 1
+    strict = usher("validate", "-o", "json", "file.yaml")
     assert strict.exit_code == 1
     assert [severity for severity, *_ in _found(strict)] == ["error", "error"]
 
@@ -355,9 +357,9 @@ def test_unknown_fields_of_a_pod_are_reported_only_within_responders(usher: Ushe
         """{name: db-0, annotations: {usher.dev/eviction-responders: '[{"nam": 1}]'}}""",
     )
     run = usher("validate", "-o", "json", _write(text))
-    assert ("warning", 7, "spec.evictionResponders[0].prio", "known-fields") in _found(run)
+    assert ("error", 7, "spec.evictionResponders[0].prio", "known-fields") in _found(run)
     annotation = "metadata.annotations[usher.dev/eviction-responders]"
-    assert ("warning", 3, f"{annotation}[0].nam", "known-fields") in _found(run)
+    assert ("error", 3, f"{annotation}[0].nam", "known-fields") in _found(run)
 
 
 def test_reserved_priority_error_names_the_only_allowed_responder(usher: Usher) -> None:
@@ -443,7 +445,7 @@ metadata:
 """
 
 
-def test_responders_in_a_place_that_the_api_mode_ignores_are_a_warning(usher: Usher) -> None:
+def test_responders_in_a_place_that_the_api_mode_ignores_are_an_error(usher: Usher) -> None:
     native, annotated = _write(POD, "native.yaml"), _write(ANNOTATED, "annotated.yaml")
     both = _write(ANNOTATED + POD[POD.index("spec:") :], "both.yaml")
 
@@ -452,8 +454,8 @@ def test_responders_in_a_place_that_the_api_mode_ignores_are_a_warning(usher: Us
 
     rule = "effective-responders"
     field = "metadata.annotations[usher.dev/eviction-responders]"
-    assert found("crd", native) == [("warning", 6, "spec.evictionResponders", rule)]
-    assert found("native", annotated) == [("warning", 6, field, rule)]
+    assert found("crd", native) == [("error", 6, "spec.evictionResponders", rule)]
+    assert found("native", annotated) == [("error", 6, field, rule)]
     assert found("crd", annotated) == []
     assert found("native", native) == []
     for mode in ("crd", "native"):

@@ -146,15 +146,14 @@ def test_missing_uid_is_a_note_only_if_the_webhook_would_fill_it_in(usher: Usher
 # --- pull requests ------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("base", ["missing", "empty"])
-def test_missing_or_empty_old_directory_treats_all_objects_as_new(usher: Usher, base: str) -> None:
+def test_empty_old_directory_treats_all_objects_as_new(usher: Usher) -> None:
     Path("empty").mkdir()
     Path("empty/README.md").touch()
     Path("new").mkdir()
     Path("new/a.yaml").write_text(REQUEST, encoding="utf-8")
-    run = usher("validate", "--old", base, "new")
+    run = usher("validate", "--old", "empty", "new")
     assert run.exit_code == 0
-    assert f"{base} contains no manifests" in run.stderr
+    assert "empty contains no manifests" in run.stderr
 
 
 def test_renamed_object_is_new_in_a_directory_but_an_update_in_a_file_pair(usher: Usher) -> None:

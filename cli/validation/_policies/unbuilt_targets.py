@@ -14,7 +14,7 @@ from cli.validation._policies.labels import ANY_VALUE, requirements
 from cli.validation._policies.matching import GivenPolicy, PolicySet, policy_model
 from cli.validation._repository.build import Builder, BuildError
 from cli.validation._repository.changes import changing_fields
-from cli.validation._repository.files import read_text
+from cli.validation._repository.files import is_own_file, read_text
 from cli.validation._repository.kustomizations import Kustomization
 from cli.validation._repository.listed import RENAMING_FIELDS, Lister
 from cli.validation._repository.targets import Target
@@ -64,6 +64,8 @@ class UnbuiltTargets:
         return groups_of(target, built, self._default_namespace)
 
     def _only_renames(self, found: Kustomization) -> bool:
+        if not all(map(is_own_file, found.own_files)):  # Its build would fail.
+            return False
         objects = self._lister.objects(found)
         if any(changing_fields(found, each.manifest) - RENAMING_FIELDS for each in objects):
             return False

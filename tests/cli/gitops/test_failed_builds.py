@@ -38,7 +38,7 @@ def errors(usher):
     ("own", "rule"),
     [
         ({}, "well-formed-wait"),
-        ({"APP": "shop"}, "required-fields"),
+        ({"APP": "shop"}, "field-types"),
         ({"WAIT": "soon"}, "well-formed-wait"),
     ],
     ids=str,

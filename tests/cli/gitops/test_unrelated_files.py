@@ -86,7 +86,7 @@ def test_syntax_error_in_a_manifest_is_listed_as_accepted(usher):
 
 def test_escaped_mention_is_a_mention(usher):
     escaped = "".join(f"\\u{ord(each):04x}" for each in ANNOTATION)
-    write({"app/a.yaml": POD.replace("labels: {app: web}", f'annotations: {{"{escaped}": [1]}}')})
+    write({"app/a.yaml": POD.replace("{app: web}", f'1, annotations: {{"{escaped}": "[]"}}')})
     assert validate(usher, ".")[:2] == (2, ["app/a.yaml:3 error field-types"])
 
 

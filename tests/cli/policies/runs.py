@@ -25,7 +25,8 @@ def faults(usher, *arguments, **fields):
 
 
 def report(usher, *flags, path=".", exit_code=0):
-    run = usher("validate", "-o", "json", *BUDGET, *flags, path)
+    """A placeholder in a policy fails the run only with --fail-on-unchecked among the flags."""
+    run = usher("validate", "--no-fail-on-unchecked", "-o", "json", *BUDGET, *flags, path)
     assert run.exit_code == exit_code, run.stdout + run.stderr
     return json.loads(run.stdout)
 

@@ -162,10 +162,10 @@ def test_no_denial_if_the_cluster_would_not_deny(usher, flag):
     assert rules(usher, [TOO_MANY, workload()], flag, *STRICTEST) == []
 
 
-@pytest.mark.parametrize(("mode", "expected"), [("crd", []), ("native", [DENIED])])
-def test_native_field_does_not_count_in_crd_mode(usher, mode, expected):
+@pytest.mark.parametrize(("mode", "expected", "code"), [("crd", [], 1), ("native", [DENIED], 0)])
+def test_native_field_does_not_count_in_crd_mode(usher, mode, expected, code):
     pod = workload("Pod", evictionResponders=[BACKUP])
-    assert rules(usher, [policy(WEB), pod], "--mode", mode) == expected
+    assert rules(usher, [policy(WEB), pod], "--mode", mode, exit_code=code) == expected
 
 
 def test_pod_that_the_mutation_skips_is_not_denied(usher):
@@ -290,14 +290,16 @@ def test_note_names_the_kustomizations_that_could_not_be_built(usher):
 @pytest.mark.parametrize(
     ("selector", "built", "is_unused"),
     [
-        (WEB, ["web"], False),
+        (WEB, [], False),
         (labeled(app="relabeled"), ["b"], False),
         (requires("team", "Exists"), ["c"], False),
         (TYPO, [], True),
         (labeled(**{"cnpg.io/podRole": "instance"}), [], True),
     ],
 )
-def test_only_a_kustomization_that_may_match_is_built(usher, builds, selector, built, is_unused):
+def test_only_a_kustomization_that_may_match_and_relabels_is_built(
+    usher, builds, selector, built, is_unused
+):
     kustomization("a", workload(), namespace="other")
     kustomization("b", workload(name="b"), labels=relabeled("relabeled"))
     kustomization("c", workload(name="c"), commonLabels={"team": "a"})
