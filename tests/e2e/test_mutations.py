@@ -10,8 +10,10 @@ from typing import Final
 
 import pytest
 
+from cli.cases._inputs import SharedInputs
 from cli.cases.running import run_cases
 from cli.cases.schema import CaseTable
+from cli.manifests.sources import Source
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
 from rules.policies import POLICY_API_VERSION
@@ -117,7 +119,8 @@ def test_usher_test_predicts_the_responders_of_random_pods(
     def failures(given: list[Object]) -> list[object]:
         mode = "native" if mutating.is_native else "crd"
         table = CaseTable.model_validate({"mode": mode, "policies": given, "cases": cases})
-        results = run_cases(table, Path(), Policy(), datetime.now(UTC))
+        inputs = SharedInputs({Source("cases.yaml"): table}, datetime.now(UTC))
+        results = run_cases(table, Path(), Policy(), inputs)
         return [each for each in results if each.faults]
 
     assert failures(policies) == []
