@@ -209,6 +209,8 @@ def _is_in_placeholder(placeholder: Placeholder, manifest: Manifest, finding: Fi
     search = placeholder.pattern.search
     if finding.rule == checks.KNOWN_FIELDS:
         return placeholder.can_be_syntax and search(finding.field) is not None
+    if finding.rule == checks.EFFECTIVE_RESPONDERS and search(finding.field):
+        return True  # The rendered key may lead to the right place.
     is_missing = manifest.field_position(finding.field) is manifest.field_position(
         finding.field.rpartition(".")[0]
     )

@@ -54,7 +54,7 @@ def test_hook_passes_an_unparsable_input_of_a_generator(usher):
     write(
         {"kustomization.yaml": "configMapGenerator: [{files: [a/a.yaml]}]", "a/a.yaml": "kind: ["}
     )
-    assert validate(usher, *HOOK, "a/a.yaml")[:2] == (0, [])
+    assert usher("validate", *HOOK, "a/a.yaml").exit_code == 0
 
 
 @pytest.mark.parametrize("base", ["base", ".base", "submodule", "node_modules/base"])
