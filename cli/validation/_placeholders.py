@@ -202,9 +202,8 @@ def _next_step(
 
 def _is_in_placeholder(placeholder: Placeholder, manifest: Manifest, finding: Finding) -> bool:
     """Whether a finding is an error that quotes a placeholder, or whose field holds one."""
-    if finding.severity != Severity.ERROR:
-        return False
-    if finding.rule in (checks.JSON_VALUES, _READABLE_ANNOTATION):
+    is_error = finding.severity == Severity.ERROR
+    if not is_error or finding.rule in (checks.JSON_VALUES, _READABLE_ANNOTATION):
         return False
     search = placeholder.pattern.search
     if finding.rule == checks.KNOWN_FIELDS:
