@@ -1,20 +1,19 @@
 """Find what becomes of the objects in a case's files when the repository deploys them."""
 
 import os
-import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-from cli.cases._changes import changing_fields
 from cli.cases._manifests import Sourced
 from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
 from cli.validation._policies.groups import Group, groups_of
 from cli.validation._repository.boundary import repository_of
-from cli.validation._repository.build import Builder, BuildError, find_written
+from cli.validation._repository.build import Builder, BuildError, describe_output, find_written
+from cli.validation._repository.changes import changing_fields
 from cli.validation._repository.discovery import Discovery
 from cli.validation._repository.focus import Focus
 from cli.validation._repository.kustomizations import Reader
@@ -169,11 +168,15 @@ class Deployments:
         is_patch = path not in target.kustomization.resources
         built = self._builder.build(target.kustomization)
         for manifest, origin in built:
-            if origin is None or manifest.name.kind not in kinds:
+            if (
+                origin is None
+                or manifest.name.kind not in kinds
+                or not (is_patch or origin == path)
+            ):
                 continue
             siblings = (each.manifest for each in built if each.origin == origin)
             written = _as_written(manifest, siblings, self._lister.manifests_in(origin))
-            if origin == path or (is_patch and _is_patched(manifest, written, manifests)):
+            if origin == path or _is_patched(manifest, written, manifests):
                 yield Deployed(written, manifest, origin)
 
     def _without_build(self, target: Target, before: Deployed, error: BuildError) -> Deployed:
@@ -222,12 +225,8 @@ def _is_patched(built: Manifest, written: Manifest, patches: Sequence[Manifest])
 
 
 def _explain(target: Target, error: BuildError, other_remedy: str = "") -> str:
-    if target.kustomization.additions:
-        command = "the output of 'flux build kustomization' or 'argocd app manifests'"
-    else:
-        directory = shlex.quote(os.path.relpath(target.kustomization.directory))
-        flag = "--enable-helm " if "Helm" in error.obstacle.reason else ""
-        command = f"the output of: kustomize build {flag}{directory}"
+    flags = "--enable-helm " if "Helm" in error.obstacle.reason else ""
+    command = describe_output(target.kustomization, flags)
     return (
         f"{os.path.relpath(target.file)} can change it, and was not built: {error}; "
         f"{other_remedy}in object and policies, name a file with {command}"

@@ -19,8 +19,10 @@ from cli.validation._repository.build import Builder, BuildError, BuildLimitErro
 from cli.validation._repository.documents import File, Role, validate_as_applied
 from cli.validation._repository.files import read_failure, read_text
 from cli.validation._repository.old import old_build
+from cli.validation._repository.scan import is_unrelated
 from cli.validation._repository.selection import Selection
 from cli.validation._repository.targets import Target
+from cli.validation._repository.unapplied import patch_text, unless_patched
 from cli.validation._repository.unbuilt import Unbuilt, patches_usher
 from cli.validation._repository.verdicts import (
     BuiltReport,
@@ -164,9 +166,12 @@ class Judge:
 
     def _note_unreadable(self, target: Target, paths: set[Path]) -> None:
         for path in sorted(paths):
-            if (failure := self._read_failure(target, path)) and not self._is_excluded(path):
-                name = Source(os.path.relpath(path)).name
-                self._add_to_build(target, unchecked(f"{name} could not be read: {failure}"))
+            failure = self._read_failure(target, path)
+            if failure and not self._is_excluded(path):
+                source = Source(os.path.relpath(path))
+                if not is_unrelated(source):
+                    note = unchecked(f"{source.name} could not be read: {failure}")
+                    self._add_to_build(target, note)
 
     def _read_failure(self, target: Target, path: Path) -> str | None:
         found, text = target.kustomization, self._text(path)
@@ -175,8 +180,7 @@ class Judge:
                 return None
             has_own_note = self._selection.contains(path) and is_found_by_search(str(path))
             return None if has_own_note else "it is not text"
-        is_linked = path in found.links.values()
-        return read_failure(path) or ("a link leads to no file" if is_linked else None)
+        return read_failure(path)
 
     def _roles(self, target: Target) -> dict[Path, Role]:
         """Return the role of each readable file, and note that the file has been judged."""
@@ -221,7 +225,9 @@ class Judge:
             settings = replace(self._settings, stored=stored or self._settings.stored)
         return [
             BuiltReport(
-                validate_as_applied(manifest, settings=settings, variables=target.variables), origin
+                validate_as_applied(manifest, settings=settings, variables=target.variables),
+                origin,
+                manifest,
             )
             for manifest, origin in built
         ]
@@ -229,7 +235,7 @@ class Judge:
     def _judge_without_build(
         self, target: Target, scope: set[Path], written: Sequence[Written], error: BuildError
     ) -> None:
-        """Let the errors in a kustomization's own files stand, and judge each base by itself."""
+        """Judge a kustomization's own files as they are written, and each base by itself."""
         found = target.kustomization
         reason, is_fault = error.obstacle
         missing = [each for each in found.resources | found.patches if self._text(each) is None]
@@ -246,8 +252,9 @@ class Judge:
             )
         elif not self._is_excluded(target.file):
             self.unbuilt.add(self._file_at(target.file).source.name, reason, is_warning=is_warning)
-        self._keep(target, [each for each in written if each.path in found.own_files])
-        for base in target.base_targets():
+        unpatched = replace(target, unapplied=(*target.unapplied, *found.own_patches))
+        self._keep(unpatched, [each for each in written if each.path in found.own_files])
+        for base in unpatched.base_targets():
             if base_scope := scope & base.kustomization.files:
                 self._judge(base, base_scope)
 
@@ -279,7 +286,7 @@ class Judge:
                 self._add(
                     target, each, each.finding if self._needs_options(each, target) else verdict
                 )
-        for report, origin in in_scope:
+        for report, origin, manifest in in_scope:
             introduced = []
             # A generated object has only the mentions that its inputs have.
             is_generated = origin in target.kustomization.kustomizations
@@ -288,9 +295,12 @@ class Judge:
                     continue
                 causes = comparison.causes(finding, origin)
                 self._keep(target, causes)
-                if not causes and self._is_reported(target.file, finding, target):
+                if causes or not (finding.is_verdict or concerns_usher(str(manifest.value))):
+                    continue
+                verdict = unless_patched(finding, patch_text(target.unapplied, report.object.kind))
+                if self._is_reported(target.file, verdict, target):
                     # The build has no lines that a user could open.
-                    introduced.append(replace(finding, line=1, column=1))
+                    introduced.append(replace(verdict, line=1, column=1))
             if introduced or self._is_only_in_build(report, origin, target):
                 self._built[target.file][replace(report, findings=tuple(introduced))] = None
         if target.is_certain and target.kustomization.additions:
@@ -307,7 +317,7 @@ class Judge:
             if not self._patches_usher(base):
                 continue
             with suppress(BuildError):  # It may need what its overlay adds.
-                for report, origin in self._build(base):
+                for report, origin, _ in self._build(base):
                     for finding in report.findings:
                         if finding.severity == Severity.ERROR and outer.is_new(finding, origin):
                             self._add_to_build(base, corrected(replace(finding, line=1, column=1)))
@@ -350,6 +360,9 @@ class Judge:
             self._add(target, each, each.finding)
 
     def _add(self, target: Target, written: Written, verdict: Finding | None) -> None:
+        if verdict is not None and target.unapplied and written.role == Role.RESOURCE:
+            kind = self._file_at(written.path).checked()[written.document].report.object.kind
+            verdict = unless_patched(verdict, patch_text(target.unapplied, kind))
         if verdict is not None and self._is_reported(written.path, verdict, target):
             in_file = self._verdicts.setdefault(written.path, {})
             in_file.setdefault((written.document, written.finding), []).append(verdict)
