@@ -262,8 +262,7 @@ def test_model_check_fails_if_no_owner_is_asked_for_its_size(monkeypatch):
 
 
 def test_model_check_fails_if_every_missing_pod_counts_as_scaled_away(monkeypatch):
-    monkeypatch.setattr(OwnerSizes, "follow", AsyncMock(return_value=0))
-    monkeypatch.setattr(OwnerSizes, "read", AsyncMock(return_value=0))
+    monkeypatch.setattr(OwnerSizes, "answer", lambda *_: 0)
     assert availability_model_reports(availability_judges.EARLY, OWNERS, OWNER_SEEDS)
 
 
