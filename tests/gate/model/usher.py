@@ -6,12 +6,12 @@ from contextlib import nullcontext, suppress
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from types import SimpleNamespace
 
 import msgspec
 import pytest
 from cachetools import TTLCache
 
+from cli.manifests.sources import Source
 from cli.status.as_json import overview_json
 from cli.status.from_dump import overview_of_dump
 from cluster._admission import facts
@@ -117,7 +117,7 @@ def wait_in_status(world, name):
     if hold := store.stored[HOLDS].get(pod["metadata"]["uid"]):
         items.append(hold)
     dump = msgspec.json.encode({"apiVersion": "v1", "kind": "List", "items": items})
-    source = SimpleNamespace(name="dump", read=lambda: dump)
+    source = Source("dump", content=dump)
     overview = overview_of_dump(source, (), "", instant(world.seconds))
     return next((each["wait"] for each in overview_json(overview)["pods"]), None)
 
