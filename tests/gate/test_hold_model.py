@@ -61,7 +61,15 @@ from tests.gate.model import (
     node_model,
     node_schedules,
 )
-from tests.gate.model.availability_schedules import DrainSpec, Scene, WorkloadSpec
+from tests.gate.model.availability_schedules import (
+    LONG_LIMIT,
+    Action,
+    Change,
+    DrainSpec,
+    Moment,
+    Scene,
+    WorkloadSpec,
+)
 from webhook.gate import _gathering
 
 pytestmark = pytest.mark.slow
@@ -243,7 +251,13 @@ def test_model_check_fails_if_no_owner_is_asked_before_an_only_pod_goes(monkeypa
 def test_model_check_fails_if_surge_hands_over_the_last_pod_of_several(monkeypatch):
     monkeypatch.setattr(SurgeReconciler, "_leave_to_turns", AsyncMock(return_value=False))
     monkeypatch.setattr(PodStates, "note_size", lambda *_: None)
-    assert availability_model_reports(availability_places.LAST_READY, PLACES, range(100))
+    quota = Change(Moment.ANY_TIME, -10, Action.QUOTA, 0, 210)
+    changes = quota, Change(Moment.SURGE, 1, Action.SCALE, 3)
+    web = WorkloadSpec(
+        "web", "Deployment", ("node-0",), LONG_LIMIT, changes=changes, lists_surge=True
+    )
+    violations = availability_model.run(0, Scene((web,), (DrainSpec("node-0"),))).violations
+    assert any(availability_places.LAST_READY in each for each in violations)
 
 
 def test_model_check_fails_if_no_pod_changes_after_a_failed_surge(monkeypatch):

@@ -3,11 +3,11 @@
 import json
 from datetime import timedelta
 from functools import partial
-from types import SimpleNamespace
 
 import pytest
 from rich.console import Console
 
+from cli.manifests.sources import Source
 from cli.status import lines, table
 from cli.status.from_dump import overview_of_dump
 from cluster.client import Page
@@ -46,7 +46,7 @@ class ObservedPlay(availability_model.UsherPlay):
             kinds = store.pods, store.requests, store.evictions, store.stored[HOLDS]
             items = [each for kind in kinds for each in kind.values()]
             dump = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
-            source = SimpleNamespace(name="dump", read=dump.encode)
+            source = Source("dump", content=dump.encode())
             self.overview = overview_of_dump(source, (), "", instant(self.seconds))
         return denial
 
