@@ -35,7 +35,7 @@ class ObservedPlay(availability_model.UsherPlay):
     """Keeps the first denial that names ``cause``, and what the commands see at that moment."""
 
     def __init__(self, scene, cause):
-        super().__init__(scene, 0)
+        super().__init__(scene, 1)
         self._cause = cause
         self.denial = self.seconds = self.overview = None
 
@@ -54,7 +54,7 @@ class ObservedPlay(availability_model.UsherPlay):
 def drain(cause, replicas, at_most=120, **options):
     options |= {"startup": NEVER, "reports_steps": True}
     web = WorkloadSpec("web", "Deployment", ("node-0",) * replicas, at_most, **options)
-    play = usher.play(0, ObservedPlay(Scene((web,), (DrainSpec("node-0"),)), cause))
+    play = usher.play(1, ObservedPlay(Scene((web,), (DrainSpec("node-0"),)), cause))
     assert play.denial, play.cluster.timeline
     return play
 
