@@ -25,6 +25,7 @@ from rules.pod.responder_lists import annotation_path
 LIST_ROOT: Final = Path("template")
 """Where a responder list is put to be validated as that of a pod template."""
 _Validate = Callable[[Manifest], DocumentReport]
+_WITHHELD: Final = "the details are not shown, because they could quote the Secret's value"
 
 
 def carried_placeholder(manifest: Manifest, *, has_final_variables: bool) -> Placeholder:
@@ -81,14 +82,16 @@ def _as_pod(responders: Responders) -> tuple[Manifest, str]:
 
 def _moved(report: DocumentReport, outer: Manifest, field: str, path: Path) -> DocumentReport:
     """Move the findings at ``field`` of a carried value to its ``path`` in the outer object."""
-    findings = []
+    findings, is_secret = [], outer.name.kind == "Secret"
     for finding in report.findings:
         if field:
             moved = Path(path + finding.field.partition(field)[2])
         else:
             moved = path.child(finding.field) if finding.field else path
         at = outer.field_position(moved)
-        findings.append(replace(finding, field=printable(moved), line=at.line, column=at.column))
+        placed = replace(finding, field=printable(moved), line=at.line, column=at.column)
+        may_quote_secret = is_secret and not finding.unchecked
+        findings.append(replace(placed, message=_WITHHELD) if may_quote_secret else placed)
     return replace(report, findings=tuple(findings))
 
 

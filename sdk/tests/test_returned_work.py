@@ -135,6 +135,22 @@ async def async_timed():
     yield
 
 
+def finished_context_manager():
+    with (manager := timed()):
+        return manager
+
+
+class Slotted:
+    __slots__ = ("job",)
+
+    def __init__(self, job):
+        self.job = job
+
+
+class SlottedChild(Slotted):
+    __slots__ = ("other",)
+
+
 def closed_file():
     with io.StringIO("text") as file:
         return file
@@ -234,6 +250,7 @@ CONTAINERS = {
     "chain map": lambda item: collections.ChainMap({"job": item}),
     "namespace": lambda item: types.SimpleNamespace(job=item),
     "dataclass": Result,
+    "inherited slot": SlottedChild,
     "own container": Batch,
     "queue": in_queue,
     "cycle": in_cycle,
@@ -249,6 +266,7 @@ VALUES = {
     "dict": lambda: {"flushed": 3},
     "huge range": lambda: range(10**18),
     "closed file": closed_file,
+    "finished context manager": finished_context_manager,
     "closed cursor": closed_cursor,
     "stream": lambda: asyncio.StreamReader(loop=Mock()),
     "finished process": lambda: subprocess.CompletedProcess(["true"], 0),

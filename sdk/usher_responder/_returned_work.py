@@ -67,10 +67,13 @@ def _is_awaitable(value: object) -> bool:
 
 
 def _is_lazy_iterator(value: object) -> bool:
-    """Whether iterating is what runs it. Files, streams and cursors only iterate over data."""
-    if not isinstance(value, Iterator | AsyncIterator):
-        return False
-    return inspect.isgenerator(value) or not (hasattr(value, "read") or hasattr(value, "close"))
+    """Whether iterating would run more of it. Files, streams and cursors only iterate over data."""
+    if inspect.isgenerator(value):
+        return value.gi_frame is not None
+    if inspect.isasyncgen(value):
+        return value.ag_frame is not None
+    is_iterator = isinstance(value, Iterator | AsyncIterator)
+    return is_iterator and not (hasattr(value, "read") or hasattr(value, "close"))
 
 
 def _contents(value: object) -> list[object]:
@@ -81,5 +84,6 @@ def _contents(value: object) -> list[object]:
         return []
     if isinstance(value, Iterable):
         return gc.get_referents(value)  # iterating would run its code, and might not end
-    names = [*getattr(value, "__dict__", ()), *getattr(type(value), "__slots__", ())]
+    slots = (name for each in type(value).__mro__ for name in vars(each).get("__slots__", ()))
+    names = [*getattr(value, "__dict__", ()), *slots]
     return [getattr(value, name, None) for name in names if not name.startswith("_")]

@@ -52,3 +52,12 @@ def test_json_keeps_its_value():
     value = {TEXT: [TEXT, "\u2028", "\\##[a]"]}
     text = inert_lines(json.dumps(value, indent=2, ensure_ascii=False))
     assert (json.loads(text), COMMAND.search(text)) == (value, None)
+
+
+@pytest.mark.parametrize("output", ["json", "sarif"])
+def test_report_on_standard_output_has_no_command(usher, output):
+    annotations = {"usher.dev/eviction-responders": json.dumps([{"name": TEXT, "priority": 5000}])}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "annotations": annotations}}
+    run = usher("validate", "-o", output, "-", stdin=json.dumps(pod))
+    assert TEXT in json.dumps(json.loads(run.stdout))
+    assert not COMMAND.search(run.stdout)

@@ -9,7 +9,7 @@ from click.shell_completion import CompletionItem
 
 from cli._command_line.model import Option, Options
 from cli._terminal.exits import InputError
-from cli._terminal.log_lines import inert
+from cli._terminal.log_lines import inert, inert_lines
 from cli.validation._output import FOR_PEOPLE, FORMATS, render
 from cli.validation.findings import Report
 
@@ -88,7 +88,7 @@ def write_report(report: Report, destinations: Iterable[Destination], *, quiet: 
             _write_file(destination.file, (*lines, *([report.summary] if is_readable else [])))
             continue
         for line in lines:
-            click.echo(line)
+            click.echo(line if destination.format == "github" else inert_lines(line))
         if is_readable and not quiet:
             click.echo(report.summary)
             summarized.add(destination.format)

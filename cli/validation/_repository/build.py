@@ -41,8 +41,10 @@ _ENVIRONMENT: Final = {
     "GOMAXPROCS": "2",  # The stack of each thread counts toward the memory limit.
 }
 _ORIGIN: Final = "config.kubernetes.io/origin"
-_SECRET: Final = re.compile(r"kind\W+Secret\b|secretGenerator|stringData|\bOpaque\b", re.IGNORECASE)
-"""Also matches a Secret that lacks its kind, because Kustomize prints such an object whole."""
+_SECRET: Final = re.compile(
+    r"kind\W+Secret\b|secretGenerator|stringData|\bOpaque\b|path\W+/data\b", re.IGNORECASE
+)
+"""Also matches a Secret that lacks its kind, or a patch of one, which Kustomize prints whole."""
 
 
 class BuildError(Exception):

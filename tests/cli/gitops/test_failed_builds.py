@@ -138,3 +138,23 @@ def test_kustomizes_message_is_replaced_by_its_command_only_beside_a_secret(ushe
     assert "the output of: kustomize build a" in usher("validate", ".").stderr
     write({"a/secret.yaml": SECRET.replace("Secret", "ConfigMap")})
     assert "Pod.v1.[noGrp]/gone" in usher("validate", ".").stderr
+
+
+def test_failed_patch_of_a_secret_that_is_not_in_the_build_is_not_shown(usher):
+    patch = f"- op: add\n path: /data/password\n  value: {PASSWORD}"
+    patches = [{"target": {"name": "credentials"}, "patch": patch}]
+    kustomization = json.dumps({"resources": ["db.yaml"], "patches": patches})
+    write({"app/db.yaml": POLICY, "app/kustomization.yaml": kustomization})
+    run = usher("validate", "app")
+    assert "Kustomize failed" in run.stderr
+    assert PASSWORD not in run.stdout + run.stderr
+
+
+def test_finding_in_a_secrets_value_names_its_rule_but_quotes_nothing(usher):
+    responders = json.dumps([{"name": PASSWORD, "priority": 5000}])
+    values = json.dumps({"podAnnotations": {"usher.dev/eviction-responders": responders}})
+    secret = {"apiVersion": "v1", "kind": "Secret", "stringData": {"values": values}}
+    write({"secret.json": json.dumps(secret | {"metadata": {"name": "db"}})})
+    code, found, report = validate(usher, "secret.json")
+    assert (code, len(found)) == (1, 1)
+    assert PASSWORD not in json.dumps(report)
