@@ -19,7 +19,7 @@ from rules._drain.disruption.workload_protection import (
     opts_out_of_surge,
 )
 from rules._drain.hold.node import DELETED_NODE
-from rules._drain.hold.phases import Step, decide_hold, rests_on_pdb
+from rules._drain.hold.phases import Step, decide_hold, note_inputs, rests_on_pdb
 from rules._drain.hold.pod_view import waiting_pod
 from rules._drain.hold.record import LastPlace, Phase, WorkloadStatus
 from rules._drain.hold.review import Observation, review_hold
@@ -442,3 +442,11 @@ def test_end_of_an_only_pods_last_place_needs_uncached_reads(only_pod, may_go_do
 def test_leader_reads_again_when_the_gate_has_not_found_the_pdb():
     denied = called(serving(pdb_problem=NO_PDB), answered(LEFT_TO_PDB), 1)
     assert needs_fresh_facts(denied, LEFT_TO_PDB, at(1))
+
+
+def test_record_of_a_single_replica_that_crashes_during_its_surge_settles():
+    hold = call(answered(SURGED), serving(), step=Step.AWAIT)
+    crashed = serving()._replace(pod=serving().pod._replace(workload=""))
+    answer = SURGED._replace(problem="its replacement is not ready")
+    hold = note_inputs(record_answer(hold, answer, crashed, at(1)), crashed, at(1))
+    assert record_answer(hold, answer, crashed, at(2)) == hold

@@ -10,8 +10,9 @@ from tests.wait.parts import DB, pod_document, record
 from tests.wait.times import at
 
 HELD = record("a", workload=DB)
-ON_A_TURN = record("z", Phase.GONE, DB, turn_time=at(100))
-AT_ITS_LIMIT = record("z", Phase.GONE, DB).with_status(last_call_time=at(100))
+ON_A_TURN = record("z", Phase.GONE, DB, turn_time=at(100), ready=3)
+RECOVERED = record("z", Phase.GONE, DB, turn_time=at(100)).with_status(last_call_time=at(100))
+AT_ITS_LIMIT = record("z", Phase.GONE, DB).with_status(last_call_time=at(100), expired=True)
 WAITING = record("z", workload=DB).with_status(last_call_time=at(100))
 CRASHING = {"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]}
 
@@ -32,6 +33,7 @@ def is_protected(unready_since, hold=None, others=(), **status):
 def test_pod_that_turns_unready_while_it_is_held_stays_protected_until_it_crashes():
     assert is_protected(50, HELD)
     assert not is_protected(50, HELD, **CRASHING)
+    assert not is_protected(50, HELD, containerStatuses=[{"state": {"terminated": {}}}])
 
 
 def test_hold_of_an_earlier_drain_protects_nothing():
@@ -47,6 +49,10 @@ def test_pod_that_turns_unready_after_its_workload_has_lost_a_pod_is_protected(l
 def test_pod_that_turns_unready_before_any_loss_is_not_protected():
     assert not is_protected(105)
     assert not is_protected(105, others=[WAITING])
+
+
+def test_loss_that_the_workload_has_recovered_from_protects_nothing():
+    assert not is_protected(105, others=[RECOVERED])
 
 
 def test_replacement_that_has_never_been_ready_is_not_protected():

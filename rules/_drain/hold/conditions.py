@@ -66,9 +66,10 @@ class StatusWithInitContainers(StatusWithPhase):
 
     @property
     def are_containers_running(self) -> bool:
-        """Whether the pod runs, and no container awaits a restart, as in a crash loop."""
-        is_waiting = any(each.state.waiting is not None for each in self.container_statuses)
-        return self.phase == "Running" and not is_waiting
+        """Whether the pod runs, and no container has ended or awaits a restart."""
+        states = (each.state for each in self.container_statuses)
+        is_down = any(each.waiting is not None or each.terminated is not None for each in states)
+        return self.phase == "Running" and not is_down
 
 
 class PolicyWait(NamedTuple):

@@ -41,7 +41,11 @@ def may_be_unready_from_drain(
 
 
 def _loss_time(hold: EvictionHold) -> datetime | None:
-    """Return the earliest time at which a drain can have evicted the record's pod, if it has."""
+    """Return when a drain can have evicted the record's pod, unless its workload has recovered.
+
+    For a pod that went at its limit, no recovery is recorded, but the record soon ends.
+    """
     status = hold.status
-    has_left = status.phase == Phase.GONE
-    return status.workload.turn_time or (status.last_call_time if has_left else None)
+    if status.workload.awaits_replacement:
+        return status.workload.turn_time
+    return status.last_call_time if status.phase == Phase.GONE and status.expired else None

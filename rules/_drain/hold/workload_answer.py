@@ -126,7 +126,7 @@ def record_answer(
     """Return the record with the leader's answer, or ``hold`` itself if it has that already."""
     stored, now = hold.status.workload, now.replace(microsecond=0)
     workload = _next_status(stored, answer, now)
-    is_recorded = workload == stored and _note_room(hold, answer, now) == hold
+    is_recorded = workload == stored and _note_room(hold, answer, inputs, now) == hold
     if not hold.is_open:
         return hold
     if is_recorded:
@@ -136,7 +136,7 @@ def record_answer(
     has_gained_protection = stored.protection == Protection.NONE != workload.protection
     if workload.leaves_pod_alone(now) or has_gained_protection:
         new = without_clocks(new, lambda clock: clock.is_availability)
-    new = _note_room(note_inputs(new, inputs, now), answer, now)
+    new = _note_room(note_inputs(new, inputs, now), answer, inputs, now)
     decision = decide_hold(new, inputs, now)
     if not new.is_waiting or new.status.deferred or decision.is_provisional:
         return new
@@ -166,10 +166,14 @@ def _without_wait_for_call(hold: EvictionHold, inputs: HoldInputs, now: datetime
     return hold if new == hold else new
 
 
-def _note_room(hold: EvictionHold, answer: WorkloadAnswer, now: datetime) -> EvictionHold:
+def _note_room(
+    hold: EvictionHold, answer: WorkloadAnswer, inputs: HoldInputs, now: datetime
+) -> EvictionHold:
     """A pod that only waits for its turn has met its condition, so a silence resets its clock."""
     if not (answer.problem or answer.protection is Protection.LAST):
         return hold
+    if answer.protection is Protection.SURGE and not (inputs.pod and inputs.pod.workload):
+        return hold  # the pod has crashed, so every other writer records its condition as met
     since = answer.room_since
     if since is not None and now - since < _BRIEF_ROOM:
         return hold

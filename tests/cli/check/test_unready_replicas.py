@@ -18,8 +18,8 @@ from tools.generate.check_scene import NOW, cluster, pod
     [
         ([], Protection.NONE),
         ([record("a", workload=DB)], Protection.TURNS),
-        ([record("z", Phase.GONE, DB, turn_time=NOW)], Protection.TURNS),
-        ([record("z", Phase.GONE, turn_time=NOW)], Protection.NONE),
+        ([record("z", Phase.GONE, DB, turn_time=NOW, ready=3)], Protection.TURNS),
+        ([record("z", Phase.GONE, turn_time=NOW, ready=3)], Protection.NONE),
     ],
     ids=["no drain", "held", "its workload has lost a pod", "another workload has"],
 )
