@@ -102,7 +102,7 @@ def test_requests_with_deadlines_do_not_crowd_out_one_without() -> None:
 
 def test_usher_plan_reads_as_few_requests_as_the_controller() -> None:
     documents = [*(request(number, "Withdrawn") for number in range(300)), request(300)]
-    index = DumpIndex(Snapshot(eviction_requests=tuple(map(read_request, documents))), None)
+    index = DumpIndex(Snapshot(eviction_requests=tuple(map(read_request, documents))))
     for document in (documents[0], documents[299]):
         key = Key(NAMESPACE, document["metadata"]["name"])
         seen = index.plan_input_for(ReconcileKind.REQUEST, key).snapshot
