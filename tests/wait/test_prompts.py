@@ -156,6 +156,15 @@ async def test_prompts_outlast_the_drain_until_the_owner_has_its_pods(monkeypatc
     assert (len(leader.reads), leader.delay) == (3, None)
 
 
+async def test_prompts_go_on_during_a_rollout_although_the_owner_has_enough_pods(monkeypatch):
+    leader = Leader(monkeypatch, "ab")
+    leader.owner_wants(2)
+    leader.request()
+    first = list(await leader.work(29))
+    leader.request(is_needed=False)
+    assert len(await leader.work(58)) == len(first) == 4
+
+
 async def test_prompts_outlast_the_drain_by_half_an_hour_at_most(monkeypatch):
     leader = await after_a_prompt_and_a_stopped_drain(monkeypatch)
     assert await leader.work(30 * 60) == PROMPT

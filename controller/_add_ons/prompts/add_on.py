@@ -26,7 +26,7 @@ from controller._add_ons.prompts.advice import RETRY_ANNOTATION, advice_for_deni
 from controller._add_ons.wait_responder._workloads import (
     CachedPod,
     WorkloadIndex,
-    may_lack_pod,
+    has_several_templates,
     template_of,
 )
 from controller.add_on import AddOn, AddOnContext
@@ -144,12 +144,14 @@ class Prompts(AddOn):
 
     async def _lacks_pod(self, workload: Key, pods: Sequence[CachedPod]) -> bool:
         """Ask the owner. After a failed read, the pod may still be missing."""
+        if has_several_templates(pods):
+            return True  # a rollout's ReplicaSets want more pods than their owner
         names = scaled_objects(workload.name, map(template_of, pods), evicted=())
         try:
             scale = await read_scale(self._core.cluster, workload, names)
         except ClusterFailure:
             return bool(pods)
-        return scale is not None and may_lack_pod(pods, scale.wanted)
+        return scale is not None and len(pods) < scale.wanted
 
     async def _prompt(self, workload: Key, schedule: _Schedule, pods: Sequence[CachedPod]) -> None:
         """Each template has a controller of its own in a Deployment."""

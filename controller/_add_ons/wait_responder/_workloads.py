@@ -36,13 +36,6 @@ def has_several_templates(pods: Iterable[CachedPod]) -> bool:
     return len(set(map(template_of, pods))) > 1
 
 
-def may_lack_pod(pods: Collection[CachedPod], wanted: int) -> bool:
-    """Whether fewer pods exist than their owner wants. A rollout's unready ones may be extra."""
-    if has_several_templates(pods):
-        return sum(pod.value.health.is_ready for pod in pods) < wanted
-    return len(pods) < wanted
-
-
 def is_replica(pod: CachedPod) -> bool:
     health = pod.value.health
     if not health.is_service:
