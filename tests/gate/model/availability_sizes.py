@@ -104,10 +104,11 @@ def _may_be_unseen(pod, since, time):
     if pod.is_evicted or pod.deleted > time:
         return False
     candidates = pod.workload.pods
+    is_denied = pod.workload.backoffs.at(time) or pod.workload.denials.at(time)
     if pod.spec.kind == "StatefulSet":
         candidates = [each for each in candidates if each.name == pod.name]
-    elif pod.revision < pod.workload.revision and pod.workload.backoffs.at(time):
-        # While the new ReplicaSet backs off, the old one can still replace its own evicted pods.
+    elif pod.revision < pod.workload.revision and is_denied:
+        # While the new ReplicaSet is denied, the old one can still replace its own evicted pods.
         candidates = [each for each in candidates if each.revision > pod.revision]
     is_replaced = any(pod.deleted < each.created <= time for each in candidates)
     needs_replacement = pod.revision < pod.workload.revision or pod.is_deleted_by_user
