@@ -173,9 +173,16 @@ def in_cycle(item):
     return items
 
 
+class Unprinted(list):
+    """A log that prints the local variables of a traceback would overflow the stack."""
+
+    def __repr__(self):
+        return "[...]"
+
+
 def deeply_nested(item):
     for _ in range(5000):
-        item = [item]
+        item = Unprinted([item])
     return item
 
 

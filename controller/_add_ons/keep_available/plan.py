@@ -182,9 +182,9 @@ def _hand_out_turns(
     together = {pod.uid for pod in first}
     if not _has_places_for_all(first, turn, now):
         deferred |= together
-    size = workload.sizes.to_regain
-    ready = min(len(workload.available), size)
-    occupied = workload.sizes.expected - len(workload.available) + max(places, 0)
+    available, size = len(workload.available), workload.sizes.to_regain
+    ready = min(available, size)
+    occupied = workload.sizes.expected - available + max(places, 0)
     changed = {}
     for pod in sorted(in_line, key=lambda pod: pod.uid not in together):
         answer, ahead = answers[pod.uid], turn.pod_ahead_of(pod.uid, now)
@@ -216,16 +216,15 @@ def _answers_for_unready_pods(
     Only those want one that the drain may have made unready. They join no line, because their
     eviction takes no place from another pod.
     """
-    available = workload.available
-    doubtful = {each.uid for each in workload.replicas if each.is_doubtful}
-    unready = {
+    replicas = (each for each in workload.replicas if not (each.is_available or each.is_doubtful))
+    unready = {each.uid for each in replicas} & {
         pod.uid
         for pod in applicants
-        if pod.wants_turn and pod.uid not in available and pod.uid not in doubtful
-        if answers[pod.uid].protection is Protection.TURNS
+        if pod.wants_turn and answers[pod.uid].protection is Protection.TURNS
     }
     if not unready:
         return {}
+    available = workload.available
     places = _places_for_turns(_with_one_recovered(workload, unready), applicants, now)
     places -= sum(turn.has_turn(uid, now) for uid in available)
     size = workload.sizes.to_regain
