@@ -334,7 +334,8 @@ def test_model_check_fails_if_the_wait_for_the_next_call_counts_toward_the_limit
 
 def test_model_check_fails_if_a_clock_jump_counts_toward_a_limit(monkeypatch):
     monkeypatch.setattr(phases, "without_time_before", lambda clocks, _: clocks)
-    violations = map(clock_model.violations_under_wrong_date, JUMP_SEEDS)
+    # About one seed in ten shows the fault, and each further request of Usher changes which.
+    violations = map(clock_model.violations_under_wrong_date, range(30, 100))
     assert any("released early" in str(each) for each in violations)
 
 
@@ -382,6 +383,7 @@ def test_model_check_fails_if_a_broken_pod_blocks_other_replicas_too_long(monkey
 def test_model_check_fails_if_a_stuck_rollout_counts_as_an_unavailable_pod(monkeypatch):
     monkeypatch.setattr(availability_plan, "_stuck_pods", lambda *_: set())
     monkeypatch.setattr(Sizes, "wanted", Sizes.expected)
+    monkeypatch.setattr(Sizes, "rests_on_scale", False)
     assert availability_model_reports(availability_judges.BLOCKED_BY_ROLLOUT)
 
 
