@@ -272,8 +272,9 @@ def test_withdrawal_after_two_rollouts_keeps_the_only_ready_pod(shop: Shop, name
     (eviction,) = shop.ask()
     shop.wait_for_message(eviction, "to be scheduled")
     roll_out("2")
+    eventually(lambda: versions() == ["1", "2"], "surge gives back the replica without a node")
     roll_out("3")
-    eventually(lambda: versions() == ["1", "2", "3"], "each ReplicaSet has one pod")
+    eventually(lambda: versions() == ["1", "3"], "the second rollout replaces the first one's pod")
     shop.withdraw(eviction.replace("pod-1-", "drain-"))
     time.sleep(SCALE_DOWN_SECONDS)
     assert shop.ready(name) == 1
