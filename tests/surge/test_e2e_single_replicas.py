@@ -66,6 +66,13 @@ class Single(Shop):
         status = {"phase": "Running", "conditions": [{"type": "Ready", "status": value}]}
         self.patch(self.path("pods", self.old, "status"), {"status": status})
 
+    def crash(self):
+        state = {"waiting": {"reason": "CrashLoopBackOff"}}
+        container = {"name": "c", "image": "c", "imageID": "", "restartCount": 3, "state": state}
+        status = {"conditions": [{"type": "Ready", "status": "False"}]}
+        status["containerStatuses"] = [container | {"ready": False}]
+        self.patch(self.path("pods", self.old, "status"), {"status": status})
+
     def names(self):
         return {pod["metadata"]["name"] for pod in self.pods()}
 
@@ -141,15 +148,15 @@ def test_pod_that_opts_out_is_evicted_without_a_surge(cluster, tmp_path, tool):
 
 
 @pytest.mark.parametrize("tool", TOOLS)
-@pytest.mark.parametrize("cause", ["unready", pytest.param("atMost", marks=pytest.mark.exhaustive)])
+@pytest.mark.parametrize("cause", ["crash", pytest.param("atMost", marks=pytest.mark.exhaustive)])
 def test_replacement_that_is_still_starting_is_kept_when_surge_gives_up(
     cluster, tmp_path, cause, tool
 ):
     shop = Single(cluster, "20s" if cause == "atMost" else "1h", annotations={START_SECONDS: "inf"})
     drain = tool(shop, tmp_path)
     replacement = shop.wait_for_replacement()
-    if cause == "unready":
-        shop.set_ready("False")
+    if cause == "crash":
+        shop.crash()
     drain.wait()
     shop.wait_until_undone()
     assert shop.names() == {replacement}
