@@ -42,7 +42,7 @@ class MemberPod(NamedTuple):
 
 
 class PatroniError(Exception):
-    """A failure whose text has no credentials, so that whoever drains may see it."""
+    """A failure whose text has no credentials, so that drain tools may print it."""
 
 
 @responder(NAME)

@@ -66,7 +66,7 @@ async def succeeds(command: str, turn: Turn) -> bool:
 
 
 async def fail(turn: Turn, cause: str, details: str = "") -> NoReturn:
-    """Fail the attempt. Whoever drains sees ``cause``, but ``details`` go only to the log."""
+    """Fail the attempt. Drain tools print ``cause``, but ``details`` go only to the log."""
     await turn.report(cause)
     raise RuntimeError(f"{cause}: {details}" if details else cause)
 

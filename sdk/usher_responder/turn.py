@@ -190,7 +190,7 @@ class Turn:
             self.outcome, self._progress = "given up", Progress(f"Gave up: {reason}")
         except Exception as error:  # noqa: BLE001 - user code can raise anything
             _log.exception("%s: handler failed", self)
-            # The error's text can have credentials, and whoever drains can read the status.
+            # The error's text can have credentials, and drain tools print the status.
             types = _join(type(each).__name__ for each in _errors_in(error))
             message = f"Failed: {types} ({_SEE_LOG})"
             if self._progress is not initial:
