@@ -23,6 +23,7 @@ from rules.eviction import (
     tracked_responders,
 )
 from rules.guards import (
+    allowed_responders,
     condition_finality,
     controller_fields,
     controller_objects,
@@ -95,9 +96,12 @@ POD: Final[tuple[Rule[Any], ...]] = (
     no_scheduling_group.RULE,
     managing_priority.RULE,
     response_budget.RULE,
+    allowed_responders.RULE,
 )
 
 POLICY: Final[tuple[Rule[Any], ...]] = (object_metadata.RULE, selectors.RULE, wait.RULE)
+
+NAMESPACED_POLICY: Final[tuple[Rule[Any], ...]] = (*POLICY, allowed_responders.RULE)
 
 RULES: Final[dict[str, Rule[Any]]] = {
     rule.name: rule for rule in (*CONSTRAINT_RULES, *EVICTION_REQUEST, *EVICTION, *POD, *POLICY)
@@ -111,7 +115,7 @@ _RULES_BY_KIND: Final[dict[type[ValidatedObject], tuple[Rule[Any], ...]]] = {
     Eviction: EVICTION,
     EvictionRequest: EVICTION_REQUEST,
     Pod: POD,
-    ResponderPolicy: POLICY,
+    ResponderPolicy: NAMESPACED_POLICY,
     ClusterResponderPolicy: POLICY,
 }
 Checks: TypeAlias = tuple[tuple[Rule[Any], Check[Any]], ...]

@@ -20,7 +20,14 @@ from rules.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
 from rules.field import FieldError, Path
 from rules.pod.responder_lists import responder_lists
 from rules.request import STATUS, Operation, Request, User, ValidatedObject
-from rules.rule import DEFAULT_RESPONSE_BUDGET, Context, DenialReason, Enforcement, Rule
+from rules.rule import (
+    DEFAULT_RESPONSE_BUDGET,
+    Context,
+    DenialReason,
+    Enforcement,
+    PriorityRange,
+    Rule,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +48,8 @@ class Policy:
     """What the webhook's warnings about responder policies may assume."""
     namespace_enforcement: Mapping[str, Mapping[str, Enforcement]] = field(default_factory=dict)
     """Overrides of ``enforcement``, by guard id and then by namespace."""
+    allowed_responders: Mapping[str, PriorityRange] = field(default_factory=dict)
+    """The table of the guard ``allowed-responders``. A key is a name, ``DOMAIN/*`` or ``*``."""
 
     def enforcement_for(
         self, rule: Rule[Any], groups: Iterable[str] = (), namespace: str = ""
@@ -139,6 +148,8 @@ class Validation:
             user=self._user,
             caller=classify_caller(self._user, self._policy.controllers),
             response_budget=self._policy.response_budget,
+            allowed_responders=self._policy.allowed_responders,
+            adds_responders=self._policy.installation.pod_policies,
             changed=changed,
         )
         is_status = request.subresource == STATUS

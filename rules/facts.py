@@ -45,11 +45,11 @@ class Permission(NamedTuple):
 
 
 def responder_permission(name: str, namespace: str) -> Permission:
-    return Permission("respond", GROUP, "evictionresponders", namespace, _rbac_resource_names(name))
+    return Permission("respond", GROUP, "evictionresponders", namespace, rbac_resource_names(name))
 
 
 def requester_permission(name: str, namespace: str) -> Permission:
-    return Permission("request", GROUP, "evictionrequesters", namespace, _rbac_resource_names(name))
+    return Permission("request", GROUP, "evictionrequesters", namespace, rbac_resource_names(name))
 
 
 def evict_permission(pod: str, namespace: str) -> Permission:
@@ -57,7 +57,8 @@ def evict_permission(pod: str, namespace: str) -> Permission:
     return Permission("create", "", "pods", namespace, (pod,), "eviction")
 
 
-def _rbac_resource_names(key: str) -> tuple[str, ...]:
+def rbac_resource_names(key: str) -> tuple[str, ...]:
+    """Return the names in an RBAC rule that cover ``key``, the most specific first."""
     domain, slash, _ = key.partition("/")
     return (key, f"{domain}/{EVERY_NAME}") if slash else (key,)
 

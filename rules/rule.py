@@ -1,11 +1,11 @@
 """The Rule type, and the context that its checks receive."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final, Generic, Protocol, TypeVar
+from typing import Any, Final, Generic, NamedTuple, Protocol, TypeVar
 
 from msgspec import Struct
 
@@ -38,6 +38,16 @@ class DenialReason(StrEnum):
     """The user lacks permission, or the write contradicts the cluster's state: HTTP 403."""
 
 
+class PriorityRange(NamedTuple):
+    """The priorities that a responder may have, including both ends."""
+
+    lowest: int
+    highest: int
+
+    def __str__(self) -> str:
+        return f"{self.lowest}-{self.highest}"
+
+
 class Context(Struct, gc=False):
     """What a rule knows besides the new and old object: the time, user and cluster state."""
 
@@ -50,6 +60,10 @@ class Context(Struct, gc=False):
     caller: Caller
     response_budget: int
     """The limit of the guard ``response-budget`` on a pod's number of responders."""
+    allowed_responders: Mapping[str, PriorityRange]
+    """The table of the guard ``allowed-responders``."""
+    adds_responders: bool
+    """Whether policies add their responders to new pods."""
     changed: AbstractSet[str]
     """The fields that an update changes, see :mod:`rules._model_parts.changes`."""
     progress: StateTransition | None = None

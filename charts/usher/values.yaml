@@ -189,6 +189,8 @@ enforce:
   managing-priority: warn
   # A pod does not register more responders than `webhook.responseBudget` allows.
   response-budget: warn
+  # A responder's name and priority fit `webhook.allowedResponders`.
+  allowed-responders: warn
 # Modes for single namespaces, which override `enforce` there. For example,
 # `{team-a: {responder-identity: warn}}`. `audit` overrides these too.
 enforceIn: {}
@@ -268,6 +270,10 @@ webhook:
   # The guard `response-budget` reports a pod with more responders than this. By default, it only
   # warns. Each unresponsive responder delays a drain until it times out.
   responseBudget: 5
+  # The responders that pods and ResponderPolicies may list, for the guard `allowed-responders`. A key
+  # is a name, `DOMAIN/*` or `*`, and its value is a range of priorities, such as `1000-49999`. The
+  # most specific key applies. If empty, every responder is allowed.
+  allowedResponders: {}
   # Enabled mutations; at least one. `register-responders` needs `registration.pods.policies`.
   mutations: [fill-target-uid, trim-requesters, register-responders]
   # Resource requests and limits. Avoid a CPU limit: throttling causes webhook timeouts.

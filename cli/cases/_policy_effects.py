@@ -168,7 +168,8 @@ def _admit(
     workload: Workload, matches: Sequence[Match], labels: Labels, settings: ValidationSettings
 ) -> _Outcome:
     mode = ApiMode(settings.mode)
-    pod, additions = with_policy_responders(new_pod(workload, matches, labels, mode))
+    new = new_pod(workload, matches, labels, mode)
+    pod, additions = with_policy_responders(new)
     request = Request(
         Operation.CREATE,
         settings.now,
@@ -177,7 +178,7 @@ def _admit(
         root=workload.root,
         user=None if workload.root else settings.user,  # A controller creates a workload's pods.
     )
-    violations = evaluate(request, settings.policy).violations if additions else ()
+    violations = evaluate(request, settings.policy, new.facts).violations if additions else ()
     return _Outcome(
         {each.name: each.priority for each in responders_of(effective_responders_pod(pod, mode))},
         [violation_finding(workload.manifest, each, each.error.field) for each in violations],

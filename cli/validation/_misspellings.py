@@ -6,8 +6,8 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import Final
 
-from rules._admission.reapplied import OWN_RESPONDERS
 from rules.api import RESPONDERS_ANNOTATION
+from rules.pod.responder_lists import OWN_RESPONDERS
 
 _TYPO_SIMILARITY: Final = 0.85
 """The similarity that makes a key a typo. The real field ``targetResponders`` scores 0.7."""

@@ -20,7 +20,7 @@ from cli.validation.checks import CHECKS
 from rules._model_parts.field_validation import fields_of
 from rules._rule_parts.mutation import Mutation
 from rules.api import ApiType, Eviction, EvictionRequest, Pod
-from rules.catalog import EVICTION, EVICTION_REQUEST, POD, POLICY, RULES
+from rules.catalog import EVICTION, EVICTION_REQUEST, NAMESPACED_POLICY, POD, POLICY, RULES
 from rules.constraints import Constraint
 from rules.field import Path
 from rules.mutate import MUTATIONS
@@ -34,7 +34,7 @@ _KINDS: Final[tuple[tuple[str, type[ApiType], tuple[Rule[Any], ...]], ...]] = (
     ("EvictionRequest", EvictionRequest, EVICTION_REQUEST),
     ("Eviction", Eviction, EVICTION),
     ("Pod and pod templates", Pod, POD),
-    ("ResponderPolicy", ResponderPolicy, POLICY),
+    ("ResponderPolicy", ResponderPolicy, NAMESPACED_POLICY),
     ("ClusterResponderPolicy", ClusterResponderPolicy, POLICY),
 )
 _OPERATIONS: Final = {

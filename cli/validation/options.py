@@ -8,11 +8,13 @@ from pydantic import AfterValidator, Field
 
 from cli._command_line.model import Option, Options
 from cli._terminal.suggestions import did_you_mean
-from rules._text.formats import SHORT_NAME_HELP, is_dns_label
+from rules._text.formats import SHORT_NAME_HELP, is_dns_label, is_dns_subdomain, is_prefixed_key
+from rules.api import MAX_PRIORITY
 from rules.catalog import GUARDS, RULES
 from rules.evaluate import Policy
+from rules.facts import EVERY_NAME
 from rules.mutate import MUTATIONS
-from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement
+from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement, PriorityRange
 
 _ALL_USERS: Final = frozenset({"system:authenticated", "system:unauthenticated"})
 
@@ -43,6 +45,26 @@ def _check_enforce_in_flag(setting: str) -> str:
     except ValueError as error:
         raise ValueError(f"namespace {namespace}: {error}") from None
     return setting
+
+
+def _parse_allowed_responder(entry: str) -> tuple[str, PriorityRange]:
+    key, _, priorities = entry.partition("=")
+    domain, _, name = key.partition("/")
+    is_domain = name == EVERY_NAME and is_dns_subdomain(domain)
+    if not (key == EVERY_NAME or is_domain or is_prefixed_key(key)):
+        raise ValueError(f"'{entry}': the key must be a responder's name, DOMAIN/* or *")
+    ends = re.fullmatch("([0-9]{1,6})-([0-9]{1,6})", priorities)
+    if ends is None or not int(ends[1]) <= int(ends[2]) <= MAX_PRIORITY:
+        raise ValueError(
+            f"'{entry}': the range must be like 1000-49999, from the lowest priority to the "
+            f"highest, which is at most {MAX_PRIORITY}"
+        )
+    return key, PriorityRange(int(ends[1]), int(ends[2]))
+
+
+def _check_allowed_responder(entry: str) -> str:
+    _parse_allowed_responder(entry)
+    return entry
 
 
 def _check_break_glass_group(group: str) -> str:
@@ -81,6 +103,15 @@ class PolicyOptions(Options):
         Field(ge=0),
         Option("How many unresponsive responders (20 minutes each) may delay a pod's eviction."),
     ] = DEFAULT_RESPONSE_BUDGET
+    allowed_responders: Annotated[
+        tuple[Annotated[str, AfterValidator(_check_allowed_responder)], ...],
+        Option(
+            "Allow a responder's name, DOMAIN/* or * at these priorities; the guard "
+            "allowed-responders reports all others. May be repeated; a map in the configuration "
+            "file. By default, every responder is allowed.",
+            metavar="NAME=MIN-MAX",
+        ),
+    ] = ()
     controllers: Annotated[
         tuple[str, ...],
         Option(
@@ -104,6 +135,7 @@ class PolicyOptions(Options):
             controllers=frozenset(self.controllers),
             break_glass=frozenset(self.break_glass),
             namespace_enforcement=self._namespace_enforcement(),
+            allowed_responders=dict(map(_parse_allowed_responder, self.allowed_responders)),
         )
 
     def _enforcement(self) -> dict[str, Enforcement]:

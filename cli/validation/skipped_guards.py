@@ -19,6 +19,7 @@ NEEDS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
         "target-truth": (_CLUSTER,),
         "target-pair": (_CLUSTER,),
         "target-exists": (_CLUSTER,),
+        "allowed-responders": (_CLUSTER,),
     }
 )
 """The input that each guard needs."""

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from msgspec import structs, to_builtins
 
 from rules import catalog
-from rules._admission.reapplied import own_responder_count
+from rules._admission.responders import responders_of
 from rules._rule_parts.mutation import ApiMode, MutationContext
 from rules._rule_parts.patch import compact_json, set_field
 from rules._text.hazards import RESTARTS
@@ -22,7 +22,7 @@ from rules.evaluate import Policy, Violation, evaluate
 from rules.facts import CLUSTER_POLICIES, Facts, NamespaceLabels, PoliciesLookup
 from rules.field import Path
 from rules.mutations import register_responders
-from rules.pod.responder_lists import responder_lists
+from rules.pod.responder_lists import OWN_RESPONDERS, own_responder_count, responder_lists
 from rules.policies import AnyPolicy
 from rules.request import Operation, Request
 from rules.rule import Enforcement
@@ -96,6 +96,17 @@ class NewPod(NamedTuple):
     namespace_labels: Mapping[str, str] = {}
     is_native: bool = False
 
+    @property
+    def facts(self) -> Facts:
+        namespace = self.pod.metadata.namespace
+        return Facts(
+            {
+                PoliciesLookup(namespace): (),
+                CLUSTER_POLICIES: tuple(self.policies),  # the mutation joins both lists
+                NamespaceLabels(namespace): self.namespace_labels,
+            }
+        )
+
 
 class PodDenial(NamedTuple):
     violation: Violation
@@ -129,7 +140,7 @@ def predict_denial(new: NewPod, admission: PodAdmission, now: datetime) -> PodDe
 
     def denied(pod: Pod) -> tuple[Violation, ...]:
         request = Request(Operation.CREATE, now, pod, namespace=pod.metadata.namespace)
-        return evaluate(request, admission.policy).denied
+        return evaluate(request, admission.policy, new.facts).denied
 
     pod, additions = with_policy_responders(new) if admission.adds_responders else (new.pod, "")
     violations = denied(pod)
@@ -143,18 +154,14 @@ def with_policy_responders(new: NewPod) -> tuple[Pod, str]:
     if not new.policies:
         return new.pod, ""
     namespace, document = new.pod.metadata.namespace, to_builtins(new.pod)
-    facts = Facts(
-        {
-            PoliciesLookup(namespace): (),
-            CLUSTER_POLICIES: tuple(new.policies),  # the mutation joins both lists
-            NamespaceLabels(namespace): new.namespace_labels,
-        }
-    )
-    context = MutationContext(namespace, ApiMode.NATIVE if new.is_native else ApiMode.CRD, facts)
+    mode = ApiMode.NATIVE if new.is_native else ApiMode.CRD
+    context = MutationContext(namespace, mode, new.facts)
     change = register_responders.MUTATION.amend(new.pod, document, old=None, setting=context)
     if change is None:
         return new.pod, ""
     document, _ = set_field(document, change.way, change.value)
+    own_count = new.pod.metadata.annotations.get(OWN_RESPONDERS, str(len(responders_of(new.pod))))
+    document, _ = set_field(document, ("metadata", "annotations", OWN_RESPONDERS), own_count)
     return decode_model(Pod, document), change.note.partition(": ")[2]
 
 

@@ -14,7 +14,6 @@ from rules._lifecycle.request_metadata import FILLED_UID_ANNOTATION
 from rules._rule_parts.patch import Document, PatchOperation, set_field
 from rules._text.formats import is_dns_label
 from rules.api import (
-    MAX_POD_RESPONDERS,
     RESPONDERS_ANNOTATION,
     EvictionRequest,
     EvictionResponder,
@@ -25,17 +24,13 @@ from rules.facts import CLUSTER_POLICIES, Facts, Lookup, NamespaceLabels, Polici
 from rules.field import Path
 from rules.mutate import UNCHANGED, AppliedMutation, MutationPolicy, MutationResult
 from rules.mutations import fill_target_uid, register_responders
-from rules.pod.responder_lists import responder_lists
+from rules.pod.responder_lists import OWN_RESPONDERS, own_responder_count, responder_lists
 from rules.policies import policy_selects_pod, registered_responders
 from rules.request import Operation, Request
-
-OWN_RESPONDERS: Final = "usher.dev/own-responders"
-"""The annotation with the length of a pod's list before policies extended it."""
 
 _REGISTER: Final = register_responders.MUTATION.name
 _FILL_UID: Final = fill_target_uid.MUTATION.name
 _ANNOTATIONS: Final = ("metadata", "annotations")
-_COUNTS: Final = frozenset(map(str, range(MAX_POD_RESPONDERS)))
 
 
 class _ShortenedList(NamedTuple):
@@ -146,12 +141,6 @@ def _shortened_list(new: Pod, old: Pod) -> _ShortenedList | None:
         return _ShortenedList(old, len(written), missing, field, to_builtins(stored))
     text = old.metadata.annotations[RESPONDERS_ANNOTATION]
     return _ShortenedList(old, len(written), missing, (*_ANNOTATIONS, RESPONDERS_ANNOTATION), text)
-
-
-def own_responder_count(pod: Pod) -> int | None:
-    """Return how many responders the pod had before policies added theirs, if it says so."""
-    text = pod.metadata.annotations.get(OWN_RESPONDERS, "")
-    return int(text) if text in _COUNTS else None
 
 
 def _policy_responders(pod: Pod, namespace: str, facts: Facts) -> Iterator[EvictionResponder]:

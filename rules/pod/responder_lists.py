@@ -5,12 +5,17 @@ without ``spec.evictionResponders``. The pod rules validate both alike.
 """
 
 from dataclasses import dataclass
+from typing import Final
 
-from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, Pod
+from rules.api import MAX_POD_RESPONDERS, RESPONDERS_ANNOTATION, EvictionResponder, Pod
 from rules.decode import DecodeError, decode_responders
 from rules.field import Path
 
+OWN_RESPONDERS: Final = "usher.dev/own-responders"
+"""The annotation with the length of a pod's list before policies extended it."""
+
 _NATIVE = "spec.evictionResponders"
+_COUNTS: Final = frozenset(map(str, range(MAX_POD_RESPONDERS)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,3 +54,9 @@ def lists_for_new_pods(new: Pod, old: Pod | None, root: Path) -> list[DeclaredRe
         return []  # a running pod's responders cannot change
     pairs = zip(responder_lists(new, root), responder_lists(old, root), strict=True)
     return [declared for declared, stored in pairs if declared.responders != stored.responders]
+
+
+def own_responder_count(pod: Pod) -> int | None:
+    """Return how many responders the pod had before policies added theirs, if it says so."""
+    text = pod.metadata.annotations.get(OWN_RESPONDERS, "")
+    return int(text) if text in _COUNTS else None

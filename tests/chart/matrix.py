@@ -91,6 +91,7 @@ MATRIX: Final[dict[str, Values]] = {
             "responder-identity": "off",
             "managing-priority": "off",
             "response-budget": "off",
+            "allowed-responders": "off",
         }
     },
     "tenants": {

@@ -13,7 +13,6 @@ from rules._admission.prediction import (
     predict_denial,
     without_policy_responders,
 )
-from rules._admission.reapplied import OWN_RESPONDERS
 from rules._admission.responders import responders_of
 from rules._drain.hold.phases import Attempt, HoldInputs, Step, decide_hold, record_attempt
 from rules._drain.hold.record import RELEASE_ANNOTATION, new_hold
@@ -22,6 +21,7 @@ from rules._lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.api import RESPONDERS_ANNOTATION, EvictionRequest, Pod, PodReference
 from rules.decode import decode_model
 from rules.evaluate import Policy
+from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.rule import Enforcement
 from tests.builders.policy_manifests import BACKUP, FAILOVER
 from tests.builders.reviews import NOW, POD_UID, eviction_request

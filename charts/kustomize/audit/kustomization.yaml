@@ -379,6 +379,7 @@ patches:
             - --concurrency=512
             - --controllers=system:serviceaccount:usher-system:usher
             - --drain-seconds=10
+            - --enforce=allowed-responders=audit
             - --enforce=condition-finality=audit
             - --enforce=controller-fields=audit
             - --enforce=controller-objects=audit

@@ -199,6 +199,7 @@ spec:
         - --concurrency=512
         - --controllers=system:serviceaccount:usher-system:usher
         - --drain-seconds=10
+        - --enforce=allowed-responders=warn
         - --enforce=condition-finality=deny
         - --enforce=controller-fields=deny
         - --enforce=controller-objects=deny

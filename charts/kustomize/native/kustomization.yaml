@@ -33,6 +33,7 @@ patches:
             - --concurrency=512
             - --controllers=system:serviceaccount:usher-system:usher
             - --drain-seconds=10
+            - --enforce=allowed-responders=warn
             - --enforce=condition-finality=deny
             - --enforce=controller-fields=deny
             - --enforce=controller-objects=deny

@@ -27,6 +27,19 @@
 {{- include "usher.flags" (dict "log-format" .Values.log.format "log-level" .Values.log.level) -}}
 {{- end -}}
 
+{{/* The table of allowed responders, as a YAML list of NAME=MIN-MAX. Null removes an entry. */}}
+{{- define "usher.allowedResponders" -}}
+{{- range $key, $range := .Values.webhook.allowedResponders }}
+{{- if $range }}
+{{- $ends := split "-" $range }}
+{{- if or (gt (atoi $ends._0) (atoi $ends._1)) (gt (atoi $ends._1) 100000) }}
+{{- fail (printf "webhook.allowedResponders: the range %s of %s must go from the lowest priority to the highest, which is at most 100000" $range $key) }}
+{{- end }}
+- {{ printf "%s=%s" $key $range | quote }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{- define "usher.webhookArguments" -}}
 {{- $v := .Values -}}
 {{- $controllers := default list $v.webhook.controllers -}}
@@ -59,6 +72,7 @@
   "concurrency" $v.webhook.concurrency
   "drain-seconds" $v.webhook.drainSeconds
   "response-budget" $v.webhook.responseBudget
+  "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)
   "enforce" (include "usher.enforced" . | fromYamlArray)
   "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
   "mutations" $v.webhook.mutations

@@ -38,6 +38,7 @@ spec:
                   "enforce" (include "usher.enforced" . | fromYamlArray)
                   "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
                   "response-budget" .Values.webhook.responseBudget
+                  "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)
                 ) | nindent 16 }}
                 {{- include "usher.commonLabelsFlag" . | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}

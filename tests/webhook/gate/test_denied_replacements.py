@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 
 from cluster.resources import NAMESPACES, POLICIES, VALIDATING_CONFIGURATIONS
-from rules._admission.reapplied import OWN_RESPONDERS
 from rules._drain.hold.record import RELEASE_ANNOTATION
 from rules._lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
+from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.rule import Enforcement
 from tests.builders.reviews import POD_UID, metadata
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated
