@@ -106,6 +106,7 @@ MATRIX: Final[dict[str, Values]] = {
             "tlsMinVersion": "1.3",
             "controllers": ["system:serviceaccount:ops:mover"],
             "breakGlass": ["oncall"],
+            "allowedResponders": {"platform.acme.io/*": "50000-100000", "*": "1000-49999"},
             "responseBudget": 7,
             "resources": _RESOURCES,
             "extraArgs": ["--max-body=3Mi"],

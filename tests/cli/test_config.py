@@ -74,6 +74,7 @@ def test_flags_can_be_set_in_the_config_file(
         ("mode: [crd]\n", "mode: must have one value"),
         ("mode: {a: b}\n", "mode: must have one value"),
         ("enforce: [{a: b}]\n", "enforce: must be one value"),
+        ("allowed-responders: {acme.io: 1000-2000}\n", "'acme.io=1000-2000': the key must be"),
         ("response-budget: many\n", "'many' is not a valid integer"),
         ("enforce: {first-sinc: deny}\n", "did you mean 'first-sync'?"),
         ("strict: true\nstrict: false\n", "config.yaml:2: the key 'strict' appears twice"),

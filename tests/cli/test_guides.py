@@ -19,7 +19,9 @@ from tools.generate.metrics import webhook
 
 pytestmark = pytest.mark.slow
 
-IDENTITY, ROLLOUT = page("guards.md").split("## Roll out the guards")
+# tests/docs/test_e2e_allowed_responders.py follows the sections between these two.
+IDENTITY = page("guards.md").partition("## Limit responders and priorities")[0]
+ROLLOUT = page("guards.md").partition("## Roll out the guards")[2]
 PAGES: Final = {"identity": IDENTITY, "rollout": ROLLOUT}
 KUBECTL: Final = """#!/bin/sh
 case "$*" in

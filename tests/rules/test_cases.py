@@ -24,7 +24,8 @@ def test_every_rule_has_a_file_and_no_file_is_without_a_rule() -> None:
     assert {path.stem for path in case_files()} == set(RULES)
 
 
-@pytest.mark.parametrize("rule", RULES)
+# Cases have the default settings, so test_allowed_responders.py has that guard's violations.
+@pytest.mark.parametrize("rule", [name for name in RULES if name != "allowed-responders"])
 def test_every_rule_has_admitted_and_refused_cases(rule: str) -> None:
     own = [case for case in CASES if case.rule == rule]
     refusing = [case for case in own if any(wanted.rule == rule for wanted in case.wanted)]

@@ -1,0 +1,140 @@
+"""Follows docs/guards.md from an empty table of responders to denials, and onboards a tenant."""
+
+import json
+
+import pytest
+import yaml
+
+from rules.pod.responder_lists import OWN_RESPONDERS
+from tests.builders.policy_manifests import FAILOVER, workload
+from tests.chart.shared_release import SMALL, cluster, release
+from tests.docs.answer import Answer, Terminal
+from tests.e2e.waiting import eventually
+from tests.examples.shell import ROOT, blocks, page
+from tests.rules.revising import policy
+
+__all__ = ["cluster", "release"]
+pytestmark = pytest.mark.e2e
+
+AHEAD = FAILOVER | {"priority": 90000}
+MESH = ("mesh.acme.io/drain", 95000)
+TEAM = ("--as=lead", "--as-group=shop-team")
+
+
+def run_step(terminal, heading):
+    return "".join(terminal.run(each) for each in Answer("guards.md", heading).blocks("sh"))
+
+
+def create(cluster, document, *flags):
+    return cluster.plane.kubectl("create", "-f", "-", *flags, stdin=json.dumps(document))
+
+
+def create_namespace(cluster, name):
+    cluster.plane.kubectl("create", "namespace", name, check=True)
+    cluster.plane.kubectl("create", "serviceaccount", "default", "-n", name)
+
+
+def pod(namespace, *own, labels=None):
+    return workload("Pod", name="new", namespace=namespace, own=own, labels=labels)
+
+
+def response(cluster, document):
+    run = create(cluster, document, "--dry-run=server")
+    if "rule allowed-responders" not in run.stderr:
+        return run.stderr if run.returncode else "nothing"
+    return "a denial" if run.returncode else "a warning"
+
+
+def await_responses(cluster, **expected):
+    """The API server may call the previous pod for a moment after an upgrade."""
+    cluster.await_rollout()
+    eventually(
+        lambda: {name: response(cluster, pod(name, AHEAD)) for name in expected} == expected,
+        f"the namespaces get {expected}",
+    )
+    assert {response(cluster, pod(name, FAILOVER)) for name in expected} == {"nothing"}
+
+
+def assert_only_a_cluster_policy_may_add_any_responder(cluster):
+    selector = {"matchLabels": {"mesh": "true"}}
+    own = policy("mesh", MESH) | {"metadata": {"name": "mesh", "namespace": "store"}}
+    assert response(cluster, own) == "a denial"
+    wide = policy("mesh", MESH, podSelector=selector, namespaceSelector={})
+    assert create(cluster, wide).returncode == 0
+    meshed = pod("store", FAILOVER, labels=selector["matchLabels"])
+    eventually(
+        lambda: MESH[0] in create(cluster, meshed, "--dry-run=server", "-o=json").stdout,
+        "the pod is admitted with the policy's responder",
+    )
+    claiming = pod("store", AHEAD)
+    claiming["metadata"]["annotations"][OWN_RESPONDERS] = "0"
+    assert response(cluster, claiming) == "a denial"
+
+
+def test_table_goes_from_an_audit_to_denials_with_an_exempt_namespace(cluster, release, tmp_path):
+    terminal = Terminal(cluster, tmp_path)
+    (table,) = (each for each in blocks(page("guards.md"), "yaml") if "allowedResponders" in each)
+    terminal.files["responders.yaml"] = table
+    assert table.partition("\n")[2] in (ROOT / "README.md").read_text()
+    release.install(SMALL | {"registration.pods.policies": True})
+    for name, own in (("legacy", AHEAD), ("store", FAILOVER)):
+        create_namespace(cluster, name)
+        stored = workload("PodTemplate", name="db", namespace=name, own=[own])
+        assert create(cluster, stored).returncode == 0
+    await_responses(cluster, legacy="nothing", store="nothing")
+
+    audit = run_step(terminal, "Find today's violators")
+    (violation,) = (line for line in audit.splitlines() if "[allowed-responders]" in line)
+    assert "legacy/db" in violation
+    assert "1000-49999" in violation
+
+    run_step(terminal, "Warn")
+    await_responses(cluster, legacy="a warning", store="a warning")
+    run_step(terminal, "Deny")
+    await_responses(cluster, legacy="a denial", store="a denial")
+    run_step(terminal, "Exempt a namespace")
+    await_responses(cluster, legacy="a warning", store="a denial")
+    assert_only_a_cluster_policy_may_add_any_responder(cluster)
+
+    terminal.files["responders.yaml"] = 'webhook: {allowedResponders: {"*": null}}'
+    run_step(terminal, "Warn")
+    eventually(lambda: response(cluster, pod("store", FAILOVER)) == "a denial", "the key is gone")
+
+
+def bind_admin(cluster):
+    """No controller aggregates the role admin here, so bind its parts."""
+    for level in ("admin", "edit", "view"):
+        selector = f"--selector=rbac.authorization.k8s.io/aggregate-to-{level}=true"
+        parts = cluster.plane.kubectl(
+            "get", "clusterroles", selector, "-o=jsonpath={..metadata.name}"
+        )
+        for part in parts.stdout.split():
+            binding = ("rolebinding", part, f"--clusterrole={part}", "--group=shop-team")
+            cluster.plane.kubectl("create", *binding, "-n", "shop")
+
+
+def test_onboarded_tenant_sees_evictions_and_runs_its_own_responder(cluster, release, tmp_path):
+    def may(*arguments, stdin=None):
+        return not cluster.plane.kubectl(*arguments, "-n", "shop", *TEAM, stdin=stdin).returncode
+
+    def may_grant(role):
+        return may("apply", "-f", "-", stdin=role)
+
+    terminal = Terminal(cluster, tmp_path)
+    release.install(SMALL)
+    create_namespace(cluster, "shop")
+    bind_admin(cluster)
+    example = (ROOT / "examples/rbac/responder.yaml").read_text()
+    role = example.replace("namespace: db", "namespace: shop")
+    own_policy = yaml.safe_dump(policy("db", (FAILOVER["name"], 10000)))
+    eventually(lambda: may("get", "pods"), "the team administers its namespace")
+    assert not may("get", "evictions")
+    assert not may_grant(role)
+
+    run_step(terminal, "Onboard a tenant")
+    eventually(lambda: may_grant(role), "the team creates its responder's Role")
+    assert not may_grant(role.replace("db.acme.io", "platform.acme.io"))
+    assert may("get", "evictions")
+    assert may("create", "-f", "-", stdin=own_policy)
+    assert may("get", "resourcequota", "-o=jsonpath={.items[0].metadata.name}")
+    assert "No evictions" in terminal.run(f"usher status -n shop {' '.join(TEAM)}")
