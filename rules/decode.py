@@ -9,7 +9,7 @@ import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
-from functools import cache
+from functools import cache, lru_cache
 from operator import attrgetter
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
@@ -208,6 +208,7 @@ def decode(model: type[ModelT], document: Encoded) -> ModelT:
     return read(model, document)
 
 
+@lru_cache(maxsize=2)  # Each rule reads the same two lists: the new and the stored one.
 def decode_responders(text: str) -> tuple[EvictionResponder, ...]:
     """Decode the value of a pod's responders annotation. Raises DecodeError."""
     return decode_model(tuple[EvictionResponder, ...], load(text.encode("utf-8", "surrogatepass")))

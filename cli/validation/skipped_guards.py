@@ -19,7 +19,7 @@ NEEDS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
         "target-truth": (_CLUSTER,),
         "target-pair": (_CLUSTER,),
         "target-exists": (_CLUSTER,),
-        "allowed-responders": (_CLUSTER,),
+        "allowed-responders": ("the policies that have added responders to a stored pod",),
     }
 )
 """The input that each guard needs."""

@@ -50,6 +50,8 @@ class _Misfit(NamedTuple):
 
 def _lookups(new: _Declaring, *, old: _Declaring | None, context: Context) -> Iterator[Lookup]:
     """Ask only if the verdict depends on the policies, so that other writes are judged offline."""
+    if _own_count(new, context) is None:
+        return
     misfits = list(_misfits(new, old, context))
     if misfits and all(each.may_be_added for each in misfits):
         yield CLUSTER_POLICIES
@@ -68,13 +70,16 @@ def _check(new: _Declaring, *, old: _Declaring | None, context: Context) -> Iter
 def _misfits(new: _Declaring, old: _Declaring | None, context: Context) -> Iterator[_Misfit]:
     if not context.allowed_responders:
         return
-    own_count = None
-    if isinstance(new, Pod) and context.adds_responders:
-        own_count = own_responder_count(new)
+    own_count = _own_count(new, context)
     for path, responders in _judged_lists(new, old, context.root):
         for position, responder in enumerate(responders):
             if error := _error(path, position, responder, context.allowed_responders):
                 yield _Misfit(responder, error, own_count is not None and position >= own_count)
+
+
+def _own_count(new: _Declaring, context: Context) -> int | None:
+    """Return how many responders are the pod's own, or None if no policy can have added any."""
+    return own_responder_count(new) if isinstance(new, Pod) and context.adds_responders else None
 
 
 def _judged_lists(

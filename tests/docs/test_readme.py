@@ -41,7 +41,7 @@ def test_denial_shown_in_the_readme_matches_the_commands_output(monkeypatch):
 
 
 def test_readme_policy_matches_the_keep_available_example():
-    (policy,) = map(yaml.safe_load, blocks(README, "yaml"))
+    (policy,) = (each for each in map(yaml.safe_load, blocks(README, "yaml")) if "kind" in each)
     example = yaml.safe_load((ROOT / "examples/policies/keep-available.yaml").read_text())
     del example["spec"]["namespaceSelector"]
     assert policy == example
