@@ -12,6 +12,7 @@ from cli._terminal.progress import progress_counter, with_progress_bar
 from cli.manifests.dumps import read_dump, warn_of_unseen_namespace
 from cli.manifests.objects import read_content
 from cli.manifests.sources import Source, find_sources
+from cli.validation._installation import InstallationOptions
 from cli.validation._output.destinations import ReportOptions, write_report
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport, Report
@@ -24,7 +25,9 @@ from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import UnreadableDocument
 
 
-class AuditOptions(ClusterOptions, GuardOptions, ReportOptions, CommonLabelsOptions):
+class AuditOptions(
+    ClusterOptions, GuardOptions, InstallationOptions, ReportOptions, CommonLabelsOptions
+):
     files: tuple[str, ...] = ()
     namespace: Annotated[
         str | None, Option("Audit only this namespace.  [default: all]", "-n", metavar="NAMESPACE")

@@ -29,7 +29,7 @@ from cli.validation.findings import Finding
 from cli.validation.responder_declarations import pod_template_paths
 from rules._admission.prediction import with_policy_responders
 from rules._admission.responders import effective_responders_pod, responders_of
-from rules._rule_parts.installation import SYSTEM_NAMESPACES
+from rules._rule_parts.installation import Installation
 from rules._rule_parts.mutation import ApiMode
 from rules._text.texts import printable
 from rules.evaluate import evaluate
@@ -160,7 +160,8 @@ def _apply_in_cluster(case: Case, cluster: Cluster, settings: ValidationSettings
     if not unmet or _is_same_for(case, outcome, _admit(workload, matches, labels, settings)):
         selecting = {each.given: names[each.given] for each in matches}
         unmet = list(_selection_faults(case.selected_by, selecting))
-        unmet += _responder_faults(case.responders, outcome, workload.namespace)
+        installation = settings.policy.installation
+        unmet += _responder_faults(case.responders, outcome, workload.namespace, installation)
     return PolicyEffects(unmet, outcome.findings)
 
 
@@ -168,7 +169,7 @@ def _admit(
     workload: Workload, matches: Sequence[Match], labels: Labels, settings: ValidationSettings
 ) -> _Outcome:
     mode = ApiMode(settings.mode)
-    new = new_pod(workload, matches, labels, mode)
+    new = new_pod(workload, matches, labels, mode, settings.policy.installation)
     pod, additions = with_policy_responders(new)
     request = Request(
         Operation.CREATE,
@@ -235,11 +236,15 @@ def _selection_faults(
 
 
 def _responder_faults(
-    expected: Sequence[ExpectedResponder] | None, outcome: _Outcome, namespace: str
+    expected: Sequence[ExpectedResponder] | None,
+    outcome: _Outcome,
+    namespace: str,
+    installation: Installation,
 ) -> Iterator[str]:
     if expected is None:
         return
-    reason = f"; policies add none in {namespace}" if namespace in SYSTEM_NAMESPACES else ""
+    adds_responders = installation.adds_responders_in(namespace)
+    reason = "" if adds_responders else f"; policies add none in {namespace}"
     for each in expected:
         if each.name not in outcome.priorities:
             yield f"should have the responder {each.name}, and does not{reason}"

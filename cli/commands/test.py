@@ -7,7 +7,7 @@ import click
 from cli._command_line.model import Option, typed_command
 from cli._command_line.options import PATH
 from cli.cases.suite import run_suite
-from cli.validation.options import PolicyOptions
+from cli.validation._installation import InstallationOptions
 
 _EPILOG: Final = """\b
 Examples:
@@ -34,7 +34,7 @@ Exit codes: 0 all passed, 1 a case failed, 2 bad usage or input, 3 internal fail
 """
 
 
-class TestOptions(PolicyOptions):
+class TestOptions(InstallationOptions):
     files: tuple[str, ...]
     output: Annotated[Literal["text", "junit"], Option("Output format.", "-o")] = "text"
 

@@ -10,7 +10,7 @@ from cli._cluster.upstream import find_ungated_namespaces
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.prediction.interruptions import find_interruptions
 from cli._forecast.preflight.check import DrainEffect, PreflightContext
-from cli._forecast.preflight.denials import with_denied_surges
+from cli._forecast.preflight.denials import UNKNOWN_SETTINGS, with_denied_surges
 from cli._forecast.preflight.results import PreflightResult, responders_that_reported
 from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli._forecast.reading.preflight import (
@@ -259,9 +259,8 @@ class DrainRun:
         denials: list[Forbidden] = []
         context = await with_denied_replacements(cluster, context, pods, denials)
         causes = explain_denials(denials)
-        is_dry_run = self._settings.dry_run is not DryRun.NONE
-        if is_dry_run and context.unchecked_replacements and not causes:
-            causes = ["the gate is off or unavailable, and so does not report its settings"]
+        if context.unchecked_replacements and not causes:
+            causes = [UNKNOWN_SETTINGS]
         for cause in causes:
             echo_inert(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
         return with_denied_surges(context, pods)

@@ -1,26 +1,31 @@
 """Findings about valid policies and workloads that will not do what they say."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from cli.manifests.objects import Manifest, nested_value
 from cli.validation import checks
 from cli.validation.findings import Finding, Severity
 from cli.validation.reporting import field_finding, field_warning
+from rules._admission.ignored_responders import ignored_responders
 from rules._drain.warnings.empty_fields import find_empty_fields
 from rules._drain.warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
+    FieldWarning,
+    admission_warnings,
     pod_warnings,
     policy_warnings,
     surge_label_warnings,
 )
 from rules._drain.warnings.slips import EMPTY_SELECTOR_EFFECTS, HOLDS_ALL, SELECTOR_PARTS
+from rules._rule_parts.installation import Installation
 from rules.api import Pod
+from rules.evaluate import Policy
 from rules.field import Path
 from rules.policies import POLICY_GROUP, AnyPolicy
 from rules.policy.wait import WAIT_FIELD
-from rules.request import ValidatedObject
+from rules.request import Request
 
 _NULL: Final = "has no value; API servers drop it"
 _SELECTOR: Final = "; put labels under matchLabels"
@@ -34,29 +39,44 @@ _CONSEQUENCES: Final = {
 
 
 def effect_findings(
-    manifest: Manifest, decoded: ValidatedObject, root: Path, ineffective: Severity
+    manifest: Manifest, request: Request, settings: Policy, ineffective: Severity
 ) -> Iterator[Finding]:
-    """Yield the webhook's warnings that do not depend on how Usher is installed.
+    """Yield the webhook's findings about what a write would leave without effect.
 
-    Those about a responder that will not run get the severity ``ineffective``.
+    The warnings about a responder that will not run get the severity ``ineffective``.
     """
-    if isinstance(decoded, AnyPolicy):
-        for each in policy_warnings(decoded, empty_fields=find_empty_fields(manifest.value)):
+    written = request.object
+    if isinstance(written, AnyPolicy):
+        if denial := ignored_responders(request, settings):
+            yield field_finding(
+                manifest, EFFECTIVE_POLICY, denial.message, denial.field, severity=Severity.ERROR
+            )
+        for each in _policy_warnings(manifest, written, settings.installation):
+            if denial and each.field == denial.field:
+                continue
             is_responder = each.field.startswith("spec.responders[")
             severity = ineffective if is_responder else Severity.WARNING
             yield field_finding(
                 manifest, EFFECTIVE_POLICY, each.message, each.field, severity=severity
             )
-    elif isinstance(decoded, Pod):
-        warnings = list(pod_warnings(decoded, root))
+    elif isinstance(written, Pod):
+        warnings = list(pod_warnings(written, request.root))
         if manifest.name.kind == "Deployment":
             labels: Any = nested_value(manifest.value, "metadata", "labels")
             if isinstance(labels, dict):
-                warnings += surge_label_warnings(labels, decoded.metadata.labels)
+                warnings += surge_label_warnings(labels, written.metadata.labels)
         for each in warnings:
             yield field_finding(
                 manifest, EFFECTIVE_RESPONDERS, each.message, each.field, severity=ineffective
             )
+
+
+def _policy_warnings(
+    manifest: Manifest, policy: AnyPolicy, installation: Installation
+) -> Iterable[FieldWarning]:
+    """The webhook also guesses at dropped keys. Repeat that only if it is known how it runs."""
+    find_warnings = policy_warnings if installation == Installation() else admission_warnings
+    return find_warnings(policy, installation, find_empty_fields(manifest.value))
 
 
 def null_findings(manifest: Manifest, value: Any, path: Path) -> Iterator[Finding]:

@@ -9,6 +9,7 @@ from cli._command_line.model import Option
 from cli._command_line.options import PATH
 from cli._command_line.values import Now
 from cli.manifests.sources import STANDARD_INPUT
+from cli.validation._installation import InstallationOptions
 from cli.validation._output.destinations import ReportOptions
 from cli.validation._patching import PatchType
 from cli.validation._rbac.options import RbacOptions
@@ -19,7 +20,7 @@ from rules.request import Operation
 _OPERATIONS: Final = (Operation.CREATE, Operation.UPDATE, Operation.DELETE)
 
 
-class ValidateOptions(RbacOptions, GuardOptions, ReportOptions):
+class ValidateOptions(RbacOptions, GuardOptions, InstallationOptions, ReportOptions):
     files: tuple[str, ...] = ()
     filename: Annotated[
         tuple[str, ...], Option("More input, as in kubectl.", "-f", type=PATH, metavar="FILE|DIR|-")

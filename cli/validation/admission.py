@@ -157,7 +157,7 @@ def _validate(manifest: Manifest, settings: ValidationSettings, *, alone: bool) 
         findings.append(field_input_error(manifest, checks.GIVEN_NAMESPACE, message, path))
     if findings:
         return manifest_report(manifest, findings)
-    if manifest.kind_schema is None:
+    if manifest.kind_schema is None or new is None:
         return _validate_unknown_kind(manifest, settings)
     if settings.subresource and manifest.kind_schema.model is Pod:
         return manifest_report(manifest, (), skipped=True)
@@ -171,23 +171,23 @@ def _validate(manifest: Manifest, settings: ValidationSettings, *, alone: bool) 
 
 def _validate_known_kind(
     manifest: Manifest,
-    new: ValidatedObject | None,
+    new: ValidatedObject,
     old: Manifest | None,
     settings: ValidationSettings,
 ) -> DocumentReport:
     schema = manifest.kind_schema
     assert schema is not None  # noqa: S101 - checked by the caller
     findings = list(yaml_flaw_findings(manifest))
+    request = _admission_request(manifest, new, old, schema, settings)
     if settings.operation != Operation.DELETE:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
         findings += _misplaced(manifest, settings)
-        if new is not None and not settings.subresource:
-            findings += effect_findings(manifest, new, schema.root, settings.ineffective)
+        if not settings.subresource:
+            findings += effect_findings(manifest, request, settings.policy, settings.ineffective)
         if isinstance(new, AnyPolicy) and settings.patch is None:  # a patch's null removes a field
             findings += null_findings(manifest, manifest.value.get("spec"), Path("spec"))
     unanswered: tuple[str, ...] = ()
-    if new is not None and (schema.model is not Pod or old is not None or _has_responders(new)):
-        request = _admission_request(manifest, new, old, schema, settings)
+    if schema.model is not Pod or old is not None or _has_responders(new):
         judged, unanswered = _judge_write(manifest, request, settings)
         findings += judged
         if old is not None and all(each.severity != Severity.ERROR for each in judged):
@@ -274,10 +274,10 @@ def _validate_pod(
         return manifest_report(manifest, (), skipped=True)
     schema = KindSchema(Pod, root)
     findings: list[Finding] = []
+    request = _admission_request(manifest, pod, None, schema, settings)
     if is_whole:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
-        findings += effect_findings(manifest, pod, root, settings.ineffective)
-    request = _admission_request(manifest, pod, None, schema, settings)
+        findings += effect_findings(manifest, request, settings.policy, settings.ineffective)
     violations = _run_rules(request, settings).violations
     findings += (_to_finding(manifest, each, request, settings) for each in violations)
     return manifest_report(manifest, findings)

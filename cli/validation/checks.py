@@ -145,6 +145,8 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         The webhook denies a write that sets or changes responders if the chart value
         registration.pods.policies is off, because no pod would get them.
 
+        With the cluster's settings, `usher validate`, `test` and `audit` report these too.
+
         Why: such a policy is valid, so its pods would look protected.
         Source: docs/policies.md (Usher's own).
         Admitted: {atMost: 21h, windows: [{from: "02:00", for: 3h}]}

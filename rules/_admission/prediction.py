@@ -1,15 +1,15 @@
 """Predicts the webhook's decision on a new pod, with the webhook's own mutation and rules.
 
-The gate publishes the settings that decide it, in its answer to the probe of ``usher check``.
+The chart publishes the settings that decide it. The gate reports a digest of those that it runs
+with, in its answer to the probe of ``usher check``.
 """
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
 from datetime import datetime
+from hashlib import sha256
 from typing import Final, NamedTuple
 
-from msgspec import structs, to_builtins
+from msgspec import json, structs, to_builtins
 
 from rules import catalog
 from rules._admission.responders import responders_of
@@ -29,10 +29,7 @@ from rules.rule import Enforcement
 
 _GUARDS: Final = tuple(rule for rule in catalog.POD if rule.guard)
 _ALL_DENY: Final = {guard.name: Enforcement.DENY for guard in _GUARDS}
-_find_settings: Final = re.compile(
-    r"Usher validates pods \(audit-only=(True|False) deny=(\S*) response-budget=(\d{1,9}) "
-    r"pod-policies=(True|False) by-namespace=(True|False)"
-).search
+_DIGEST_PREFIX: Final = "Usher validates pods"
 
 
 class PodAdmission(NamedTuple):
@@ -41,12 +38,6 @@ class PodAdmission(NamedTuple):
     policy: Policy = Policy()
     adds_responders: bool = False
     """Whether policies add their responders to the pod first."""
-    varies_by_namespace: bool = False
-    """Whether the guards may have other modes in another namespace."""
-
-    def with_denying_guards(self) -> "PodAdmission":
-        """Return the settings of the strictest namespace that this installation can have."""
-        return self._replace(policy=replace(self.policy, enforcement=_ALL_DENY))
 
 
 STRICTEST: Final = PodAdmission(Policy(_ALL_DENY, response_budget=0), adds_responders=True)
@@ -59,32 +50,22 @@ def has_denying_guard(policy: Policy, namespace: str) -> bool:
     return Enforcement.DENY in modes
 
 
-def describe_pod_admission(policy: Policy, namespace: str) -> str:
-    """Return the warning that :func:`read_pod_admission` reads."""
-    modes = {each.name: policy.enforcement_for(each, namespace=namespace) for each in _GUARDS}
-    denying = (name for name, mode in modes.items() if mode == Enforcement.DENY)
-    varies = any(name in policy.namespace_enforcement for name in modes)
-    return (
-        f"Usher validates pods (audit-only={policy.audit_only} deny={','.join(denying)} "
-        f"response-budget={policy.response_budget} pod-policies={policy.installation.pod_policies} "
-        f"by-namespace={varies})"
-    )
+def describe_pod_admission(policy: Policy) -> str:
+    """Return a text with a digest of the settings for pods, which are too long for a warning."""
+    modes = [
+        (policy.enforcement_for(each), policy.namespace_enforcement.get(each.name, {}))
+        for each in _GUARDS
+    ]
+    limits = (policy.response_budget, policy.allowed_responders)
+    settings = (modes, limits, policy.audit_only, policy.installation.pod_policies)
+    digest = sha256(json.encode(settings, order="sorted")).hexdigest()[:12]
+    return f"{_DIGEST_PREFIX} (settings={digest})"
 
 
-def read_pod_admission(warnings: Iterable[str]) -> PodAdmission | None:
-    """Return None if no warning has the settings."""
-    found = next(filter(None, map(_find_settings, warnings)), None)
-    if found is None:
-        return None
-    audit_only, denying, budget, pod_policies, varies = found.groups()
-    enforcement = {
-        guard.name: Enforcement.DENY if guard.name in denying.split(",") else Enforcement.OFF
-        for guard in _GUARDS
-    }
-    policy = Policy(enforcement, audit_only == "True", int(budget))
-    return PodAdmission(
-        policy, adds_responders=pod_policies == "True", varies_by_namespace=varies == "True"
-    )
+def reports_other_settings(warnings: Iterable[str], policy: Policy) -> bool:
+    """Whether the gate has answered that it runs with other settings for pods than ``policy``."""
+    expected = describe_pod_admission(policy)
+    return any(_DIGEST_PREFIX in each and expected not in each for each in warnings)
 
 
 class NewPod(NamedTuple):

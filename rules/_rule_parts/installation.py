@@ -28,3 +28,8 @@ class Installation:
     """Whether Kubernetes' own controller reconciles Evictions, and so chooses their responders."""
     is_offline: bool = False
     """Whether the webhook runs without a cluster, and so cannot speak for an installation."""
+
+    def adds_responders_in(self, namespace: str) -> bool:
+        """Whether policies add their responders to the new pods of a namespace."""
+        is_excluded = namespace in SYSTEM_NAMESPACES or namespace in self.excluded_namespaces
+        return self.pod_policies and not is_excluded

@@ -1,5 +1,6 @@
-"""The prediction for a new pod follows the settings that the webhook publishes."""
+"""The prediction for a new pod follows the webhook's settings, and their digest tells them apart."""
 
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -10,14 +11,14 @@ from rules._admission.prediction import (
     PodAdmission,
     describe_pod_admission,
     predict_denial,
-    read_pod_admission,
+    reports_other_settings,
 )
 from rules._rule_parts.installation import Installation
 from rules.api import Pod
 from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
 from rules.policies import ResponderPolicy
-from rules.rule import Enforcement
+from rules.rule import Enforcement, PriorityRange
 from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import load_cases
 from tests.rules.revising import policy, request
@@ -28,12 +29,9 @@ POLICIES = [
     Policy(),
     Policy(dict.fromkeys(GUARDS, Enforcement.DENY), audit_only=True),
     *(Policy({guard: mode}, response_budget=1) for guard in GUARDS for mode in Enforcement),
+    Policy({"allowed-responders": Enforcement.DENY}, allowed_responders={"*": PriorityRange(1, 2)}),
 ]
 NEW_PODS = [each.object for each in load_cases() if (each.object or {}).get("kind") == "Pod"]
-
-
-def published(settings, namespace="default"):
-    return read_pod_admission(["other", f'299 - "{describe_pod_admission(settings, namespace)}"'])
 
 
 @pytest.mark.parametrize("settings", POLICIES)
@@ -42,31 +40,45 @@ def test_predicted_pod_denial_equals_the_webhooks_decision_for_every_sample_pod(
     for document in NEW_PODS:
         creation = request("Pod", document)
         new, denied = NewPod(creation.object), evaluate(creation, settings).denied
-        denial = predict_denial(new, published(settings), NOW)
+        denial = predict_denial(new, PodAdmission(settings), NOW)
         assert (denial and denial.violation) == next(iter(denied), None)
         assert denial is None or predict_denial(new, STRICTEST, NOW)
 
 
-def test_published_settings_are_those_of_the_probes_namespace():
-    own = {"response-budget": {"team-a": Enforcement.DENY}}
-    settings = Policy(response_budget=0, namespace_enforcement=own)
-    new, elsewhere = NewPod(decode_model(Pod, annotated(FIRST))), published(settings, "team-b")
-    assert predict_denial(new, published(settings, "team-a"), NOW)
-    assert not predict_denial(new, elsewhere, NOW)
-    assert elsewhere.varies_by_namespace
-    assert predict_denial(new, elsewhere.with_denying_guards(), NOW)
+def test_digest_differs_for_each_setting_that_decides_about_pods():
+    different = [
+        Policy(),
+        Policy({"response-budget": Enforcement.DENY}),
+        Policy(audit_only=True),
+        Policy(response_budget=0),
+        Policy(allowed_responders={"*": PriorityRange(1000, 2000)}),
+        Policy(allowed_responders={"*": PriorityRange(1000, 2001)}),
+        Policy(namespace_enforcement={"response-budget": {"team-a": Enforcement.DENY}}),
+        Policy(installation=Installation(pod_policies=False)),
+    ]
+    for running in different:
+        warnings = ["other", f'299 - "{describe_pod_admission(running)}"']
+        for published in different:
+            assert reports_other_settings(warnings, published) is (published is not running)
 
 
-def test_no_admission_settings_are_parsed_from_another_warning():
-    assert (
-        read_pod_admission(["Usher's gate answered: no such pod (mode=hold secret=valid)"]) is None
+def test_digest_ignores_order_defaults_and_settings_that_do_not_judge_pods():
+    table = {f"team-{number}.acme.io/*": PriorityRange(1000, 2000) for number in range(100)}
+    running = Policy(allowed_responders=table)
+    published = replace(
+        running,
+        allowed_responders=dict(reversed(table.items())),
+        enforcement={"response-budget": Enforcement.WARN, "target-exists": Enforcement.OFF},
+        namespace_enforcement={"requester-identity": {"team-a": Enforcement.WARN}},
+        installation=Installation(gate="off"),
     )
+    assert describe_pod_admission(running) == describe_pod_admission(published)
+    assert len(describe_pod_admission(running)) < 120
 
 
-@pytest.mark.parametrize("is_registered", [True, False])
-def test_published_webhook_settings_say_whether_policies_add_responders_to_pods(is_registered):
-    settings = Policy(installation=Installation(pod_policies=is_registered))
-    assert published(settings).adds_responders is is_registered
+def test_another_warning_reports_no_settings():
+    warning = "Usher's gate answered: no such pod (mode=hold secret=valid)"
+    assert not reports_other_settings([warning], Policy())
 
 
 @pytest.mark.parametrize(("build", "is_native"), [(annotated, False), (with_field, True)])

@@ -6,6 +6,8 @@ import json
 import pytest
 from structlog.testing import capture_logs
 
+from rules._admission.prediction import describe_pod_admission
+from rules.evaluate import Policy
 from tests.builders.reviews import review
 from tests.e2e.waiting import eventually
 from tests.fakes.gate_cluster import FAILOVER, World, gated
@@ -170,8 +172,6 @@ def test_dry_run_for_the_probe_pod_reports_the_gate_state(tmp_path, settings, ta
             response = site.call(call, target=target).response
             assert response["allowed"]
             (warning,) = response["warnings"]
-            assert warning == (
-                f"Usher's gate answered: no such pod ({state}). Usher validates pods "
-                "(audit-only=False deny= response-budget=5 pod-policies=True by-namespace=False)"
-            )
+            digest = describe_pod_admission(Policy())
+            assert warning == f"Usher's gate answered: no such pod ({state}). {digest}"
         assert "warnings" not in site.call(_probe(), target=target).response

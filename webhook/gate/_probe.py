@@ -24,7 +24,7 @@ def is_probe(review: Review) -> bool:
 
 
 def answer_probe(review: Review, mode: GateMode, secret: str, policy: Policy) -> PendingReview:
-    """Admit the dry run, with a warning that reports the gate's state and the settings for pods."""
+    """Admit the dry run, with a warning that has the gate's state and a digest of its settings."""
     text = f"Usher's gate answered: no such pod (mode={mode} secret={secret})"
-    text += f". {describe_pod_admission(policy, review.namespace)}"
+    text += f". {describe_pod_admission(policy)}"
     return PendingReview({}, lambda _: encode(review, Decision(Answer.WARN, "probe"), text))

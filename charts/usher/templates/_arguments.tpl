@@ -40,10 +40,47 @@
 {{- end }}
 {{- end -}}
 
-{{- define "usher.webhookArguments" -}}
+{{/* The flags that decide the webhook's denials and warnings, as a YAML map. They are published
+     in usher.admissionSettingsFile, so none may be a secret. */}}
+{{- define "usher.admissionSettings" -}}
 {{- $v := .Values -}}
 {{- $controllers := default list $v.webhook.controllers -}}
 {{- if $v.controller.enabled }}{{ $controllers = prepend $controllers (include "usher.controllerUser" .) }}{{ end -}}
+{{- toYaml (dict
+  "mode" $v.mode
+  "gate" (include "usher.gate" .)
+  "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
+  "wait-limit" $v.controller.waitLimit
+  "wait-probes" $v.controller.waitProbes
+  "pod-policies" (not (empty (include "usher.registersResponders" .)))
+  "response-budget" $v.webhook.responseBudget
+  "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)
+  "enforce" (include "usher.enforced" . | fromYamlArray)
+  "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
+  "mutations" $v.webhook.mutations
+  "controllers" $controllers
+  "break-glass" (default list $v.webhook.breakGlass)
+) -}}
+{{- end -}}
+
+{{/* Those flags as a file for `--config`, with what webhook.extraArgs adds or overrides. */}}
+{{- define "usher.admissionSettingsFile" -}}
+{{- $settings := include "usher.admissionSettings" . | fromYaml -}}
+{{- range .Values.webhook.extraArgs -}}
+{{- $argument := splitn "=" 2 . -}}
+{{- $flag := $argument._0 | trimPrefix "--" | trimPrefix "no-" -}}
+{{- $value := default (not (hasPrefix "--no-" .)) $argument._1 -}}
+{{- if kindIs "slice" (get $settings $flag) -}}
+{{- $_ := set $settings $flag (append (get $settings $flag) $value) -}}
+{{- else if or (hasKey $settings $flag) (eq $flag "audit-only") -}}
+{{- $_ := set $settings $flag $value -}}
+{{- end -}}
+{{- end -}}
+{{ toYaml $settings }}
+{{ end -}}
+
+{{- define "usher.webhookArguments" -}}
+{{- $v := .Values -}}
 {{- $gateSecretFile := "" -}}
 {{- if include "usher.mountsGateSecret" . -}}
 {{- $gateSecretFile = "/gate/secret" -}}
@@ -58,27 +95,15 @@
   "client-ca" (ternary nil "/client-ca/ca.crt" (empty $v.webhook.clientCAConfigMap))
   "port" $v.webhook.port
   "health-port" $v.webhook.healthPort
-  "mode" $v.mode
-  "gate" (include "usher.gate" .)
   "gate-mutating" true
   "gate-secret-file" (or $gateSecretFile nil)
   "gate-slots" $v.controller.enabled
-  "wait-limit" $v.controller.waitLimit
-  "wait-probes" $v.controller.waitProbes
   "reclaim-taint" (default (list "") $v.controller.reclaimTaints)
-  "pod-policies" (not (empty (include "usher.registersResponders" .)))
   "lease" (printf "%s/%s-controller" .Release.Namespace (include "usher.fullname" .))
-  "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "concurrency" $v.webhook.concurrency
   "drain-seconds" $v.webhook.drainSeconds
-  "response-budget" $v.webhook.responseBudget
-  "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)
-  "enforce" (include "usher.enforced" . | fromYamlArray)
-  "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
-  "mutations" $v.webhook.mutations
-  "controllers" $controllers
-  "break-glass" $v.webhook.breakGlass
 ) }}
+{{- include "usher.flags" (include "usher.admissionSettings" . | fromYaml) }}
 {{- include "usher.logFlags" . }}
 {{- end -}}
 

@@ -34,12 +34,8 @@ spec:
               args:
                 - audit
                 - --report
-                {{- include "usher.flags" (dict
-                  "enforce" (include "usher.enforced" . | fromYamlArray)
-                  "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
-                  "response-budget" .Values.webhook.responseBudget
-                  "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)
-                ) | nindent 16 }}
+                {{- $settings := include "usher.admissionSettings" . | fromYaml }}
+                {{- include "usher.flags" (omit $settings "mode" "mutations") | nindent 16 }}
                 {{- include "usher.commonLabelsFlag" . | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}
 {{- if .Values.serviceAccount.create }}

@@ -2,9 +2,11 @@
 {{- $validating := .Values.registration.validating }}
 {{- $withdrawals := .Values.registration.withdrawals }}
 {{- $pods := .Values.registration.pods }}
+{{- /* Read by usher check and usher drain, and by people for --config. */}}
+{{- $annotations := dict "usher.dev/admission-settings" (include "usher.admissionSettingsFile" .) }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
-{{ include "usher.webhookMetadata" (dict "root" .) }}
+{{ include "usher.webhookMetadata" (dict "root" . "annotations" $annotations) }}
 webhooks:
   - name: validate.usher.dev
     admissionReviewVersions: [v1]

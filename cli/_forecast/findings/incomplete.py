@@ -10,6 +10,7 @@ from cli._forecast.prediction.awaited import awaited_pods
 from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.pods import subject_of
 from cli._forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
+from cli._forecast.preflight.denials import UNKNOWN_SETTINGS
 from cli._forecast.scheduling.replacements import Shortage
 from cli._forecast.state import ClusterState
 
@@ -163,9 +164,9 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
         if state.webhooks is not None and each.pod.key in state.context.unchecked_replacements:
             yield Occurrence(
                 each.subject,
-                "has responders that a guard may deny in its replacements. The gate reports the "
-                "guards' settings, unless it is off or unavailable",
-                "check its responders if the guard response-budget or managing-priority denies",
+                f"has responders that a guard may deny in its replacements: {UNKNOWN_SETTINGS}",
+                "finish Usher's rollout, or correct the annotation "
+                "(docs/validate-and-audit.md#use-the-clusters-settings)",
             )
     for webhook in (each for each in required_pod_webhooks(state) if each.service is None):
         is_covering = any(covers_pod(webhook, each.pod, state) for each in forecast.evictions)

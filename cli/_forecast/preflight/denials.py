@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import DeniedReplacement, PreflightContext
 from cli._forecast.preflight.templates import Replacement, Templates
-from cluster._installation.registration.webhooks import Webhook
+from cluster._installation.registration.webhooks import ADMISSION_SETTINGS, Webhook
 from cluster.key import Key
 from rules._admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
 from rules._admission.responders import responders_of
@@ -18,6 +18,10 @@ from rules.policy._validation import is_invalid_policy
 
 _CHART_CONDITION: Final = "declares-responders"
 """It matches every new pod that a rule can deny."""
+UNKNOWN_SETTINGS: Final = (
+    f"the annotation {ADMISSION_SETTINGS} of Usher's webhook configuration is missing, invalid, "
+    "or differs from the webhook's flags"
+)
 
 
 class Candidate(NamedTuple):
@@ -67,16 +71,6 @@ def _doubt(replacement: Replacement, called: Iterable[Webhook]) -> str:
 
 def _has_custom_conditions(webhook: Webhook) -> bool:
     return any(each.name != _CHART_CONDITION for each in webhook.match_conditions)
-
-
-def depends_on_namespace(
-    candidates: Iterable[Candidate], admission: PodAdmission, context: PreflightContext
-) -> bool:
-    """Whether the modes of the candidates' own namespace can decide if one is admitted."""
-    if not admission.varies_by_namespace:
-        return False
-    strictest = admission.with_denying_guards()
-    return any(predict_denial(each.new, strictest, context.now) for each in candidates)
 
 
 def find_denials(

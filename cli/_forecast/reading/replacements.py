@@ -1,21 +1,16 @@
 """Read what decides whether Usher admits the replacements of drained pods.
 
-This takes at most one list of each kind, and one dry run. If guards on pods have modes for single
-namespaces, each namespace that violates such a guard takes another dry run.
+This takes at most one list of each kind, and one dry run.
 """
 
-from collections import defaultdict
-from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import replace
-from functools import partial
 from typing import Final
 
 from cli._cluster.unreadable import list_readable, read_each
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.denials import (
-    Candidate,
-    depends_on_namespace,
     find_candidates,
     find_denials,
     find_gate_denials,
@@ -23,13 +18,14 @@ from cli._forecast.preflight.denials import (
     gets_replacement,
 )
 from cli._forecast.preflight.templates import PodOwner, Templates, owner_resource
+from cli._forecast.reading.admission_settings import published_admission
 from cli._forecast.state import GATE_WEBHOOKS
 from cluster._installation.registration.webhooks import POD_WEBHOOK, Webhook, WebhookConfiguration
 from cluster._reads import if_permitted
 from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.resources import VALIDATING_CONFIGURATIONS, Resource
-from rules._admission.prediction import PodAdmission, read_pod_admission
+from rules._admission.prediction import reports_other_settings
 from rules.decode import Encoded, decode
 from rules.policies import selector_matches
 
@@ -60,40 +56,17 @@ async def with_denied_replacements(
     copies = list(find_candidates(covered, Templates(), pod_webhooks, context))
     if not candidates and not copies:
         return context
-    ask_gate = partial(_ask_gate, cluster, webhooks, context, denials)
-    return await _with_predictions(context, candidates, copies, ask_gate)
-
-
-async def _with_predictions(
-    context: PreflightContext,
-    candidates: Iterable[Candidate],
-    copies: Iterable[Candidate],
-    ask_gate: Callable[[Sequence[str]], Awaitable[PodAdmission | None]],
-) -> PreflightContext:
-    """``candidates`` come from the templates, and ``copies`` from the running pods."""
-    candidates_in, copies_in = _by_namespace(candidates), _by_namespace(copies)
-    namespaces = sorted({*candidates_in, *copies_in})
-    shared = await ask_gate([*namespaces, "default", *context.namespace_labels])
-    denied, held, unknown = {}, {}, []
-    for namespace in namespaces:
-        pods = [*candidates_in[namespace], *copies_in[namespace]]
-        needs_own = shared is not None and depends_on_namespace(pods, shared, context)
-        admission = await ask_gate([namespace]) if needs_own else shared
-        denied.update(find_denials(candidates_in[namespace], admission, context))
-        held.update(find_gate_denials(copies_in[namespace], admission, context))
-        if admission is None:
-            unknown.extend(candidates_in[namespace])
-    unchecked = find_unchecked(unknown).difference(denied)
-    return replace(
-        context, denied_replacements=denied, gate_denials=held, unchecked_replacements=unchecked
-    )
-
-
-def _by_namespace(candidates: Iterable[Candidate]) -> defaultdict[str, list[Candidate]]:
-    grouped = defaultdict[str, list[Candidate]](list)
-    for each in candidates:
-        grouped[each.evicted.metadata.namespace].append(each)
-    return grouped
+    admission = published_admission(configurations)
+    denied = find_denials(candidates, admission, context)
+    held = find_gate_denials(copies, admission, context)
+    context = replace(context, denied_replacements=denied, gate_denials=held)
+    if admission is not None:
+        # A patch of the webhook's arguments, or a rollout, can outdate the published settings.
+        namespaces = sorted({each.evicted.metadata.namespace for each in (*candidates, *copies)})
+        warnings = await _ask_gate(cluster, webhooks, context, denials, namespaces)
+        if not reports_other_settings(warnings, admission.policy):
+            return context
+    return replace(context, unchecked_replacements=find_unchecked(candidates).difference(denied))
 
 
 def _selects(webhooks: Iterable[Webhook], namespace: str, context: PreflightContext) -> bool:
@@ -130,15 +103,11 @@ async def _ask_gate(
     webhooks: Iterable[Webhook],
     context: PreflightContext,
     denials: list[Forbidden],
-    namespaces: Sequence[str],
-) -> PodAdmission | None:
-    """Return the webhook's settings in the first of ``namespaces`` that has the gate.
-
-    Return None if there is none, or if the gate is unavailable.
-    """
+    namespaces: Iterable[str],
+) -> list[str]:
+    """Return the warnings of a dry run in a namespace with the gate. Prefer ``namespaces``."""
     gates = [each for each in webhooks if each.name in GATE_WEBHOOKS]
-    for namespace in namespaces:
+    for namespace in (*namespaces, "default", *context.namespace_labels):
         if _selects(gates, namespace, context):
-            warnings = await if_permitted(cluster.eviction_warnings(namespace), denials)
-            return read_pod_admission(warnings or ())
-    return None
+            return await if_permitted(cluster.eviction_warnings(namespace), denials) or []
+    return []

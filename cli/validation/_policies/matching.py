@@ -17,7 +17,7 @@ from cli.validation._policies.labels import Labels, decided_part, requirements, 
 from cli.validation._policies.workloads import Workload
 from rules._admission.prediction import NewPod
 from rules._drain.disruption.selector_index import SelectorIndex
-from rules._rule_parts.installation import SYSTEM_NAMESPACES
+from rules._rule_parts.installation import Installation
 from rules._rule_parts.mutation import ApiMode
 from rules._text.formats import is_dns_label
 from rules.policies import AnyPolicy, ClusterResponderPolicy, policy_selects_pod
@@ -175,13 +175,17 @@ def find_namespaces(manifests: Iterable[Manifest]) -> dict[str, list[Any]]:
 
 
 def new_pod(
-    workload: Workload, matches: Iterable[Match], namespace_labels: Labels, mode: ApiMode
+    workload: Workload,
+    matches: Iterable[Match],
+    namespace_labels: Labels,
+    mode: ApiMode,
+    installation: Installation,
 ) -> NewPod:
     """Return a workload's pod as the API server sends it to the webhook."""
     pod, labels = workload.pod, dict(workload.labels.values)
     pod = replace(pod, metadata=replace(pod.metadata, namespace=workload.namespace, labels=labels))
     if mode is ApiMode.CRD:  # Such an API server drops the field.
         pod = replace(pod, spec=replace(pod.spec, eviction_responders=()))
-    is_excluded = workload.namespace in SYSTEM_NAMESPACES
-    policies = [] if is_excluded else [each.decided for each in matches]
+    adds_responders = installation.adds_responders_in(workload.namespace)
+    policies = [each.decided for each in matches] if adds_responders else []
     return NewPod(pod, policies, namespace_labels.values, is_native=mode is ApiMode.NATIVE)

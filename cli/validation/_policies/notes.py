@@ -66,7 +66,9 @@ class PolicyReview:
             return None
         settings = self._settings
         workload = workload._replace(namespace=workload.namespace or settings.namespace)
-        pod = new_pod(workload, matches, labels, ApiMode(settings.mode))
+        pod = new_pod(
+            workload, matches, labels, ApiMode(settings.mode), settings.policy.installation
+        )
         admission = PodAdmission(settings.policy, adds_responders=True)
         denial = predict_denial(pod, admission, settings.now)
         return denial if denial and denial.additions else None

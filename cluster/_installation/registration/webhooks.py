@@ -20,6 +20,8 @@ KINDS: Final = {
 
 
 POD_WEBHOOK: Final = "pods.validate.usher.dev"
+ADMISSION_SETTINGS: Final = "usher.dev/admission-settings"
+"""The annotation in which the chart publishes the webhook's settings, as a configuration file."""
 
 
 class WebhookRule(ApiType):

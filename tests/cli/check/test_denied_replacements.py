@@ -12,16 +12,16 @@ from cli._forecast.preflight.results import check_pod
 from cli._forecast.reading.replacements import with_denied_replacements
 from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
+from cli.validation.options import PolicyOptions
 from rules._admission.prediction import describe_pod_admission
 from rules.api import RESPONDERS_ANNOTATION
-from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.cli.check.printing import printed
 from tools.generate.check_scene import cluster, node, pdb, pod, policy
 
 WEB, DB, JOB = "shop/Deployment/web", "shop/StatefulSet/db", "shop/Job/export"
 TWO = ("a.acme.io/x", "b.acme.io/x")
-DENY = Policy({"response-budget": Enforcement.DENY}, response_budget=1)
+DENY = {"enforce": ["response-budget=deny"], "response-budget": 1}
 POD_WEBHOOK = {
     "name": "pods.validate.usher.dev",
     "matchConditions": [{"name": "declares-responders"}],
@@ -32,12 +32,16 @@ NODES = (node("node-1"), node("node-2"))
 class FakeCluster:
     """Serves lists by resource name, and the gate's answer.
 
-    ``settings`` is None for an old gate, which does not report its settings.
+    ``settings`` are published, as flags or as text. The gate is off unless it has ``running`` ones.
     """
 
-    def __init__(self, settings, webhooks, **lists):
-        self.settings, self.probed = settings, []
-        configuration = {"webhooks": [{"name": "gate.usher.dev"}, *webhooks]}
+    def __init__(self, settings, webhooks, running=None, **lists):
+        self.running, self.probed = running, []
+        if isinstance(settings, dict):
+            settings = json.dumps({"pod-policies": True, "gate": "hold"} | settings)
+        annotations = {} if settings is None else {"usher.dev/admission-settings": settings}
+        gates = [] if running is None else [{"name": "gate.usher.dev"}]
+        configuration = {"metadata": {"annotations": annotations}, "webhooks": [*gates, *webhooks]}
         self.lists = lists | {"validatingwebhookconfigurations": [configuration]}
         self.calls = 0
 
@@ -49,7 +53,8 @@ class FakeCluster:
     async def eviction_warnings(self, namespace):
         self.calls += 1
         self.probed.append(namespace)
-        return [describe_pod_admission(self.settings, namespace)] if self.settings else []
+        flags = {key.replace("-", "_"): value for key, value in self.running.items()}
+        return [describe_pod_admission(PolicyOptions(**flags).policy())]
 
 
 def owned(workload, number=0, *responders, **more):
@@ -117,7 +122,7 @@ def test_workload_with_denied_replacements_is_reported_as_staying_down():
 
 @pytest.mark.parametrize("mode", Enforcement)
 def test_only_a_guard_that_denies_is_a_problem(mode):
-    settings = replace(DENY, enforcement={"response-budget": mode})
+    settings = DENY | {"enforce": [f"response-budget={mode}"]}
     state = read(owned(WEB, 0, *TWO), settings=settings, replicasets=[owner(WEB, *TWO)])
     assert summary(state) == ((WEB,) if mode is Enforcement.DENY else (), ())
 
@@ -188,10 +193,15 @@ def test_pdb_blocks_the_drain_if_replacements_are_denied(desired, outcome):
     assert summary(state) == ((DB,), ())
 
 
-def test_unknown_webhook_settings_leave_guards_unchecked_but_not_rules():
+@pytest.mark.parametrize(
+    "settings",
+    [None, "", "[", "- a", DENY | {"enforce": ["newer-guard=deny"]}],
+    ids=["missing", "empty", "no YAML", "no map", "unknown guard"],
+)
+def test_unknown_webhook_settings_leave_guards_unchecked_but_not_rules(settings):
     state = read(
         *(owned(WEB), owned(DB), owned(JOB), policy(JOB, wait={"atMost": "1h"})),
-        settings=None,
+        settings=settings,
         replicasets=[owner(WEB, *TWO)],
         statefulsets=[owner(DB, TWO[0], priority=1)],
         jobs=[owner(JOB)],
@@ -227,16 +237,14 @@ def test_drain_accepts_a_pod_whose_template_has_been_corrected():
     assert not check_pod(state.pods[0], replace(state.context, is_requested=True)).remarks
 
 
-def read_tenants(settings, gate_selector=None):
+def read_tenants(settings, running=None):
     """The workloads in a and b exceed the response budget. The one in c does not."""
     responders = {"a/Deployment/web": TWO, "b/Deployment/web": TWO, "c/Deployment/web": TWO[:1]}
     state = cluster(*NODES, *map(owned, responders), heard=TWO)
     owners = [owner(workload, *names) for workload, names in responders.items()]
     for each in owners:
         del each["metadata"]["ownerReferences"]
-    fake = FakeCluster(settings, [POD_WEBHOOK], replicasets=owners)
-    (configuration,) = fake.lists["validatingwebhookconfigurations"]
-    configuration["webhooks"][0]["namespaceSelector"] = gate_selector or {}
+    fake = FakeCluster(settings, [POD_WEBHOOK], running, replicasets=owners)
     return asyncio.run(with_denied_replacements(fake, state.context, state.pods, [])), fake.probed
 
 
@@ -245,23 +253,31 @@ def read_tenants(settings, gate_selector=None):
     [(Enforcement.WARN, Enforcement.DENY, "b"), (Enforcement.DENY, Enforcement.WARN, "a")],
 )
 def test_replacement_is_judged_by_the_modes_of_its_namespace(everywhere, in_b, denied):
-    own = {"response-budget": {"b": in_b}}
-    settings = replace(DENY, enforcement={"response-budget": everywhere}, namespace_enforcement=own)
-    context, probed = read_tenants(settings)
+    modes = {"enforce": [f"response-budget={everywhere}"], "enforce-in": [f"b/response-budget={in_b}"]}
+    context, probed = read_tenants(DENY | modes, running=DENY | modes)
     ((key, denial),) = context.denied_replacements.items()
     assert key.namespace == denied
     assert denial.remedy.endswith(f"enforceIn.{denied}.response-budget=warn")
-    assert set(probed) == {"a", "b"}
+    assert (context.unchecked_replacements, probed) == (frozenset(), ["a"])
 
 
-def test_modes_of_guards_that_do_not_judge_pods_cost_no_dry_run():
-    own = {"requester-identity": {"b": Enforcement.WARN}}
-    context, probed = read_tenants(replace(DENY, namespace_enforcement=own))
-    assert (len(context.denied_replacements), probed) == (2, ["a"])
+def test_replacement_is_judged_by_a_table_of_a_hundred_keys_without_the_gate():
+    table = [f"team-{number}.acme.io/*=1000-2000" for number in range(99)] + ["a.acme.io/*=1000-5000"]
+    settings = {"enforce": ["allowed-responders=deny"], "allowed-responders": table}
+    context, probed = read_tenants(settings)
+    assert [key.namespace for key in context.denied_replacements] == ["a", "b"]
+    assert (context.unchecked_replacements, probed) == (frozenset(), [])
 
 
-def test_namespace_without_the_gate_is_not_checked_if_its_modes_may_differ():
-    settings = replace(DENY, namespace_enforcement={"response-budget": {"a": Enforcement.WARN}})
-    context, _ = read_tenants(settings, {"matchLabels": {"kubernetes.io/metadata.name": "a"}})
-    assert not context.denied_replacements
-    assert [key.namespace for key in context.unchecked_replacements] == ["b"]
+def test_other_settings_in_the_gate_leave_the_admitted_replacements_unchecked():
+    context, _ = read_tenants(DENY, running=DENY | {"response-budget": 0})
+    assert [key.namespace for key in context.denied_replacements] == ["a", "b"]
+    assert [key.namespace for key in context.unchecked_replacements] == ["c"]
+
+
+@pytest.mark.parametrize("change", [{"audit-only": True}, {"pod-policies": False}], ids=str)
+def test_published_settings_can_admit_what_a_policy_would_get_denied(change):
+    mesh = policy(DB, responders=[{"name": TWO[1], "priority": 2000}])
+    objects, lists = (owned(DB, 0, TWO[0]), mesh), {"statefulsets": [owner(DB, TWO[0])]}
+    assert summary(read(*objects, **lists)) == ((DB,), ())
+    assert summary(read(*objects, settings=DENY | change, **lists)) == ((), ())
