@@ -53,6 +53,15 @@ class Bed:
             answer = self.cluster.api("PATCH", path, {"webhooks": hooks}, content_type=MERGE_PATCH)
             assert answer.ok, answer.message
 
+    def publish(self, *flags):
+        """Publish the settings of a webhook that has these further flags."""
+        rendered = render(VALUES | {"webhook": {"extraArgs": flags}})
+        metadata = rendered.one("ValidatingWebhookConfiguration", "usher")["metadata"]
+        path = f"{REGISTRATION}/validatingwebhookconfigurations/usher"
+        change = {"metadata": {"annotations": metadata["annotations"]}}
+        answer = self.cluster.api("PATCH", path, change, content_type=MERGE_PATCH)
+        assert answer.ok, answer.message
+
 
 @contextmanager
 def without_usher(*controller_manager_flags, hardened=False, mode=Mode.CRD_1_30):

@@ -253,7 +253,10 @@ def read_tenants(settings, running=None):
     [(Enforcement.WARN, Enforcement.DENY, "b"), (Enforcement.DENY, Enforcement.WARN, "a")],
 )
 def test_replacement_is_judged_by_the_modes_of_its_namespace(everywhere, in_b, denied):
-    modes = {"enforce": [f"response-budget={everywhere}"], "enforce-in": [f"b/response-budget={in_b}"]}
+    modes = {
+        "enforce": [f"response-budget={everywhere}"],
+        "enforce-in": [f"b/response-budget={in_b}"],
+    }
     context, probed = read_tenants(DENY | modes, running=DENY | modes)
     ((key, denial),) = context.denied_replacements.items()
     assert key.namespace == denied
@@ -262,7 +265,9 @@ def test_replacement_is_judged_by_the_modes_of_its_namespace(everywhere, in_b, d
 
 
 def test_replacement_is_judged_by_a_table_of_a_hundred_keys_without_the_gate():
-    table = [f"team-{number}.acme.io/*=1000-2000" for number in range(99)] + ["a.acme.io/*=1000-5000"]
+    table = [f"team-{number}.acme.io/*=1000-2000" for number in range(99)] + [
+        "a.acme.io/*=1000-5000"
+    ]
     settings = {"enforce": ["allowed-responders=deny"], "allowed-responders": table}
     context, probed = read_tenants(settings)
     assert [key.namespace for key in context.denied_replacements] == ["a", "b"]

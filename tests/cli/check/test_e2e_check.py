@@ -438,10 +438,12 @@ def _denying_budget(bed, check, folder, *flags):
     flags = ("--gate-mutating", "--enforce=response-budget=deny", *flags)
     with serving(bed.cluster, folder, *flags, authority=bed.webhook.authority) as strict:
         bed.register(lambda _, hook: _called_at(hook, f":{bed.webhook.port}", f":{strict.port}"))
+        bed.publish(*flags)
         try:
             yield
         finally:
             bed.register()
+            bed.publish()
     eventually(lambda: "gate-not-answering" not in problems(check("-n", "default")), "it is back")
 
 
