@@ -53,7 +53,7 @@ _PROCESS_FLAGS = ("--tls-cert", "--tls-key", "--port", "--health-port", "--gate-
 class Verdict(NamedTuple):
     denying_rules: set[str]
     warnings: set[str]
-    """Only those of an admitted object, because the webhook does not look for more after a denial."""
+    """Only those of an admitted object, because the webhook looks for no more after a denial."""
 
 
 def random_values(chance, installation, unused_keys):

@@ -1,4 +1,4 @@
-"""The prediction for a new pod follows the webhook's settings, and their digest tells them apart."""
+"""The prediction for a new pod follows the settings, and their digest tells them apart."""
 
 from dataclasses import replace
 from datetime import UTC, datetime
