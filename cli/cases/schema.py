@@ -1,6 +1,6 @@
 """The file format of ``usher test``."""
 
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
@@ -9,9 +9,12 @@ from cli.cases._responders import NameOrResponder
 from cli.validation._patching import PatchType
 from cluster.files.models import FileModel, Timestamp
 from rules import FAMILIES
+from rules._drain.warnings.policies import EFFECTIVE_POLICY, EFFECTIVE_RESPONDERS
 from rules._text import formats
 from rules.catalog import RULES
 from rules.request import Operation
+
+_RULE_IDS: Final = (*RULES, EFFECTIVE_POLICY, EFFECTIVE_RESPONDERS)
 
 
 def _check_rule_id(name: str) -> str:
@@ -19,8 +22,8 @@ def _check_rule_id(name: str) -> str:
         raise ValueError(
             f"'{name}' is a family; name one of its rules: {', '.join(FAMILIES[name])}"
         )
-    if name not in RULES:
-        raise ValueError(f"no rule '{name}'{did_you_mean(name, RULES)}")
+    if name not in _RULE_IDS:
+        raise ValueError(f"no rule '{name}'{did_you_mean(name, _RULE_IDS)}")
     return name
 
 
@@ -44,7 +47,7 @@ _PathOrObject = Annotated[
 ]
 _Labels = Annotated[dict[str, str], AfterValidator(_check_labels)]
 _RuleId = Annotated[
-    str, AfterValidator(_check_rule_id), Field(json_schema_extra={"enum": [*RULES]})
+    str, AfterValidator(_check_rule_id), Field(json_schema_extra={"enum": [*_RULE_IDS]})
 ]
 
 

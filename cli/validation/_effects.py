@@ -39,21 +39,15 @@ _CONSEQUENCES: Final = {
 
 
 def effect_findings(
-    manifest: Manifest, request: Request, settings: Policy, ineffective: Severity
+    manifest: Manifest, request: Request, installation: Installation, ineffective: Severity
 ) -> Iterator[Finding]:
-    """Yield the webhook's findings about what a write would leave without effect.
+    """Yield the webhook's warnings about what a write would leave without effect.
 
-    The warnings about a responder that will not run get the severity ``ineffective``.
+    Those about a responder that will not run get the severity ``ineffective``.
     """
     written = request.object
     if isinstance(written, AnyPolicy):
-        if denial := ignored_responders(request, settings):
-            yield field_finding(
-                manifest, EFFECTIVE_POLICY, denial.message, denial.field, severity=Severity.ERROR
-            )
-        for each in _policy_warnings(manifest, written, settings.installation):
-            if denial and each.field == denial.field:
-                continue
+        for each in _policy_warnings(manifest, written, installation):
             is_responder = each.field.startswith("spec.responders[")
             severity = ineffective if is_responder else Severity.WARNING
             yield field_finding(
@@ -77,6 +71,22 @@ def _policy_warnings(
     """The webhook also guesses at dropped keys. Repeat that only if it is known how it runs."""
     find_warnings = policy_warnings if installation == Installation() else admission_warnings
     return find_warnings(policy, installation, find_empty_fields(manifest.value))
+
+
+def deny_ignored_responders(
+    findings: list[Finding], manifest: Manifest, request: Request, policy: Policy
+) -> list[Finding]:
+    """Replace the warning about a policy's responders with the webhook's denial, if it denies."""
+    error = ignored_responders(request, policy)
+    if error is None:
+        return findings
+    others = [
+        each for each in findings if (each.rule, each.field) != (EFFECTIVE_POLICY, error.field)
+    ]
+    denial = field_finding(
+        manifest, EFFECTIVE_POLICY, error.message, error.field, severity=Severity.ERROR
+    )
+    return [*others, denial]
 
 
 def null_findings(manifest: Manifest, value: Any, path: Path) -> Iterator[Finding]:

@@ -14,7 +14,12 @@ from cli.manifests.stored import NoSingleMatch, StoredObjects
 from cli.validation import checks
 from cli.validation._carried import LIST_ROOT, carried_placeholder, carried_reports
 from cli.validation._case_files import is_case_table
-from cli.validation._effects import effect_findings, null_findings, unknown_field_finding
+from cli.validation._effects import (
+    deny_ignored_responders,
+    effect_findings,
+    null_findings,
+    unknown_field_finding,
+)
 from cli.validation._embedded import Steps, is_pattern
 from cli.validation._mentions import CHECKED_MENTIONS, count_mentions, unchecked
 from cli.validation._misspellings import has_misspelling
@@ -183,14 +188,17 @@ def _validate_known_kind(
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
         findings += _misplaced(manifest, settings)
         if not settings.subresource:
-            findings += effect_findings(manifest, request, settings.policy, settings.ineffective)
+            findings += _effects(manifest, request, settings)
         if isinstance(new, AnyPolicy) and settings.patch is None:  # a patch's null removes a field
             findings += null_findings(manifest, manifest.value.get("spec"), Path("spec"))
     unanswered: tuple[str, ...] = ()
     if schema.model is not Pod or old is not None or _has_responders(new):
         judged, unanswered = _judge_write(manifest, request, settings)
         findings += judged
-        if old is not None and all(each.severity != Severity.ERROR for each in judged):
+        is_admitted = all(each.severity != Severity.ERROR for each in judged)
+        if is_admitted and not settings.subresource:
+            findings = deny_ignored_responders(findings, manifest, request, settings.policy)
+        if is_admitted and old is not None:
             findings += _rollout_findings(manifest, old, request, settings.policy)
     if settings.lists_unchecked and _has_other_mentions(manifest, schema):
         carried = _carried_reports(manifest, pod_template_paths(manifest), settings)
@@ -198,6 +206,12 @@ def _validate_known_kind(
     findings = list(suppress(manifest, findings))
     ignores_status = _has_unvalidated_status(new, settings)
     return manifest_report(manifest, findings, unanswered=unanswered, ignores_status=ignores_status)
+
+
+def _effects(
+    manifest: Manifest, request: Request, settings: ValidationSettings
+) -> Iterator[Finding]:
+    return effect_findings(manifest, request, settings.policy.installation, settings.ineffective)
 
 
 def _misplaced(manifest: Manifest, settings: ValidationSettings) -> Iterator[Finding]:
@@ -277,7 +291,7 @@ def _validate_pod(
     request = _admission_request(manifest, pod, None, schema, settings)
     if is_whole:
         findings += _unknown_fields(manifest, schema, strict=settings.strict)
-        findings += effect_findings(manifest, request, settings.policy, settings.ineffective)
+        findings += _effects(manifest, request, settings)
     violations = _run_rules(request, settings).violations
     findings += (_to_finding(manifest, each, request, settings) for each in violations)
     return manifest_report(manifest, findings)

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import yaml
 
+from cluster._installation.registration.webhooks import ADMISSION_SETTINGS
 from tools import ROOT
 from tools.generate.chart_values import Values
 from tools.generate.rendering import NAMESPACE, REGISTRY, Object, render
@@ -91,10 +92,11 @@ def _overlay(values: Values) -> str:
         changed = {"$patch": "delete"} if new is None else _difference(old, new)
         if changed:
             names = {key: old["metadata"][key] for key in _NAMES if key in old["metadata"]}
-            head = {"apiVersion": old["apiVersion"], "kind": old["kind"], "metadata": names}
+            metadata = names | changed.pop("metadata", {})
+            head = {"apiVersion": old["apiVersion"], "kind": old["kind"], "metadata": metadata}
             patches.append(head | changed)
     assert not wanted, "an overlay that adds objects needs a file for them"
-    listed = [{"patch": _Lines(yaml.safe_dump(each, sort_keys=False))} for each in patches]
+    listed = [{"patch": _Lines(yaml.dump(each, sort_keys=False))} for each in patches]
     return _documents([{**_KUSTOMIZATION, "resources": [f"../{BASE}"], "patches": listed}])
 
 
@@ -141,7 +143,7 @@ def _without_helm(value: Any) -> Any:
     if not isinstance(value, dict):
         return value
     kept = {
-        key: _without_helm(each)
+        key: _Lines(each) if key == ADMISSION_SETTINGS else _without_helm(each)
         for key, each in value.items()
         if not key.startswith("helm.sh/") and key != _MANAGED_BY
     }

@@ -377,8 +377,20 @@ patches:
             args:
             - serve
             - --concurrency=512
-            - --controllers=system:serviceaccount:usher-system:usher
             - --drain-seconds=10
+            - --gate-mutating
+            - --gate-secret-file=/certs/gate-secret
+            - --gate-slots
+            - --health-port=8080
+            - --lease=usher-system/usher-controller
+            - --port=9443
+            - --reclaim-taint=aws-node-termination-handler/spot-itn
+            - --reclaim-taint=cloud.google.com/impending-node-termination
+            - --reclaim-taint=node.kubernetes.io/out-of-service
+            - --tls-cert=/certs/tls.crt
+            - --tls-key=/certs/tls.key
+            - --tls-min-version=1.2
+            - --controllers=system:serviceaccount:usher-system:usher
             - --enforce=allowed-responders=audit
             - --enforce=condition-finality=audit
             - --enforce=controller-fields=audit
@@ -398,24 +410,12 @@ patches:
             - --gate-exclude-namespace=kube-system
             - --gate-exclude-namespace=kube-node-lease
             - --gate-exclude-namespace=usher-system
-            - --gate-mutating
-            - --gate-secret-file=/certs/gate-secret
-            - --gate-slots
-            - --health-port=8080
-            - --lease=usher-system/usher-controller
             - --mode=auto
             - --mutations=fill-target-uid
             - --mutations=trim-requesters
             - --mutations=register-responders
             - --no-pod-policies
-            - --port=9443
-            - --reclaim-taint=aws-node-termination-handler/spot-itn
-            - --reclaim-taint=cloud.google.com/impending-node-termination
-            - --reclaim-taint=node.kubernetes.io/out-of-service
             - --response-budget=5
-            - --tls-cert=/certs/tls.crt
-            - --tls-key=/certs/tls.key
-            - --tls-min-version=1.2
             - --wait-limit=86400
             - --no-wait-probes
             - --log-format=json
@@ -458,6 +458,43 @@ patches:
     kind: ValidatingWebhookConfiguration
     metadata:
       name: usher
+      annotations:
+        usher.dev/admission-settings: |
+          allowed-responders: []
+          break-glass: []
+          controllers:
+          - system:serviceaccount:usher-system:usher
+          enforce:
+          - allowed-responders=audit
+          - condition-finality=audit
+          - controller-fields=audit
+          - controller-objects=audit
+          - eviction-right=audit
+          - first-sync=audit
+          - heartbeat-spacing=audit
+          - managing-priority=audit
+          - requester-identity=audit
+          - requesters-preserved=audit
+          - responder-identity=audit
+          - response-budget=audit
+          - target-exists=audit
+          - target-pair=audit
+          - target-truth=audit
+          enforce-in: []
+          gate: warn
+          gate-exclude-namespace:
+          - kube-system
+          - kube-node-lease
+          - usher-system
+          mode: auto
+          mutations:
+          - fill-target-uid
+          - trim-requesters
+          - register-responders
+          pod-policies: false
+          response-budget: 5
+          wait-limit: 86400
+          wait-probes: false
     webhooks:
     - name: validate.usher.dev
       failurePolicy: Ignore

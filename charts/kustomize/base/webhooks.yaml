@@ -254,6 +254,42 @@ metadata:
     app.kubernetes.io/version: 0.16.0
   annotations:
     admissions.enforcer/disabled: 'true'
+    usher.dev/admission-settings: |
+      allowed-responders: []
+      break-glass: []
+      controllers:
+      - system:serviceaccount:usher-system:usher
+      enforce:
+      - allowed-responders=warn
+      - condition-finality=deny
+      - controller-fields=deny
+      - controller-objects=deny
+      - eviction-right=deny
+      - first-sync=deny
+      - heartbeat-spacing=warn
+      - managing-priority=warn
+      - requester-identity=deny
+      - requesters-preserved=warn
+      - responder-identity=deny
+      - response-budget=warn
+      - target-exists=warn
+      - target-pair=deny
+      - target-truth=deny
+      enforce-in: []
+      gate: hold
+      gate-exclude-namespace:
+      - kube-system
+      - kube-node-lease
+      - usher-system
+      mode: auto
+      mutations:
+      - fill-target-uid
+      - trim-requesters
+      - register-responders
+      pod-policies: false
+      response-budget: 5
+      wait-limit: 86400
+      wait-probes: false
 webhooks:
 - name: validate.usher.dev
   admissionReviewVersions:

@@ -197,8 +197,20 @@ spec:
         args:
         - serve
         - --concurrency=512
-        - --controllers=system:serviceaccount:usher-system:usher
         - --drain-seconds=10
+        - --gate-mutating
+        - --gate-secret-file=/certs/gate-secret
+        - --gate-slots
+        - --health-port=8080
+        - --lease=usher-system/usher-controller
+        - --port=9443
+        - --reclaim-taint=aws-node-termination-handler/spot-itn
+        - --reclaim-taint=cloud.google.com/impending-node-termination
+        - --reclaim-taint=node.kubernetes.io/out-of-service
+        - --tls-cert=/certs/tls.crt
+        - --tls-key=/certs/tls.key
+        - --tls-min-version=1.2
+        - --controllers=system:serviceaccount:usher-system:usher
         - --enforce=allowed-responders=warn
         - --enforce=condition-finality=deny
         - --enforce=controller-fields=deny
@@ -218,24 +230,12 @@ spec:
         - --gate-exclude-namespace=kube-system
         - --gate-exclude-namespace=kube-node-lease
         - --gate-exclude-namespace=usher-system
-        - --gate-mutating
-        - --gate-secret-file=/certs/gate-secret
-        - --gate-slots
-        - --health-port=8080
-        - --lease=usher-system/usher-controller
         - --mode=auto
         - --mutations=fill-target-uid
         - --mutations=trim-requesters
         - --mutations=register-responders
         - --no-pod-policies
-        - --port=9443
-        - --reclaim-taint=aws-node-termination-handler/spot-itn
-        - --reclaim-taint=cloud.google.com/impending-node-termination
-        - --reclaim-taint=node.kubernetes.io/out-of-service
         - --response-budget=5
-        - --tls-cert=/certs/tls.crt
-        - --tls-key=/certs/tls.key
-        - --tls-min-version=1.2
         - --wait-limit=86400
         - --no-wait-probes
         - --log-format=json

@@ -31,8 +31,20 @@ patches:
             args:
             - serve
             - --concurrency=512
-            - --controllers=system:serviceaccount:usher-system:usher
             - --drain-seconds=10
+            - --gate-mutating
+            - --gate-secret-file=/certs/gate-secret
+            - --gate-slots
+            - --health-port=8080
+            - --lease=usher-system/usher-controller
+            - --port=9443
+            - --reclaim-taint=aws-node-termination-handler/spot-itn
+            - --reclaim-taint=cloud.google.com/impending-node-termination
+            - --reclaim-taint=node.kubernetes.io/out-of-service
+            - --tls-cert=/certs/tls.crt
+            - --tls-key=/certs/tls.key
+            - --tls-min-version=1.2
+            - --controllers=system:serviceaccount:usher-system:usher
             - --enforce=allowed-responders=warn
             - --enforce=condition-finality=deny
             - --enforce=controller-fields=deny
@@ -52,24 +64,12 @@ patches:
             - --gate-exclude-namespace=kube-system
             - --gate-exclude-namespace=kube-node-lease
             - --gate-exclude-namespace=usher-system
-            - --gate-mutating
-            - --gate-secret-file=/certs/gate-secret
-            - --gate-slots
-            - --health-port=8080
-            - --lease=usher-system/usher-controller
             - --mode=native
             - --mutations=fill-target-uid
             - --mutations=trim-requesters
             - --mutations=register-responders
             - --no-pod-policies
-            - --port=9443
-            - --reclaim-taint=aws-node-termination-handler/spot-itn
-            - --reclaim-taint=cloud.google.com/impending-node-termination
-            - --reclaim-taint=node.kubernetes.io/out-of-service
             - --response-budget=5
-            - --tls-cert=/certs/tls.crt
-            - --tls-key=/certs/tls.key
-            - --tls-min-version=1.2
             - --wait-limit=86400
             - --no-wait-probes
             - --log-format=json
@@ -107,3 +107,45 @@ patches:
             - --no-wait-probes
             - --log-format=json
             - --log-level=info
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingWebhookConfiguration
+    metadata:
+      name: usher
+      annotations:
+        usher.dev/admission-settings: |
+          allowed-responders: []
+          break-glass: []
+          controllers:
+          - system:serviceaccount:usher-system:usher
+          enforce:
+          - allowed-responders=warn
+          - condition-finality=deny
+          - controller-fields=deny
+          - controller-objects=deny
+          - eviction-right=deny
+          - first-sync=deny
+          - heartbeat-spacing=warn
+          - managing-priority=warn
+          - requester-identity=deny
+          - requesters-preserved=warn
+          - responder-identity=deny
+          - response-budget=warn
+          - target-exists=warn
+          - target-pair=deny
+          - target-truth=deny
+          enforce-in: []
+          gate: hold
+          gate-exclude-namespace:
+          - kube-system
+          - kube-node-lease
+          - usher-system
+          mode: native
+          mutations:
+          - fill-target-uid
+          - trim-requesters
+          - register-responders
+          pod-policies: false
+          response-budget: 5
+          wait-limit: 86400
+          wait-probes: false
