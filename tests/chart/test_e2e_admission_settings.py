@@ -32,7 +32,7 @@ MODES = ("deny", "deny", "warn", "warn", "audit", "off")
 NAMES = ("db.acme.io/failover", "db.acme.io/backup", "platform.acme.io/scan", "mesh.other.io/drain")
 KEYS = (*NAMES, "db.acme.io/*", "platform.acme.io/*", "*")
 PRIORITIES = (1000, 9999, 10000, 10001, 49999, 50000, 100000)
-WORKLOADS = ("Pod", "Pod", "PodTemplate", "Deployment", "StatefulSet", "Job", "CronJob")
+WORKLOADS = ("Pod", "Pod", "Pod", "Pod", "PodTemplate", "Deployment", "StatefulSet", "Job", "CronJob")
 WAITS = (
     {"atMost": "10m", "minAge": "5m"},
     {"atMost": "3h"},
@@ -101,6 +101,9 @@ def _random_policy(chance, name, responders):
 def _workload(kind, name, namespace, responders):
     selector = {"selector": labeled(app=name)} if kind in ("Deployment", "StatefulSet") else {}
     found = workload(kind, name=name, namespace=namespace, own=responders, **selector)
+    if kind == "Pod":  # for the guard managing-priority
+        owner = {"apiVersion": "db.acme.io/v1", "kind": "Database", "name": "db", "uid": "1"}
+        found["metadata"]["ownerReferences"] = [owner | {"controller": True}]
     if kind == "Job":
         found["spec"]["template"]["spec"]["restartPolicy"] = "Never"
     if kind == "CronJob":
