@@ -11,6 +11,7 @@ import msgspec
 
 from cli._command_line.model import Option
 from cli._command_line.options import PATH
+from cli._command_line.policy_options import GuardOptions
 from cli._command_line.values import Now
 from cli._replay.recordings import (
     read_recorded_review,
@@ -26,7 +27,6 @@ from cli.manifests.sources import STANDARD_INPUT, Source, find_sources
 from cli.validation._rbac.authorizer import Authorizer
 from cli.validation._rbac.options import RbacOptions
 from cli.validation._rbac.reading import RbacManifests
-from cli.validation.options import GuardOptions
 from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock
 from rules._text.texts import pluralize, printable

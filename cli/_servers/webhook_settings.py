@@ -14,9 +14,9 @@ from cli._cluster.leases import LeaseOptions
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option
+from cli._command_line.policy_options import Mutations, PolicyOptions
 from cli._command_line.values import HealthBind, HealthPort, Port, Size
 from cli._servers.policy_settings import ResponderPolicyOptions
-from cli.validation.options import Mutations, PolicyOptions
 from rules._rule_parts.mutation import ApiMode
 from rules.evaluate import Policy
 from rules.mutate import MUTATIONS

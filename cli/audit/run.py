@@ -6,6 +6,7 @@ from typing import Annotated
 from cli._cluster.clients import ClusterOptions, run
 from cli._command_line.common_labels import CommonLabelsOptions
 from cli._command_line.model import Option
+from cli._command_line.policy_options import GuardOptions
 from cli._command_line.values import Now
 from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli._terminal.progress import progress_counter, with_progress_bar
@@ -17,7 +18,6 @@ from cli.validation._output.destinations import ReportOptions, write_report
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, FileReport, Report
 from cli.validation.notices import notices
-from cli.validation.options import GuardOptions
 from cli.validation.reporting import report_unreadable
 from cluster import clock
 from cluster._connection.kubeconfig import Kubeconfig

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from cli._command_line.durations import Duration
 from cli._command_line.model import Option
-from cli.validation.options import PolicyOptions
+from cli._command_line.policy_options import PolicyOptions
 from rules._rule_parts.installation import Installation
 from rules.evaluate import Policy
 

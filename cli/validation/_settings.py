@@ -7,13 +7,13 @@ import click
 
 from cli._command_line.model import Option
 from cli._command_line.options import PATH
+from cli._command_line.policy_options import GuardOptions, Mutations
 from cli._command_line.values import Now
 from cli.manifests.sources import STANDARD_INPUT
 from cli.validation._installation import InstallationOptions
 from cli.validation._output.destinations import ReportOptions
 from cli.validation._patching import PatchType
 from cli.validation._rbac.options import RbacOptions
-from cli.validation.options import GuardOptions, Mutations
 from rules.mutate import MUTATIONS
 from rules.request import Operation
 

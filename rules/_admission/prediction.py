@@ -51,13 +51,12 @@ def has_denying_guard(policy: Policy, namespace: str) -> bool:
 
 
 def describe_pod_admission(policy: Policy) -> str:
-    """Return a text with a digest of the settings for pods, which are too long for a warning."""
+    """Return a text with a digest of the pod guards' settings, which do not fit a warning."""
     modes = [
         (policy.enforcement_for(each), policy.namespace_enforcement.get(each.name, {}))
         for each in _GUARDS
     ]
-    limits = (policy.response_budget, policy.allowed_responders)
-    settings = (modes, limits, policy.audit_only, policy.installation.pod_policies)
+    settings = (modes, policy.audit_only, policy.response_budget, policy.allowed_responders)
     digest = sha256(json.encode(settings, order="sorted")).hexdigest()[:12]
     return f"{_DIGEST_PREFIX} (settings={digest})"
 

@@ -32,7 +32,17 @@ MODES = ("deny", "deny", "warn", "warn", "audit", "off")
 NAMES = ("db.acme.io/failover", "db.acme.io/backup", "platform.acme.io/scan", "mesh.other.io/drain")
 KEYS = (*NAMES, "db.acme.io/*", "platform.acme.io/*", "*")
 PRIORITIES = (1000, 9999, 10000, 10001, 49999, 50000, 100000)
-WORKLOADS = ("Pod", "Pod", "Pod", "Pod", "PodTemplate", "Deployment", "StatefulSet", "Job", "CronJob")
+WORKLOADS = (
+    "Pod",
+    "Pod",
+    "Pod",
+    "Pod",
+    "PodTemplate",
+    "Deployment",
+    "StatefulSet",
+    "Job",
+    "CronJob",
+)
 WAITS = (
     {"atMost": "10m", "minAge": "5m"},
     {"atMost": "3h"},

@@ -54,7 +54,6 @@ def test_digest_differs_for_each_setting_that_decides_about_pods():
         Policy(allowed_responders={"*": PriorityRange(1000, 2000)}),
         Policy(allowed_responders={"*": PriorityRange(1000, 2001)}),
         Policy(namespace_enforcement={"response-budget": {"team-a": Enforcement.DENY}}),
-        Policy(installation=Installation(pod_policies=False)),
     ]
     for running in different:
         warnings = ["other", f'299 - "{describe_pod_admission(running)}"']

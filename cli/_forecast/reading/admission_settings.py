@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from pydantic import ConfigDict, ValidationError
 
-from cli.validation.options import PolicyOptions
+from cli._command_line.policy_options import PolicyOptions
 from cluster._installation.registration.webhooks import ADMISSION_SETTINGS, WebhookConfiguration
 from cluster.files.content import FileError
 from cluster.files.documents import read_document
