@@ -221,7 +221,8 @@ def test_every_flag_that_the_page_names_exists() -> None:
             for parameter in command.params
             for option in (*parameter.opts, *parameter.secondary_opts)
         }
-    ours = re.sub(r"^(git|kubectl|\$ kustomize) .*?(\||$)", "", PAGE, flags=re.MULTILINE)
+    other_program = r"(?:^(?:\$ )?|(?<=\| ))(?:git|helm|kubectl|kustomize) [^|\n]*"
+    ours = re.sub(other_program, "", PAGE.replace("\\\n", ""), flags=re.MULTILINE)
     assert set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) <= known
 
 
