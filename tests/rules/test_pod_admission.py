@@ -93,3 +93,10 @@ def test_responders_added_by_policies_count_toward_a_pods_response_budget(build,
     assert predict(FIRST, adds_responders=False) is None
     assert predict(FIRST, added=(FIRST["name"], 5000)) is None
     assert predict(FIRST, SECOND).additions == ""
+
+
+def test_policies_add_responders_only_with_their_webhook_and_outside_excluded_namespaces():
+    installation = Installation(excluded_namespaces=("usher-system",))
+    namespaces = ("shop", "usher-system", "kube-system")
+    assert [each for each in namespaces if installation.adds_responders_in(each)] == ["shop"]
+    assert not Installation(pod_policies=False).adds_responders_in("shop")
