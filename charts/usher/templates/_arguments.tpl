@@ -40,13 +40,13 @@
 {{- end }}
 {{- end -}}
 
-{{/* The flags that decide the webhook's denials and warnings, as a YAML map. They are published
+{{/* The flags that decide the webhook's denials and warnings, as a JSON map. They are published
      in usher.admissionSettingsFile, so none may be a secret. */}}
 {{- define "usher.admissionSettings" -}}
 {{- $v := .Values -}}
 {{- $controllers := default list $v.webhook.controllers -}}
 {{- if $v.controller.enabled }}{{ $controllers = prepend $controllers (include "usher.controllerUser" .) }}{{ end -}}
-{{- toYaml (dict
+{{- toJson (dict
   "mode" $v.mode
   "gate" (include "usher.gate" .)
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
@@ -65,7 +65,7 @@
 
 {{/* Those flags as a file for `--config`, with what webhook.extraArgs adds or overrides. */}}
 {{- define "usher.admissionSettingsFile" -}}
-{{- $settings := include "usher.admissionSettings" . | fromYaml -}}
+{{- $settings := include "usher.admissionSettings" . | fromJson -}}
 {{- range .Values.webhook.extraArgs -}}
 {{- $argument := splitn "=" 2 . -}}
 {{- $flag := $argument._0 | trimPrefix "--" | trimPrefix "no-" -}}
@@ -103,7 +103,7 @@
   "concurrency" $v.webhook.concurrency
   "drain-seconds" $v.webhook.drainSeconds
 ) }}
-{{- include "usher.flags" (include "usher.admissionSettings" . | fromYaml) }}
+{{- include "usher.flags" (include "usher.admissionSettings" . | fromJson) }}
 {{- include "usher.logFlags" . }}
 {{- end -}}
 

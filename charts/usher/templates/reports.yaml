@@ -34,7 +34,7 @@ spec:
               args:
                 - audit
                 - --report
-                {{- $settings := include "usher.admissionSettings" . | fromYaml }}
+                {{- $settings := include "usher.admissionSettings" . | fromJson }}
                 {{- include "usher.flags" (omit $settings "mode" "mutations") | nindent 16 }}
                 {{- include "usher.commonLabelsFlag" . | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}
