@@ -1,7 +1,6 @@
 """Read JSON lines: recorded admission reviews, snapshots and exports."""
 
 import errno
-from codecs import BOM_UTF8
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from io import BytesIO
@@ -9,7 +8,13 @@ from typing import IO, Any, Final
 
 from cli._terminal.log_lines import echo_inert
 from cli.manifests.sources import Source
-from cluster.files.content import MAX_DUMP_BYTES, describe_compression, encoding_of, read_stream
+from cluster.files.content import (
+    MAX_DUMP_BYTES,
+    as_utf8,
+    describe_compression,
+    is_utf8,
+    read_stream,
+)
 from cluster.files.yaml_values import DEPTH_LIMIT
 from rules.decode import DecodeError, load
 
@@ -45,10 +50,6 @@ class JsonLine:
         except DecodeError as error:
             if "recursion limit" in error.detail:
                 raise DecodeError(DEPTH_LIMIT) from None
-            if BOM_UTF8 in self.data:
-                raise DecodeError(
-                    "has a byte order mark; put a newline between joined files"
-                ) from None
             raise
 
     def __str__(self) -> str:
@@ -84,8 +85,7 @@ class _Lines:
     def __iter__(self) -> Iterator[tuple[int, bytes]]:
         data, number = self._read_first(), 1
         while data:
-            # Each of several joined files may have a byte order mark.
-            content = data.removeprefix(BOM_UTF8) if len(data) <= MAX_LINE else data
+            content = as_utf8(data) if len(data) <= MAX_LINE else data
             if content.strip():
                 yield number, content
             while len(data) > MAX_LINE and not data.endswith(b"\n"):
@@ -96,11 +96,10 @@ class _Lines:
         data = self._read()
         if compression := describe_compression(data):
             raise OSError(errno.EINVAL, compression)
-        if (encoding := encoding_of(data)) == "utf-8":
+        if is_utf8(data):
             return data
         # Windows PowerShell redirects output as UTF-16.
-        text = (data + read_stream(self._file, MAX_DUMP_BYTES)).decode(encoding, "replace")
-        self._file = BytesIO(text.encode())
+        self._file = BytesIO(as_utf8(data + read_stream(self._file, MAX_DUMP_BYTES)))
         return self._read()
 
     def _read(self) -> bytes:

@@ -10,7 +10,7 @@ import click
 from cli._terminal.exits import InputError
 from cli._terminal.log_lines import echo_inert
 from cli.manifests.objects import Manifest, nested_value, unpack_lists
-from cluster.files.content import BOM, encoding_of
+from cluster.files.content import decode_text
 from cluster.files.documents import Document, UnreadableDocument, read_documents
 from cluster.files.lists import NeedsWholeText, read_item_by_item
 from rules._text.texts import printable
@@ -23,8 +23,7 @@ _begins_an_object = re.compile(
 
 def is_dump(beginning: bytes) -> bool:
     """Whether a file's first bytes look like ``kubectl get`` output rather than JSON Lines."""
-    text = beginning.decode(encoding_of(beginning), "replace").removeprefix(BOM)
-    return _begins_an_object(text) is not None
+    return _begins_an_object(decode_text(beginning)) is not None
 
 
 def read_dump(name: str, data: bytes) -> Iterator[Manifest | UnreadableDocument]:

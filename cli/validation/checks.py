@@ -26,7 +26,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
     READABLE_FILE: (
         """A manifest must be readable: valid YAML or JSON, of at most 32 MiB.
 
-        The text is UTF-8, or UTF-16 with a byte order mark.
+        The text is UTF-8, UTF-16 or UTF-32.
 
         Why: kubectl would stop at it. Other documents of the file are still validated. In a
         directory, a file that does not mention Usher is left out instead.

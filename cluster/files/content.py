@@ -1,9 +1,10 @@
-"""Read a file up to a size limit, and detect its encoding."""
+"""Read a file up to a size limit, and decode its text."""
 
 import codecs
 import errno
+import json
 import re
-from io import BytesIO
+from io import BytesIO, TextIOWrapper
 from pathlib import Path
 from typing import IO, Final
 
@@ -13,10 +14,8 @@ MAX_BYTES: Final = 32 * 2**20
 """The size limit of manifests and other ordinary files."""
 MAX_DUMP_BYTES: Final = 2**30
 """The limit of what covers a whole cluster: dumps and exports."""
-BOM: Final = "\ufeff"
 _CHUNK_BYTES: Final = 64 * 1024
 """Python allocates all that read() is asked for, which takes longer than parsing a small file."""
-_ENCODINGS: Final = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
 _is_compressed: Final = re.compile(
     rb"(?P<gzip>\x1f\x8b)|(?P<zstd>\x28\xb5\x2f\xfd)|(?P<xz>\xfd7zXZ)|(?P<bzip2>BZh\d1AY)"
     rb"|(?P<zip>PK\x03\x04)"
@@ -60,6 +59,24 @@ def describe_compression(start: bytes) -> str:
     return f"is compressed with {found.lastgroup}; decompress it first" if found else ""
 
 
-def encoding_of(start: bytes) -> str:
-    """Return UTF-16 if a file starts with its byte order mark, and UTF-8 otherwise."""
-    return _ENCODINGS.get(start[:2], "utf-8")
+def decode_text(data: bytes, errors: str = "replace") -> str:
+    """Decode UTF-8, UTF-16 or UTF-32, and drop the byte order marks of concatenated files too."""
+    return data.decode(json.detect_encoding(data), errors).replace("\ufeff", "")
+
+
+def is_utf8(start: bytes) -> bool:
+    return json.detect_encoding(start).startswith("utf-8")
+
+
+def as_utf8(data: bytes, errors: str = "replace") -> bytes:
+    """Like :func:`decode_text`, for a parser of bytes. It does not copy a large dump in UTF-8."""
+    if is_utf8(data):
+        return data.replace(codecs.BOM_UTF8, b"")
+    return decode_text(data, errors).encode()
+
+
+def open_text(file: IO[bytes]) -> IO[str]:
+    """Decode a seekable file as it is read."""
+    encoding = json.detect_encoding(file.read(4))
+    file.seek(0)
+    return TextIOWrapper(file, encoding, errors="replace")

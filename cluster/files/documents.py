@@ -4,7 +4,7 @@ import json
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any, Final
 
@@ -12,11 +12,10 @@ import msgspec
 import yaml
 
 from cluster.files.content import (
-    BOM,
     MAX_BYTES,
     FileError,
+    decode_text,
     describe_compression,
-    encoding_of,
     size_limit_message,
 )
 from cluster.files.plain_yaml import read_values
@@ -43,9 +42,6 @@ _next_document = re.compile(r"^---(?=\s|\Z)", re.MULTILINE)
 _json_position = re.compile(r" at line (\d+) column (\d+)\Z")
 _non_space = re.compile(r"\S")
 _GIT_CONFLICT_MARKER = re.compile(r"^(<{7}|={7}|>{7})(?= |$)", re.MULTILINE)
-_leading_bom = re.compile(rf"^{BOM}+|(?<=\}}){BOM}(?=\{{)", re.MULTILINE)
-"""The byte order mark of a file, or of each of several files that were concatenated."""
-_unseparated_bom = re.compile(rf"(?<=[^\n}}]){BOM}|(?<=\n)(?<!---\n)(?<!---\r\n){BOM}(?!---|\{{)")
 _has_float = re.compile(rb"[.e]\d+[,}\]]").search
 """For compact JSON. It also finds some strings."""
 _unusual_space = re.compile(r"[\xa0\u2000-\u200b\u202f\u3000]")
@@ -126,15 +122,8 @@ def read_documents(
     text = _decode(data, is_dump=is_dump)
     if isinstance(text, UnreadableDocument):
         yield text
-        return
-    hint = ""
-    if BOM in text:
-        if stray_bom := _unseparated_bom.search(text):
-            line = text.count("\n", 0, stray_bom.start()) + 1
-            hint = f" (line {line} has a byte order mark: put a '---' line between joined files)"
-        text = _leading_bom.sub("", text)
-    for part in _parse(name, text, nulls=nulls, as_text=as_text):
-        yield _with_error_hint(part, hint) if hint else part
+    else:
+        yield from _parse(name, text, nulls=nulls, as_text=as_text)
 
 
 def _decode(data: bytes, *, is_dump: bool) -> str | UnreadableDocument:
@@ -143,24 +132,16 @@ def _decode(data: bytes, *, is_dump: bool) -> str | UnreadableDocument:
     if compression := describe_compression(data):
         return UnreadableDocument(1, compression)
     try:
-        text = data.decode(encoding_of(data))
+        text = decode_text(data, "strict")
     except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        return UnreadableDocument(1, f"must be text in UTF-8; byte {error.start} is not", line)
+        line = error.object.count(b"\n", 0, error.start) + 1
+        byte = error.object[error.start]
+        return UnreadableDocument(1, f"must be text in UTF-8; the byte {byte:#04x} is not", line)
     if not is_dump and sum(map(text.count, ("\n", ",", "- ", "[", "{"))) > MAX_ELEMENTS:
         return UnreadableDocument(
             1, f"may not have more than {MAX_ELEMENTS} lines, items and collections; split it"
         )
     return text
-
-
-def _with_error_hint(
-    part: Document | UnreadableDocument, hint: str
-) -> Document | UnreadableDocument:
-    if isinstance(part, UnreadableDocument):
-        return replace(part, message=part.message + hint)
-    part.problems = tuple(replace(each, message=each.message + hint) for each in part.problems)
-    return part
 
 
 def _parse(

@@ -4,7 +4,6 @@ This module only cuts the text. Each piece must be valid by itself, which also p
 """
 
 import re
-from codecs import BOM_UTF8
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import pairwise
@@ -13,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 import yaml
 
-from cluster.files.content import encoding_of
+from cluster.files.content import as_utf8
 from cluster.files.documents import Document, load_json
 from cluster.files.plain_yaml import read_values
 from cluster.files.positions import SourcePosition, json_positions
@@ -66,16 +65,12 @@ class _Cursor:
 def read_item_by_item(data: bytes) -> Iterator[Document]:
     """Yield each document, and a List once for each item. Raises NeedsWholeText at any point."""
     try:
-        if encoding_of(data) != "utf-8":
-            data = data.decode(encoding_of(data)).encode()
-        yield from _read_pieces(data.removeprefix(BOM_UTF8))
+        yield from _read_pieces(as_utf8(data, "strict"))
     except (UnicodeError, RecursionError, DecodeError, msgspec.DecodeError, yaml.YAMLError):
         raise NeedsWholeText from None
 
 
 def _read_pieces(data: bytes) -> Iterator[Document]:
-    if BOM_UTF8 in data:  # Files were joined.
-        raise NeedsWholeText
     is_json = _starts_with_brace(data) is not None
     cut, parse = (_cut_json, _parse_json) if is_json else (_cut_yaml, _parse_yaml)
     cursor = _Cursor(data)

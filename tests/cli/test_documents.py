@@ -276,13 +276,14 @@ def test_json_file_that_is_only_valid_yaml_is_read_as_yaml() -> None:
 
 def test_invalid_utf8_is_reported() -> None:
     assert _unreadable(b"a: 1\nb: \xff").line == 2
-    assert "UTF-8" in _unreadable("é: 1".encode("latin-1")).message
+    assert _unreadable(b"\xef\xbb\xbfa: 1\n\xff").line == 2
+    assert "UTF-8; the byte 0xe9 is not" in _unreadable("é: 1".encode("latin-1")).message
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"])
+@pytest.mark.parametrize("mark", ["\ufeff", ""])
 @pytest.mark.parametrize("name", ["file.yaml", "file.json"])
-def test_byte_order_mark_selects_the_encoding(encoding: str, name: str) -> None:
-    mark = "\ufeff" if encoding == "utf-16-be" else ""
+def test_encoding_is_detected(encoding: str, mark: str, name: str) -> None:
     assert _values(f'{mark}{{"ä": 1}}'.encode(encoding), name) == [{"ä": 1}]
 
 

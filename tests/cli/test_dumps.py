@@ -43,13 +43,13 @@ STREAMED = {
     "typed List": "\n".join(map(json.dumps, TYPED)).encode(),
     "UTF-16": JSON.encode("utf-16"),
     "BOM": JSON.encode("utf-8-sig"),
+    "joined BOMs": b"".join(json.dumps(each).encode("utf-8-sig") for each in HALVES),
     "YAML": YAML.encode(),
     "CRLF": YAML.replace("\n", "\r\n").encode(),
     "indented YAML": f"kind: List\nitems:\n{indent(as_yaml(ITEMS), '  ')}".encode(),
     "joined YAML": f"# dump\n---\n{as_yaml(*TYPED)}---\n".encode(),
 }
 WHOLE = {
-    "joined BOMs": b"".join(json.dumps(each).encode("utf-8-sig") for each in HALVES),
     "documents": as_yaml(*ITEMS).encode(),
     "alias": YAML.replace("namespace: shop", "namespace: *n").replace("*n", "&n shop", 1).encode(),
 }

@@ -25,12 +25,12 @@ from cli.validation._placeholders import (
     validate_around,
     with_tags_as_placeholders,
 )
-from cli.validation._repository.files import decode_text
 from cli.validation._repository.scan import is_unrelated
 from cli.validation._repository.variables import AS_WRITTEN, Variables
 from cli.validation.admission import ValidationSettings, validate_manifest
 from cli.validation.findings import DocumentReport, Severity
 from cli.validation.reporting import report_unreadable
+from cluster.files.content import decode_text
 from cluster.files.documents import UnreadableDocument
 from cluster.files.yaml_values import DocumentError
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from cli.manifests.objects import Manifest, read_manifests
 from cli.manifests.sources import Source
 from cli.validation._repository.boundary import is_link_to_outside
-from cluster.files.content import BOM, encoding_of, read_stream
+from cluster.files.content import decode_text, read_stream
 
 
 def is_own_file(path: str | Path) -> bool:
@@ -61,10 +61,6 @@ def read_failure(path: Path) -> str | None:
 def read_text(path: str | Path) -> str | None:
     data = read_bytes(path)
     return None if data is None else decode_text(data)
-
-
-def decode_text(data: bytes) -> str:
-    return data.decode(encoding_of(data), "replace").removeprefix(BOM)
 
 
 def parsable_manifests(name: str, text: str) -> Iterator[Manifest]:

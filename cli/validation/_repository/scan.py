@@ -1,7 +1,5 @@
 """Search the files that are not parsed for mentions, in constant memory."""
 
-import io
-import json
 import os
 import stat
 from collections.abc import Container, Iterable, Iterator, Sequence
@@ -17,7 +15,7 @@ from cli.validation._repository.boundary import is_link_to_outside, real_path
 from cli.validation._repository.files import is_missing, read_text
 from cli.validation._repository.tree import KUSTOMIZATION_NAMES, is_tool_folder
 from cli.validation.findings import Finding
-from cluster.files.content import encoding_of
+from cluster.files.content import open_text
 
 _MARKDOWN: Final = (".md", ".markdown", ".mdx")
 _BINARY_PROBE: Final = 8000
@@ -70,7 +68,7 @@ def is_scanned(path: str, root: Path | None = None) -> bool:
 def scan(source: Source) -> list[Finding]:
     """Return a note for each line with a mention."""
     try:
-        with source.open() as file, _as_text(file) as text:
+        with source.open() as file, open_text(file) as text:
             if not _is_text_with_mention(text):
                 return []
             text.seek(0)
@@ -92,7 +90,7 @@ def is_unrelated(source: Source) -> bool:
         mode = Path(source.path).stat().st_mode
         if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
             return True
-        with source.open() as file, _as_text(file) as text:
+        with source.open() as file, open_text(file) as text:
             return not _has_piece_that_concerns_usher(text, "")
     except OSError:
         return is_missing(source.path)
@@ -124,16 +122,8 @@ def _concerns_usher(entry: os.DirEntry[str]) -> bool:
         return is_manifest and not entry.is_file()
     if entry.name.lower().endswith(_MARKDOWN):
         return False
-    with open(entry, "rb", buffering=0) as file, _as_text(file) as text:  # noqa: PTH123 - faster
+    with open(entry, "rb", buffering=0) as file, open_text(file) as text:  # noqa: PTH123 - faster
         return _is_text_with_mention(text, if_binary=is_manifest)
-
-
-def _as_text(file: IO[bytes]) -> IO[str]:
-    start = file.read(4)
-    # The nulls around ASCII characters show UTF-16 and UTF-32 even without a byte order mark.
-    encoding = json.detect_encoding(start) if start.count(0) > 1 else encoding_of(start)
-    file.seek(0)
-    return io.TextIOWrapper(file, encoding, errors="replace")
 
 
 def notes_at(lines: Iterable[int], reason: str) -> list[Finding]:

@@ -15,6 +15,7 @@ from cluster._connection.credentials.exec_plugin import run_plugin
 from cluster._connection.credentials.oidc import id_token
 from cluster._connection.credentials.schema import ExecConfig
 from cluster._connection.kubeconfig import ConfigurationError, Settings, read_files
+from cluster.files.content import decode_text
 
 _CONFLICTS: Final = (
     ("certificate-authority", "certificate-authority-data"),
@@ -77,7 +78,7 @@ async def _effective_user(fields: Settings, cluster: Settings, files: Iterable[P
 
 
 def _read_token(file: Path, fallback: str) -> str:
-    token = (read_files([file])[file] or b"").decode("utf-8-sig").strip() or fallback
+    token = decode_text(read_files([file])[file] or b"", "strict").strip() or fallback
     if not token:
         raise ConfigurationError(f"tokenFile {file} is missing or empty")
     return token

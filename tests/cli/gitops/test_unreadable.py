@@ -59,10 +59,11 @@ def test_unreadable_overlay_of_a_selected_file_is_named(usher, monkeypatch):
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32", "utf-32-be", "latin-1"])
-@pytest.mark.parametrize(("name", "code"), [("a.yaml", 2), ("a.json", 2), ("a.jsonnet", 1)])
-def test_mention_in_another_encoding_is_not_missed(usher, encoding, name, code):
-    Path(name).write_bytes(f"{POLICY}# é".encode(encoding))
-    assert validate(usher, FLAG, ".")[0] == code
+@pytest.mark.parametrize("name", ["a.yaml", "a.json", "a.jsonnet"])
+def test_mention_in_another_encoding_is_not_missed(usher, encoding, name):
+    Path(name).write_bytes(f"{POLICY}unknown: é".encode(encoding))
+    is_unreadable = encoding == "latin-1" and name != "a.jsonnet"
+    assert validate(usher, FLAG, ".")[0] == (2 if is_unreadable else 1)
 
 
 @pytest.mark.slow
