@@ -18,7 +18,6 @@ from cluster.files.content import (
     describe_compression,
     size_limit_message,
 )
-from cluster.files.plain_yaml import read_values
 from cluster.files.positions import SourcePosition, json_positions
 from cluster.files.scalars import parse_yaml_scalar
 from cluster.files.yaml_values import (
@@ -26,7 +25,7 @@ from cluster.files.yaml_values import (
     DEPTH_LIMIT,
     MAX_VALUES,
     DocumentError,
-    read_with_positions,
+    read_yaml,
 )
 from rules._text.texts import pluralize
 from rules.decode import DecodeError, load
@@ -280,17 +279,16 @@ def _read_yaml(text: str, *, nulls: bool, as_text: bool) -> Iterator[Document | 
         )
         text = _not_yaml.sub("\ufffd", text)
     templates = _helm_templates_by_line(text)
-    read = partial(read_with_positions, as_text=True) if as_text else read_values
     number, offset, lines, expanded, failed_at = 0, 0, 0, 0, -1
     for _ in range(MAX_UNREADABLE):
         try:
-            for value in read(text[offset:], lines, nulls=nulls):
+            for value in read_yaml(text[offset:], lines, nulls=nulls, as_text=as_text):
                 number += 1
                 expanded += value.expanded
                 if expanded > MAX_VALUES:
-                    yield UnreadableDocument(number, ALIAS_LIMIT, value.line)
+                    yield UnreadableDocument(number, ALIAS_LIMIT, value.position.line)
                     return
-                template = templates.get(value.line, "")
+                template = templates.get(value.position.line, "")
                 yield Document(number, value.value, value.places, value.problems, template)
         except yaml.MarkedYAMLError as error:
             mark: Any = error.problem_mark  # libyaml sets it on every error

@@ -14,8 +14,8 @@ import yaml
 
 from cluster.files.content import as_utf8
 from cluster.files.documents import Document, load_json
-from cluster.files.plain_yaml import read_values
 from cluster.files.positions import SourcePosition, json_positions
+from cluster.files.yaml_values import read_yaml
 from rules.decode import DecodeError
 
 _starts_with_brace: Final = re.compile(rb"\s*\{").match
@@ -154,7 +154,7 @@ def _item_bounds(data: bytes, key: re.Match[bytes], end: int) -> Iterator[int]:
 
 
 def _parse_yaml(data: bytes, start: _Cursor) -> _Parsed:
-    match list(read_values(data.decode(), start.line - 1)):
+    match list(read_yaml(data.decode(), start.line - 1)):
         case [document] if not (document.problems or document.expanded):
             return _Parsed(document.value, document.places)
     raise NeedsWholeText

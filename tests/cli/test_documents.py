@@ -4,7 +4,6 @@ import json
 from typing import Any
 
 import pytest
-import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -15,8 +14,7 @@ from cluster.files.documents import (
     UnreadableDocument,
     read_documents,
 )
-from cluster.files.plain_yaml import read_values
-from cluster.files.yaml_values import read_with_positions
+from cluster.files.positions import SourcePosition, locate_field_path
 from rules.decode import load
 
 
@@ -67,24 +65,20 @@ _YAML = st.lists(
 )
 
 
-def _all_values(read: Any, text: str) -> Any:
-    found = []
-    try:
-        for value in read(text, 3):
-            problems = [
-                (problem.message, problem.line, problem.column) for problem in value.problems
-            ]
-            found.append((value.value, value.line, value.places(), problems))
-    except yaml.MarkedYAMLError as error:
-        found.append(str(error))
-    return found
+def _has_positions(value: Any, place: SourcePosition) -> bool:
+    members: Any = place.members
+    if isinstance(value, dict):
+        return all(_has_positions(item, members[key]) for key, item in value.items())
+    if isinstance(value, list):
+        return all(_has_positions(*pair) for pair in zip(value, members, strict=True))
+    return members is None
 
 
 @settings(max_examples=1000)
 @given(_YAML)
-def test_fast_reader_and_position_tracking_reader_agree(parts: list[str]) -> None:
-    text = "".join(parts)
-    assert _all_values(read_values, text) == _all_values(read_with_positions, text)
+def test_any_text_gives_errors_or_values_that_all_have_a_position(parts: list[str]) -> None:
+    for part in _read("".join(parts)):
+        assert isinstance(part, UnreadableDocument) or _has_positions(part.value, part.position)
 
 
 _EVERY_LAYOUT = """\
@@ -116,14 +110,27 @@ items:
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
-def test_fast_reader_finds_the_same_positions_without_the_full_parser(
-    newline: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    text = _EVERY_LAYOUT.replace("\n", newline)
-    expected = _all_values(read_with_positions, text)
-    monkeypatch.delattr("cluster.files.plain_yaml.read_with_positions")
-    assert [value for value, *_ in expected][1:] == [["indented"], "alone\n"]
-    assert _all_values(read_values, text) == expected
+def test_positions_are_found_in_every_layout(newline: str) -> None:
+    first, *others = _read(_EVERY_LAYOUT.replace("\n", newline))
+    expected = {
+        "block.nothing": (3, 3),
+        "block.quoted": (4, 3),
+        "block.explicit": (5, 5),
+        "block.literal[0]": (8, 2),
+        "block.on-next-line[0]": (11, 2),
+        "block.folded": (12, 3),
+        "items[0][0]": (15, 5),
+        "items[1].late": (16, 5),
+        "items[2]": (17, 3),
+        "items[4].é[1]": (20, 11),
+        "items[4].pair[0].c": (20, 30),
+    }
+    places = {path: locate_field_path(first.position, path) for path in expected}
+    assert {path: (place.line, place.column) for path, place in places.items()} == expected
+    assert [(each.value, each.position.line) for each in others] == [
+        (["indented"], 22),
+        ("alone\n", 23),
+    ]
 
 
 def test_file_is_split_into_documents() -> None:
