@@ -9,8 +9,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import aiohttp
 from msgspec import Raw, field
 
-from cluster._connection.apply import APPLY
-from cluster._connection.transport import JSON, STREAM_TIMEOUT, HttpRequest, Transport
+from cluster._connection.transport import APPLY, JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster._responses.decoding import RequestAttributes, decode, describe_error
 from cluster._responses.paging import PageTooLarge, next_limit, smaller_limit
 from cluster._responses.watch import WATCH_SECONDS, WatchEvent, read_events

@@ -15,8 +15,9 @@ from time import monotonic
 from typing import Final, NamedTuple
 
 import structlog
+from usher_responder._proxies import Proxy
 
-from cluster._connection.chosen_proxy import Proxy, choose_proxy
+from cluster._connection.chosen_proxy import choose_proxy
 from cluster._connection.kubeconfig import (
     IN_POD,
     SERVICE_ACCOUNT,

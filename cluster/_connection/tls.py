@@ -4,6 +4,7 @@ import ssl
 from typing import NamedTuple
 
 import aiohttp
+from usher_responder._tls import client_context
 
 from cluster._connection.pool import ConnectionPool
 
@@ -27,17 +28,12 @@ def tls_context(trust: TlsSettings) -> ssl.SSLContext:
 
     Contexts are never modified: new settings get a new one, and open connections are unaffected.
     """
-    context = ssl.create_default_context(cadata=trust.authorities)
-    # Since 3.13 Python refuses CAs that lack key identifiers, as some of EKS and RKE do. Go takes
-    # them, as well as an intermediate CA whose root it doesn't know.
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-    if trust.certificate_file:
-        context.load_cert_chain(trust.certificate_file, trust.key_file)
-    if not trust.is_verified:
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-    return context
+    return client_context(
+        ca_data=trust.authorities,
+        certificate_file=trust.certificate_file,
+        key_file=trust.key_file,
+        is_verified=trust.is_verified,
+    )
 
 
 def make_connector() -> aiohttp.TCPConnector:

@@ -11,9 +11,9 @@ from typing import Any, Final, NamedTuple, Self
 import aiohttp
 import msgspec
 import structlog
+from usher_responder._apply import encode_apply
 
 from cluster import clock
-from cluster._connection.apply import APPLY, encode_apply
 from cluster._connection.configuration import Configuration, ConnectionSettings
 from cluster._connection.credential_failure import CredentialsUnavailable
 from cluster._connection.kubeconfig import ConfigurationError, Kubeconfig
@@ -47,6 +47,7 @@ STREAM_TIMEOUT: Final = aiohttp.ClientTimeout(total=None, sock_connect=_CONNECT_
 _BUFFER_BYTES: Final = 2**21
 """How much of a response is received ahead of its reader."""
 JSON: Final = "application/json"
+APPLY: Final = "application/apply-patch+yaml"
 NO_ANSWER: Final = "<error>"
 """The status of a request without a response, as in client-go's metrics."""
 
@@ -246,8 +247,9 @@ class Transport:
 def _encode_body(request: HttpRequest) -> bytes | None:
     if request.body is None:
         return None
-    encode = encode_apply if request.content_type == APPLY else msgspec.json.encode
-    return encode(request.body)
+    if request.content_type == APPLY:
+        return encode_apply(msgspec.to_builtins(request.body))
+    return msgspec.json.encode(request.body)
 
 
 def _is_slow(error: Exception) -> bool:

@@ -199,7 +199,8 @@ async def test_watch_error_of_any_shape_is_retryable(server, body):
 async def test_connections_detect_a_dead_peer(server):
     async with connect(server.kubeconfig()) as api:
         await token_sent(api)
-        (pooled,) = api.rest_client.pool_manager.connector._connections
+        (idle,) = api.rest_client.pool_manager.connector._conns.values()
+        ((pooled, _),) = idle
         sock = pooled.transport.get_extra_info("socket")
         assert sock.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
         if sys.platform == "linux":

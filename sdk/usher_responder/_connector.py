@@ -1,38 +1,41 @@
-"""Connects directly or through a proxy, and drops the connections to a failed API server.
+"""Connects directly or through a proxy, and drops the connections to a failed API server."""
 
-Usher's own client, which the SDK cannot import, treats proxies alike. The tests cover both.
-"""
-
+import asyncio
 import socket
 import ssl
 from http import HTTPStatus
-from typing import Final
-from weakref import WeakSet
+from typing import Any, Final
 
 import aiohttp
 from aiohttp.client_proto import ResponseHandler
+from aiohttp.connector import Connection
 from aiohttp.tracing import Trace
 from yarl import URL
 
-from usher_responder._proxies import Proxy
+from usher_responder._proxies import SOCKS_SCHEMES, Proxy
 
 _DEFAULT_SOCKS_PORT: Final = 1080
 _TCP_OPTIONS: Final = {
     "TCP_KEEPIDLE": 20,
     "TCP_KEEPINTVL": 10,
     "TCP_KEEPCNT": 2,
+    # The same timeout for unacknowledged data, in ms. Linux's default is about 15 minutes.
     "TCP_USER_TIMEOUT": 40_000,
 }
-"""These detect a dead peer within 40 seconds. Not every platform has all of them."""
+"""These detect a dead peer within 40 s, where client-go takes 45. Not every platform has all."""
 
 
 class Connector(aiohttp.TCPConnector):
-    """Tunnels all connections through a SOCKS5 proxy. Requests name an HTTP proxy themselves."""
+    """A connection pool with TCP keepalive that also understands SOCKS5 proxies."""
 
-    def __init__(self, context: ssl.SSLContext, proxy: Proxy | None) -> None:
-        super().__init__(ssl=context)
+    def __init__(self, proxy: Proxy | None = None, **options: Any) -> None:
+        """Send all requests through ``proxy``, and name it in errors. ``options`` are aiohttp's.
+
+        Requests must name an HTTP proxy themselves too. Without ``proxy``, each request may name
+        a proxy of either kind.
+        """
+        super().__init__(**options)
         self._proxy = proxy
-        self._connections: WeakSet[ResponseHandler] = WeakSet()
 
     def failure_hooks(self) -> aiohttp.TraceConfig:
         """Return the hooks with which a session reconnects after a server error or a timeout.
@@ -42,23 +45,38 @@ class Connector(aiohttp.TCPConnector):
 
         async def on_end(_: object, __: object, end: aiohttp.TraceRequestEndParams) -> None:
             if end.response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-                self._retire_connections()
+                self.retire_connections()
 
         async def on_error(_: object, __: object, end: aiohttp.TraceRequestExceptionParams) -> None:
             if isinstance(end.exception, aiohttp.ClientError | OSError):
-                self._retire_connections()
+                self.retire_connections()
 
         hooks = aiohttp.TraceConfig()
         hooks.on_request_end.append(on_end)
         hooks.on_request_exception.append(on_error)
         return hooks
 
-    def _retire_connections(self) -> None:
-        for connection in self._connections:
-            if connection in self._acquired:
-                connection.force_close()  # takes effect when its request has ended
-            else:
+    def retire_connections(self) -> None:
+        """Close the idle connections now, and each other one when its request has ended."""
+        for idle in self._conns.values():
+            for connection, _ in idle:
                 connection.close()
+        for connection in self._acquired:
+            if isinstance(connection, ResponseHandler):  # else it is still connecting
+                connection.force_close()
+
+    async def connect(
+        self,
+        req: aiohttp.ClientRequest,
+        traces: list[Trace],
+        timeout: aiohttp.ClientTimeout,  # noqa: ASYNC109 - aiohttp's signature
+    ) -> Connection:
+        connection = await super().connect(req, traces, timeout)
+        if self._socks_proxy(req):
+            # The server reads this request. aiohttp would address plain HTTP to the proxy.
+            req.proxy = None
+            req.headers.popall("Proxy-Authorization", None)
+        return connection
 
     async def _create_connection(
         self,
@@ -67,24 +85,25 @@ class Connector(aiohttp.TCPConnector):
         timeout: aiohttp.ClientTimeout,  # noqa: ASYNC109 - aiohttp's signature
     ) -> ResponseHandler:
         try:
-            if self._proxy and self._proxy.is_socks:
-                connection = await self._connect_through(URL(self._proxy.url), req)
+            if proxy := self._socks_proxy(req):
+                async with asyncio.timeout(timeout.sock_connect):
+                    connection = await self._connect_through(proxy, req)
             else:
                 connection = await super()._create_connection(req, traces, timeout)
         except (aiohttp.ClientError, OSError) as error:
-            if isinstance(error, aiohttp.ClientResponseError):
-                error.request_info = req.request_info  # Its URL had the proxy's password.
             if self._proxy:
+                if isinstance(error, aiohttp.ClientResponseError):
+                    error.request_info = req.request_info  # Its URL had the proxy's password.
                 error.add_note(f"(through {self._proxy})")
             raise
         if connection.transport and (sock := connection.transport.get_extra_info("socket")):
             _enable_keepalive(sock)
-        self._connections.add(connection)
         return connection
 
     async def _connect_through(self, proxy: URL, request: aiohttp.ClientRequest) -> ResponseHandler:
         context, host = self._get_ssl_context(request), request.url.raw_host or ""
         tunnel = await _open_tunnel(proxy, host, request.port or 0)
+        self.adopt_socket(tunnel)
         try:
             _, protocol = await self._loop.create_connection(
                 self._factory,
@@ -95,6 +114,13 @@ class Connector(aiohttp.TCPConnector):
         except ssl.CertificateError as error:
             raise aiohttp.ClientConnectorCertificateError(request.connection_key, error) from error
         return protocol
+
+    def adopt_socket(self, sock: socket.socket) -> None:
+        """Let a subclass see a tunnel's socket, which ``socket_factory`` did not create."""
+
+    def _socks_proxy(self, request: aiohttp.ClientRequest) -> URL | None:
+        url = URL(self._proxy.url) if self._proxy else request.proxy
+        return url if url and url.scheme in SOCKS_SCHEMES else None
 
 
 def _enable_keepalive(sock: socket.socket) -> None:

@@ -1,6 +1,7 @@
-"""Selects a proxy from the environment as Go does. Python ignores CIDRs and ports in NO_PROXY.
+"""Selects a proxy from the environment by the rules of golang.org/x/net/http/httpproxy.
 
-Usher's own client, which the SDK cannot import, has the same rules. One set of tests covers both.
+Some distributions set the proxy variables on all pods, with the Service and pod CIDRs in
+``NO_PROXY``. Python's standard library ignores CIDRs and ports there.
 """
 
 import re
@@ -11,12 +12,11 @@ from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Final
 from urllib.parse import urlsplit
 
-from kubernetes_asyncio.config import ConfigException
 from yarl import URL
 
-_SOCKS_SCHEMES: Final = ("socks5", "socks5h")
+SOCKS_SCHEMES: Final = ("socks5", "socks5h")
 """As in Go, they are the same: the proxy resolves the server's name."""
-_SCHEMES: Final = ("http", "https", *_SOCKS_SCHEMES)
+_SCHEMES: Final = ("http", "https", *SOCKS_SCHEMES)
 _MAX_SOCKS_CREDENTIAL: Final = 255
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
 _HOST_AND_PORT: Final = re.compile(r"(?:\[(.*)\]|([^:]*)):([^:]*)")
@@ -30,7 +30,7 @@ class Proxy:
 
     @property
     def is_socks(self) -> bool:
-        return urlsplit(self.url).scheme in _SOCKS_SCHEMES
+        return urlsplit(self.url).scheme in SOCKS_SCHEMES
 
     def __str__(self) -> str:
         parts = urlsplit(self.url)
@@ -42,7 +42,7 @@ def choose_proxy(
 ) -> Proxy | None:
     """Return a kubeconfig's ``proxy_url``, or else the environment's proxy for ``server``.
 
-    Raises ConfigException.
+    Raises ValueError, whose message names the setting to correct.
     """
     if proxy_url:
         proxy = Proxy(proxy_url, "the kubeconfig's proxy-url")
@@ -52,7 +52,7 @@ def choose_proxy(
     else:
         return None
     if requirement := _unmet_requirement(proxy.url):
-        raise ConfigException(f"{proxy.setting}: the proxy's URL {requirement}")
+        raise ValueError(f"{proxy.setting}: the proxy's URL {requirement}")
     return proxy
 
 
@@ -67,7 +67,7 @@ def _unmet_requirement(text: str) -> str | None:
         return form
     if "@" in url.raw_path_qs + url.raw_fragment:  # Part of the password was read as the port.
         return "must have its user and password percent-encoded"
-    is_socks = url.scheme in _SOCKS_SCHEMES
+    is_socks = url.scheme in SOCKS_SCHEMES
     for credential in (url.user or "", url.password or ""):
         if is_socks and not (credential.isascii() and len(credential) <= _MAX_SOCKS_CREDENTIAL):
             return (
@@ -77,7 +77,10 @@ def _unmet_requirement(text: str) -> str | None:
 
 
 def environment_proxy(url: str, environment: Mapping[str, str]) -> str | None:
-    """Return the proxy URL for ``url``, or None for a direct connection."""
+    """Return the proxy URL for ``url``, or None for a direct connection.
+
+    Reads ``HTTPS_PROXY`` or ``HTTP_PROXY``, and ``NO_PROXY``. Upper-case names take precedence.
+    """
     parts = urlsplit(url)
     proxy, host = _getenv(environment, f"{parts.scheme}_proxy"), parts.hostname or ""
     address = _parse_address(host)

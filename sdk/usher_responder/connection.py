@@ -15,6 +15,7 @@ from kubernetes_asyncio import client, config
 from usher_responder._connector import Connector
 from usher_responder._files import read_file
 from usher_responder._proxies import Proxy, choose_proxy, exempt_from_python_proxies
+from usher_responder._tls import client_context
 from usher_responder.kubeconfig import Loader
 
 _TOKEN_RELOAD_SECONDS: Final = 60.0
@@ -56,7 +57,7 @@ async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client
         # The library takes no TLS context and reads the proxy variables itself, so
         # replace its session.
         await api.rest_client.pool_manager.close()
-        connector = Connector(_tls_context(configuration), proxy)
+        connector = Connector(proxy, ssl=_tls_context(configuration))
         api.rest_client.pool_manager = aiohttp.ClientSession(
             connector=connector,
             trace_configs=[connector.failure_hooks()],
@@ -69,7 +70,10 @@ async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client
 def _configure_proxy(configuration: client.Configuration) -> Proxy | None:
     """Choose the proxy, and pass it to the library unless it needs the SDK's connector."""
     server = configuration.host or ""
-    proxy = choose_proxy(server, os.environ, configuration.proxy)
+    try:
+        proxy = choose_proxy(server, os.environ, configuration.proxy)
+    except ValueError as error:
+        raise config.ConfigException(str(error)) from None
     configuration.proxy = proxy.url if proxy and not proxy.is_socks else None
     if proxy is None:
         exempt_from_python_proxies(server, os.environ)
@@ -120,14 +124,9 @@ async def _load_kubeconfig(path: str, configuration: client.Configuration) -> Lo
 
 
 def _tls_context(configuration: client.Configuration) -> ssl.SSLContext:
-    context = ssl.create_default_context(cafile=configuration.ssl_ca_cert)
-    # Go accepts CAs without key identifiers (older EKS and RKE clusters), which Python 3.13
-    # rejects, and an intermediate CA without its root, which Python 3.11 rejects.
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-    if configuration.cert_file:
-        context.load_cert_chain(configuration.cert_file, configuration.key_file)
-    if not configuration.verify_ssl:
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-    return context
+    return client_context(
+        ca_file=configuration.ssl_ca_cert,
+        certificate_file=configuration.cert_file,
+        key_file=configuration.key_file,
+        is_verified=configuration.verify_ssl,
+    )

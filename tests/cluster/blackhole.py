@@ -15,7 +15,8 @@ from tempfile import TemporaryDirectory
 from typing import IO, Final
 from unittest.mock import patch
 
-from cluster._connection import pool
+from usher_responder import _connector
+
 from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
@@ -58,7 +59,7 @@ def main() -> None:
         _ip("link", "set", _OTHER_END, "netns", str(server.pid))
         _tell(server.stdin, server.stdout)
         with (
-            patch.object(pool, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
+            patch.object(_connector, "_TCP_OPTIONS", _SHORT_KEEPALIVE),
             TemporaryDirectory() as folder,
         ):
             kubeconfig = Path(folder, "kubeconfig")

@@ -4,20 +4,13 @@ from collections.abc import Mapping
 from typing import Final
 
 import pytest
-from usher_responder import _proxies
-
-from cluster._connection import proxy_environment as proxies
+from usher_responder._proxies import environment_proxy
 
 PROXY: Final = "http://proxy.corp.example:3128"
 SERVICE: Final = "https://10.96.0.1:443"
 SIX: Final = "https://[fd00::1]:443"
 NAMED: Final = "https://api.corp.example:6443"
 ZONE: Final = "https://corp.example"
-
-
-@pytest.fixture(params=[proxies, _proxies], ids=["usher", "sdk"])
-def environment_proxy(request):
-    return request.param.environment_proxy
 
 
 @pytest.mark.parametrize(
@@ -76,7 +69,7 @@ def environment_proxy(request):
     ],
 )
 def test_no_proxy_entries_bypass_the_proxy(
-    environment_proxy, url: str, exceptions: str, *, goes_straight: bool
+    url: str, exceptions: str, *, goes_straight: bool
 ) -> None:
     environment = {"HTTPS_PROXY": PROXY, "NO_PROXY": exceptions}
     assert environment_proxy(url, environment) == (None if goes_straight else PROXY)
@@ -98,6 +91,6 @@ def test_no_proxy_entries_bypass_the_proxy(
     ],
 )
 def test_proxy_is_chosen_from_the_environment(
-    environment_proxy, url: str, environment: Mapping[str, str], proxy: str | None
+    url: str, environment: Mapping[str, str], proxy: str | None
 ) -> None:
     assert environment_proxy(url, environment) == proxy

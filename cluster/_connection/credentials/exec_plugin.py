@@ -9,11 +9,11 @@ import json
 import os
 import shutil
 from base64 import b64encode
-from contextlib import closing
 from pathlib import Path
 from typing import Final
 
 import msgspec
+from usher_responder._plugin_output import KIND, PluginError, read_output
 
 from cluster._connection.credentials.schema import ExecConfig
 from cluster._connection.kubeconfig import ConfigurationError, Settings
@@ -22,8 +22,6 @@ from rules._text.texts import printable
 from rules.api import ApiType
 
 _GROUP: Final = "client.authentication.k8s.io"
-_KIND: Final = "ExecCredential"
-_MAX_OUTPUT_BYTES: Final = 2**20
 
 
 class _ExecCredentialStatus(ApiType):
@@ -35,25 +33,6 @@ class _ExecCredentialStatus(ApiType):
 class _ExecCredential(ApiType):
     api_version: str = ""
     status: _ExecCredentialStatus = _ExecCredentialStatus()
-
-
-class _Output(asyncio.SubprocessProtocol):
-    """Collects a process's output, and kills the process beyond the limit."""
-
-    def __init__(self) -> None:
-        self.content = bytearray()
-        self.ended = asyncio.Event()
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = transport
-
-    def pipe_data_received(self, _fd: int, data: bytes) -> None:
-        self.content += data
-        if len(self.content) > _MAX_OUTPUT_BYTES:
-            self._transport.close()
-
-    def connection_lost(self, _error: Exception | None) -> None:
-        self.ended.set()
 
 
 async def run_plugin(plugin: ExecConfig, cluster: Settings) -> Settings:
@@ -68,36 +47,24 @@ async def run_plugin(plugin: ExecConfig, cluster: Settings) -> Settings:
     spec: Settings = {"interactive": interactive}
     if plugin.provide_cluster_info:
         spec["cluster"] = _cluster_info(cluster)
-    info = json.dumps({"apiVersion": plugin.api_version, "kind": _KIND, "spec": spec})
+    info = json.dumps({"apiVersion": plugin.api_version, "kind": KIND, "spec": spec})
     return _parse_credentials(plugin, await _run(plugin, info, interactive=interactive))
 
 
 async def _run(plugin: ExecConfig, info: str, *, interactive: bool) -> bytes:
-    """Return the plugin's standard output. Its standard error goes straight to the user."""
     variables = {variable.name: variable.value for variable in plugin.env}
+    program = shutil.which(plugin.command) or plugin.command  # which() finds .cmd files on Windows.
     try:
-        process, output = await asyncio.get_running_loop().subprocess_exec(
-            _Output,
-            shutil.which(plugin.command) or plugin.command,  # which() finds .cmd files on Windows.
-            *plugin.args,
-            env={**os.environ, **variables, "KUBERNETES_EXEC_INFO": info},
+        return await read_output(
+            [program, *plugin.args],
+            {**os.environ, **variables, "KUBERNETES_EXEC_INFO": info},
             stdin=None if interactive else asyncio.subprocess.DEVNULL,
-            stderr=None,
         )
+    except PluginError as error:
+        raise _plugin_error(plugin, str(error)) from None
     except OSError as error:
         reason = f"could not be started: {error.strerror}"
         raise _plugin_error(plugin, reason, *plugin.install_hint.splitlines()) from None
-    with closing(process):
-        await output.ended.wait()
-    if len(output.content) > _MAX_OUTPUT_BYTES:
-        raise _plugin_error(
-            plugin,
-            f"printed more than {_MAX_OUTPUT_BYTES >> 20} MiB; "
-            f"make it print only its {_KIND}, and log to standard error",
-        )
-    if code := process.get_returncode():
-        raise _plugin_error(plugin, f"failed with exit code {code}")
-    return bytes(output.content)
 
 
 def _cluster_info(cluster: Settings) -> Settings:
@@ -112,7 +79,7 @@ def _parse_credentials(plugin: ExecConfig, output: bytes) -> Settings:
     try:
         credential = msgspec.json.decode(output, type=_ExecCredential)
     except msgspec.DecodeError as error:
-        raise _plugin_error(plugin, f"did not print an {_KIND}: {error}") from None
+        raise _plugin_error(plugin, f"did not print an {KIND}: {error}") from None
     if credential.api_version != plugin.api_version:
         raise _plugin_error(
             plugin, f"returned '{credential.api_version}', not '{plugin.api_version}'"
