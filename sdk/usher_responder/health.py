@@ -4,7 +4,7 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 
 from aiohttp import web
-from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
+from prometheus_client.aiohttp import make_aiohttp_handler
 
 from usher_responder.metrics import REGISTRY
 
@@ -25,11 +25,7 @@ async def serve_health(
         lines = problems()
         return web.Response(text="\n".join(lines or ["ok"]) + "\n", status=503 if lines else 200)
 
-    async def metrics(_: web.Request) -> web.Response:
-        return web.Response(
-            body=generate_latest(REGISTRY), headers={"Content-Type": CONTENT_TYPE_LATEST}
-        )
-
+    metrics = make_aiohttp_handler(REGISTRY, disable_compression=True)
     app = web.Application()
     app.add_routes(
         [web.get("/livez", livez), web.get("/readyz", readyz), web.get("/metrics", metrics)]

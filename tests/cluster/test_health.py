@@ -43,7 +43,8 @@ async def test_health_endpoints_return_200_or_503_with_reasons(
     [
         ("", "text/plain"),
         ("text/plain;version=.", "text/plain"),
-        ("application/openmetrics-text;version=x", "application/openmetrics-text"),
+        ("application/openmetrics-text;version=x", "text/plain"),
+        ("application/openmetrics-text;version=1.0.0", "application/openmetrics-text"),
     ],
 )
 async def test_metrics_are_served_for_any_accept_header(
