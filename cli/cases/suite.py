@@ -2,15 +2,16 @@
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from xml.etree.ElementTree import Element, SubElement
 
 import click
 
 from cli._terminal.exits import CLEAN, VIOLATIONS, InputError
 from cli._terminal.log_lines import inert, inert_with_position
+from cli._terminal.xml_reports import junit_report
 from cli.cases._inputs import SharedInputs
 from cli.cases._search import find_case_tables
 from cli.cases.running import Result, run_cases
-from cli.validation._output.junit import xml_attr, xml_text
 from cluster import clock
 from rules._text.texts import pluralize, printable
 from rules.evaluate import Policy
@@ -22,8 +23,10 @@ def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
         results = _run_files(files, policy)
     except InputError as error:
         raise InputError("\n".join(map(inert, error.message.splitlines()))) from None
-    for line in _as_text(results) if output == "text" else _as_junit(results):
-        click.echo(line)
+    if output == "text":
+        click.echo("\n".join(_as_text(results)))
+    else:
+        click.echo(junit_report("usher test", _junit_suites(results)))
     failed = any(result.faults for found in results.values() for result in found)
     return VIOLATIONS if failed else CLEAN
 
@@ -50,18 +53,13 @@ def _as_text(results: dict[str, list[Result]]) -> Iterator[str]:
     yield f"{pluralize(total, 'case')}: {total - failed} passed, {failed} failed"
 
 
-def _as_junit(results: dict[str, list[Result]]) -> Iterator[str]:
-    yield '<?xml version="1.0" encoding="UTF-8"?>'
-    yield '<testsuites name="usher test">'
+def _junit_suites(results: dict[str, list[Result]]) -> Iterator[Element]:
     for file, found in results.items():
-        total, failed = len(found), sum(bool(result.faults) for result in found)
-        yield f'  <testsuite name={xml_attr(file)} tests="{total}" failures="{failed}" errors="0">'
+        suite = Element("testsuite", name=file)
         for result in found:
-            yield f"    <testcase name={xml_attr(result.name)} classname={xml_attr(file)}>"
+            case = SubElement(suite, "testcase", name=result.name, classname=file)
             for fault in result.faults:
-                yield f"      <failure message={xml_attr(fault)}>{xml_text(fault)}</failure>"
+                SubElement(case, "failure", message=fault).text = fault
             for warning in result.warnings:
-                yield f"      <system-out>warning: {xml_text(warning)}</system-out>"
-            yield "    </testcase>"
-        yield "  </testsuite>"
-    yield "</testsuites>"
+                SubElement(case, "system-out").text = f"warning: {warning}"
+        yield suite

@@ -84,7 +84,7 @@ def command(options: ConformanceOptions) -> int:
     elif options.output == "json":
         click.echo(as_json(responder, results))
     else:
-        click.echo("\n".join(as_junit(responder, results)))
+        click.echo(as_junit(responder, results))
     return VIOLATIONS if any(result.faults for result in results) else CLEAN
 
 

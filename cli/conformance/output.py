@@ -2,12 +2,13 @@
 
 import json
 from collections.abc import Iterator, Sequence
+from xml.etree.ElementTree import Element, SubElement
 
 import click
 
+from cli._terminal.xml_reports import junit_report
 from cli.conformance.requirements import PAGE
 from cli.conformance.running import ScenarioResult
-from cli.validation._output.junit import xml_attr, xml_text
 
 
 def result_lines(result: ScenarioResult) -> Iterator[str]:
@@ -47,22 +48,15 @@ def as_json(responder: str, results: Sequence[ScenarioResult]) -> str:
     return json.dumps({"responder": responder, "scenarios": scenarios}, indent=2)
 
 
-def as_junit(responder: str, results: Sequence[ScenarioResult]) -> Iterator[str]:
-    """Yield the lines of a JUnit report with one test case per scenario."""
-    failed = sum(bool(result.faults) for result in results)
-    skipped = sum(bool(result.skipped) for result in results)
-    counts = f'tests="{len(results)}" failures="{failed}" errors="0"'
-    yield '<?xml version="1.0" encoding="UTF-8"?>'
-    yield f'<testsuites name="usher conformance" {counts}>'
-    yield f'  <testsuite name={xml_attr(responder)} {counts} skipped="{skipped}">'
+def as_junit(responder: str, results: Sequence[ScenarioResult]) -> str:
+    """Return a JUnit report with one test case per scenario."""
+    suite = Element("testsuite", name=responder)
     for result in results:
-        identity = f"name={xml_attr(result.name)} classname={xml_attr(responder)}"
-        yield f'    <testcase {identity} time="{result.seconds:.1f}">'
+        seconds = f"{result.seconds:.1f}"
+        case = SubElement(suite, "testcase", name=result.name, classname=responder, time=seconds)
         if result.skipped:
-            yield f"      <skipped message={xml_attr(result.skipped)}/>"
+            SubElement(case, "skipped", message=result.skipped)
         for fault in result.faults:
-            attributes = f"type={xml_attr(fault.sentence.name)} message={xml_attr(fault.found)}"
-            yield f"      <failure {attributes}>{xml_text(f'{PAGE}: {fault.sentence}')}</failure>"
-        yield "    </testcase>"
-    yield "  </testsuite>"
-    yield "</testsuites>"
+            failure = SubElement(case, "failure", type=fault.sentence.name, message=fault.found)
+            failure.text = f"{PAGE}: {fault.sentence}"
+    return junit_report("usher conformance", [suite])

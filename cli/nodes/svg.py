@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
+from cli._terminal.xml_reports import xml_text
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.text import rate_text, zone_eviction_totals
-from cli.validation._output.junit import xml_text
 from controller._add_ons.node_health.planning.simulation import SimulationResult, ZoneChange
 from controller._add_ons.node_health.planning.zones import Zone, ZoneState
 from rules._text.texts import printable

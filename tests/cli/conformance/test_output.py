@@ -21,6 +21,6 @@ _RESULTS: Final = (
 
 
 def test_junit_is_valid() -> None:
-    text = "\n".join(as_junit("db.acme.io/failover", _RESULTS))
+    text = as_junit("db.acme.io/failover", _RESULTS)
     xmlschema.XMLSchema(str(SCHEMAS / "junit-10.xsd")).validate(text)
     assert text.count("<failure ") == text.count("<skipped ") == 1
