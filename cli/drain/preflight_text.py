@@ -14,7 +14,7 @@ from cli._forecast.preflight.check import DrainEffect
 from cli._forecast.preflight.results import PreflightResult
 from cluster.key import Key
 from rules._text.hazards import find_hazards
-from rules._text.texts import pluralize, printable
+from rules._text.texts import list_first, pluralize, printable
 from rules._text.times import format_duration
 
 _HEADINGS: Final = {
@@ -122,9 +122,7 @@ def _indented(text: str) -> Padding:
 
 
 def _list_names(names: Sequence[str]) -> str:
-    more = len(names) - _MAX_NAMES
-    listed = ", ".join(names[:_MAX_NAMES])
-    return f"{listed} and {more} more" if more > 0 else listed
+    return list_first(names, _MAX_NAMES)
 
 
 def _summary_line(

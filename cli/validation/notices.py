@@ -1,11 +1,11 @@
 """Describe what a validation run did not check."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Final
 
 from cli.validation.findings import Notice, Report
 from cli.validation.skipped_guards import explain_skipped_guards
-from rules._text.texts import pluralize
+from rules._text.texts import list_first, pluralize
 from rules.api import RESPONDERS_ANNOTATION
 from rules.decode import KIND_SCHEMAS
 
@@ -38,13 +38,10 @@ def notices(report: Report, given: list[str], *, expects_objects: bool) -> Itera
     if native := [str(document.object) for document in documents if document.needs_native_mode]:
         yield Notice(
             "spec.evictionResponders needs native mode, and other clusters drop or reject it; pass "
-            f"--mode native, or add the annotation {RESPONDERS_ANNOTATION} to: {_first_few(native)}"
+            f"--mode native, or add the annotation {RESPONDERS_ANNOTATION} to: "
+            f"{list_first(native, _LISTED_NAMES)}"
         )
     if report.left_out:
         is_cut = len(report.left_out) > _LISTED_NAMES
-        yield Notice(f"left out: {_first_few(report.left_out)}{' (see -o json)' if is_cut else ''}")
-
-
-def _first_few(names: Sequence[str]) -> str:
-    more = len(names) - _LISTED_NAMES
-    return ", ".join(names[:_LISTED_NAMES]) + (f", and {more} more" if more > 0 else "")
+        names = list_first(report.left_out, _LISTED_NAMES)
+        yield Notice(f"left out: {names}{' (see -o json)' if is_cut else ''}")

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
-from difflib import get_close_matches
 from typing import Annotated, Any, Final, TypeVar, get_args
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, ValidationError, model_validator
@@ -13,6 +12,7 @@ from cluster.files.content import FileError
 from cluster.files.documents import Document, read_document
 from cluster.files.positions import Step, position_of_field
 from cluster.files.yaml_values import DocumentError
+from rules._text.texts import closest_match
 from rules._text.times import parse_time
 
 ModelT = TypeVar("ModelT", bound=BaseModel)
@@ -92,8 +92,8 @@ def validation_problems(
 def _error_message(model: type[BaseModel], details: ErrorDetails) -> str:
     if details["type"] == "extra_forbidden":
         *parents, key = details["loc"]
-        close = get_close_matches(str(key), list(_allowed_keys_at_path(model, parents)), n=1)
-        return f"unknown key; did you mean '{close[0]}'?" if close else "unknown key"
+        close = closest_match(str(key), _allowed_keys_at_path(model, parents))
+        return f"unknown key; did you mean '{close}'?" if close else "unknown key"
     message = details["msg"].removeprefix("Value error, ").replace("Input should", "must", 1)
     return _MESSAGES.get(details["type"], message)
 

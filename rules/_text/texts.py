@@ -1,6 +1,7 @@
-"""Truncates, pluralizes and escapes text for display."""
+"""Truncates, lists, pluralizes and escapes text for display, and finds typos."""
 
 import unicodedata
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 ELLIPSIS: Final = "…"
@@ -25,6 +26,23 @@ def truncate_middle(text: str, limit: int) -> str:
 def pluralize(number: int, noun: str) -> str:
     """Format a count with its noun, such as "1 pod" or "2 pods"."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+
+
+def list_first(names: Sequence[str], limit: int) -> str:
+    """List up to ``limit`` names and count the others, as in "a, b and 3 more"."""
+    return and_more(names[:limit], len(names) - limit)
+
+
+def and_more(shown: Iterable[str], omitted: int) -> str:
+    listed = ", ".join(shown)
+    return f"{listed} and {omitted} more" if omitted > 0 else listed
+
+
+def closest_match(word: str, words: Iterable[str], cutoff: float = 0.6) -> str | None:
+    """Return the one of ``words`` that is most like ``word``, if it is similar enough."""
+    from difflib import get_close_matches  # noqa: PLC0415 - needed only for errors
+
+    return next(iter(get_close_matches(word, words, cutoff=cutoff)), None)
 
 
 def printable(text: str) -> str:

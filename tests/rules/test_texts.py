@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._text.texts import pluralize, printable, truncate
+from rules._text.texts import closest_match, list_first, pluralize, printable, truncate
 
 
 def test_a_text_that_is_too_long_ends_in_an_ellipsis() -> None:
@@ -20,3 +20,16 @@ def test_control_characters_are_escaped(text: str, shown: str) -> None:
 
 def test_pluralize_adds_an_s_except_for_one() -> None:
     assert [pluralize(number, "pod") for number in (0, 1, 2)] == ["0 pods", "1 pod", "2 pods"]
+
+
+@pytest.mark.parametrize(
+    ("limit", "text"), [(2, "a, b and 1 more"), (3, "a, b, c"), (4, "a, b, c")]
+)
+def test_names_beyond_the_limit_are_counted(limit: int, text: str) -> None:
+    assert list_first(["a", "b", "c"], limit) == text
+
+
+def test_closest_match_must_be_similar_enough() -> None:
+    assert closest_match("prot", ["post", "port", "proto"]) == "proto"
+    assert closest_match("prot", ["level"]) is None
+    assert closest_match("prot", ["level"], cutoff=0) == "level"

@@ -23,7 +23,7 @@ from cli._forecast.report.model import (
 )
 from cli._terminal.log_lines import inert
 from rules._text.hazards import IF_IT_CAN_RUN_TWICE, SURGE_DOCS, Hazard, find_hazards
-from rules._text.texts import pluralize, printable
+from rules._text.texts import and_more, pluralize, printable
 from rules._text.times import format_duration
 
 _COMPONENTS: Final = {"gate": "Gate", "controller": "Controller", "podWebhook": "Pod webhook"}
@@ -92,9 +92,8 @@ class _Layout(NamedTuple):
         for subject in subjects:
             groups[_HASH_SUFFIX.sub("*", subject)].append(subject)
         shown = list(groups.items())[:limit]
-        names = ", ".join(f"{key} ({len(each)})" if each[1:] else each[0] for key, each in shown)
-        more = len(subjects) - sum(len(each) for _, each in shown)
-        return f"{names} and {more} more" if more else names
+        names = [f"{key} ({len(each)})" if each[1:] else each[0] for key, each in shown]
+        return and_more(names, len(subjects) - sum(len(each) for _, each in shown))
 
 
 def render(

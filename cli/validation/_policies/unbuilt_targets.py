@@ -19,7 +19,7 @@ from cli.validation._repository.kustomizations import Kustomization
 from cli.validation._repository.listed import RENAMING_FIELDS, Lister
 from cli.validation._repository.targets import Target
 from cli.validation.findings import Notice
-from rules._text.texts import printable
+from rules._text.texts import list_first, printable
 
 _MAX_NAMES: Final = 3
 _Comparisons: TypeAlias = Mapping[str, list[tuple[str, GivenPolicy]]]
@@ -80,11 +80,8 @@ class UnbuiltTargets:
         text = "not seen: the pods of charts and operators"
         unseen = filter(self._may_have_pods, self._targets)
         names = sorted({os.path.relpath(each.file) for each in unseen})
-        if len(names) > _MAX_NAMES:
-            names[_MAX_NAMES:] = [f"and {len(names) - _MAX_NAMES} more"]
-        return printable(
-            f"{text}, and of what was not built: {', '.join(names)}" if names else text
-        )
+        listed = list_first(names, _MAX_NAMES)
+        return printable(f"{text}, and of what was not built: {listed}" if names else text)
 
     def notices(self) -> Iterator[Notice]:
         """Name the policies that are in these targets."""

@@ -5,7 +5,6 @@ These checks never deny a write. The webhook, the offline commands and a policy'
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import timedelta
-from difflib import get_close_matches
 from typing import Any, Final
 
 from rules._drain.disruption.workload_protection import SURGE_LABEL
@@ -16,6 +15,7 @@ from rules._lifecycle.states import sort_responders
 from rules._rule_parts.installation import Installation
 from rules._text.durations import policy_duration
 from rules._text.hazards import BEFORE_SURGE, IF_IT_CAN_RUN_TWICE, RESTARTS, TEMPLATE_DOCS
+from rules._text.texts import closest_match
 from rules._text.times import format_duration
 from rules.api import EvictionResponder, Pod, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
@@ -228,7 +228,7 @@ def _intended_built_in(name: str) -> str | None:
         return None
     has_built_in_domain = name.startswith(("surge.usher.", "wait.usher.", "usher.dev/"))
     cutoff = 0 if has_built_in_domain else _TYPO_SIMILARITY
-    return next(iter(get_close_matches(name, _BUILT_IN_RESPONDERS, cutoff=cutoff)), None)
+    return closest_match(name, _BUILT_IN_RESPONDERS, cutoff)
 
 
 def surge_label_warnings(

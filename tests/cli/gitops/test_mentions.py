@@ -191,7 +191,7 @@ def test_repository_without_usher_gets_three_lines_at_most(usher):
     summary, warning, left_out = (run.stdout + run.stderr).splitlines()
     assert (run.exit_code, summary.endswith("1 warning, 1 skipped, 11 left out")) == (0, True)
     assert warning.startswith("warning: nothing was validated")
-    assert left_out == "left out: .0, .1, .2, .3, .4, and 6 more (see -o json)"
+    assert left_out == "left out: .0, .1, .2, .3, .4 and 6 more (see -o json)"
 
 
 @pytest.mark.parametrize(

@@ -308,7 +308,7 @@ def test_only_a_kustomization_that_may_match_and_relabels_is_built(
     write("policy.yaml", policy(selector))
     messages = [each["message"] for each in notes(usher)]
     assert builds == built
-    assert [each.endswith("c/kustomization.yaml, and 3 more") for each in messages] == [
+    assert [each.endswith("c/kustomization.yaml and 3 more") for each in messages] == [
         True
     ] * is_unused
     assert not_judged(usher) == []
