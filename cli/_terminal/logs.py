@@ -51,6 +51,7 @@ def configure(log_format: str, level: str, stream: TextIO | None = None) -> None
 def _json_processors() -> list[Any]:
     # ASCII only: some readers treat U+2028 or U+0085 as the end of a line.
     encode = json.JSONEncoder(separators=(",", ":"), default=str).encode
+    # structlog's JSONRenderer takes six times as long, and every denial is logged.
     encode_fast = msgspec.json.Encoder(enc_hook=str).encode
 
     def render_json(logger: Any, name: str, event: MutableMapping[str, Any]) -> str:
