@@ -1,11 +1,11 @@
 """The content of a Kubernetes Event, before a recorder writes it to the API server."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import TypeAlias
 
-from rules.api import PodReference
+from rules.api import API_VERSION, Eviction, PodReference
 
 ObjectReference: TypeAlias = Mapping[str, str]
 """The object that an Event is about: apiVersion, kind, namespace ("" for none), name and uid."""
@@ -39,3 +39,17 @@ def pod_reference(namespace: str, pod: PodReference) -> ObjectReference:
         "name": pod.name,
         "uid": pod.uid,
     }
+
+
+def involved_objects(eviction: Eviction) -> Iterator[ObjectReference]:
+    """Yield the involved objects of an Event: the Eviction and its pod."""
+    metadata = eviction.metadata
+    yield {
+        "apiVersion": API_VERSION,
+        "kind": "Eviction",
+        "namespace": metadata.namespace,
+        "name": metadata.name,
+        "uid": metadata.uid,
+    }
+    if pod := eviction.spec.target.pod:
+        yield pod_reference(metadata.namespace, pod)

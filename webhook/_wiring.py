@@ -9,6 +9,7 @@ from cluster._admission.lookups import LookupClient
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
 from rules.evaluate import Policy
+from webhook._denial_recorder import DenialRecorder
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.handler import ReviewHandlers
@@ -43,13 +44,14 @@ def wire(
     """Build the handlers. Without a cluster they use ``clock``, and the gate is disabled."""
     finder: ClusterStateFinder = OfflineStateFinder()
     gate: Gate | DisabledGate = DisabledGate(metrics)
-    record_event = None
+    record_event = denials = None
     jobs: list[Job] = []
     if cluster is not None:
         finder, clock = CachingStateFinder(cluster, metrics), cluster.time.now
         events = EventRecorder(cluster.cluster, EventLevel.NOTABLE, metrics.events, _COMPONENT)
         record_event = events.record
-        jobs = [events.run, finder.watch_policies]
+        denials = DenialRecorder(cluster.cluster, events.record, metrics.events)
+        jobs = [events.run, denials.run, finder.watch_policies]
         if settings.gate is not GateMode.OFF:
             gate = Gate(settings, policy, cluster=cluster.cluster, finder=finder, metrics=metrics)
     handlers = ReviewHandlers(
@@ -62,5 +64,6 @@ def wire(
         gate=gate,
         recorder=recorder,
         record_event=record_event,
+        denials=denials,
     )
     return Wiring(handlers, gate, [*jobs, gate.run])

@@ -17,6 +17,7 @@ from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.facts import NO_FACTS, Facts, Lookup
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
 from rules.request import Request
+from webhook._denial_recorder import DenialRecorder
 from webhook._responder_keeper import ResponderKeeper
 from webhook._trail import request_change
 from webhook._type_errors import type_error_verdict
@@ -56,9 +57,12 @@ class PendingReview(NamedTuple):
 
 
 class ValidatingEndpoint:
-    def __init__(self, policy: Policy, metrics: WebhookMetrics) -> None:
+    def __init__(
+        self, policy: Policy, metrics: WebhookMetrics, denials: DenialRecorder | None
+    ) -> None:
         self._policy = policy
         self._metrics = metrics
+        self._denials = denials
 
     def start_review(self, review: Review, began: float) -> PendingReview:
         """Start validating ``review``, which arrived at the ``perf_counter`` time ``began``."""
@@ -79,6 +83,8 @@ class ValidatingEndpoint:
         self._metrics.record_validation(review, verdict, perf_counter() - began)
         if verdict.violations:
             _log.info(**_verdict_log_fields(review, verdict))
+            if self._denials and review.request and (denied := verdict.denied):
+                self._denials.record(review.request, denied[0])
         elif review.request is None:
             _log.debug("no rule applies", uid=review.uid, kind=review.kind, group=review.group)
         if (change := request_change(review)) and verdict.allowed:

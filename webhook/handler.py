@@ -21,6 +21,7 @@ from rules.decode import DecodeError
 from rules.evaluate import Policy
 from rules.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
+from webhook._denial_recorder import DenialRecorder
 from webhook._oversized import HEAD_BYTES, deny_oversized
 from webhook._responder_keeper import ResponderKeeper
 from webhook._review_subject import SUBJECT
@@ -63,15 +64,16 @@ class ReviewHandlers:
         gate: Gate | DisabledGate,
         recorder: Recorder | None,
         record_event: Record | None,
+        denials: DenialRecorder | None,
     ) -> None:
-        """``recorder`` is None without ``--record``, and ``record_event`` without a cluster."""
+        """``recorder`` is None without ``--record``, and the last two without a cluster."""
         self._timeout = settings.timeout
         self._max_body = settings.max_body
         self._is_audit_only = policy.audit_only
         self._is_gate_holding = settings.gate is GateMode.HOLD
         access = GateAuthenticator(gate, settings, metrics, policy)
         self._endpoints: dict[str, Endpoint] = {
-            PATH: ValidatingEndpoint(policy, metrics),
+            PATH: ValidatingEndpoint(policy, metrics, denials),
             MUTATE_PATH: MutatingEndpoint(
                 MutationPolicy(settings.mutations, settings.mode),
                 metrics,

@@ -16,7 +16,7 @@ from rules.decode import KIND_SCHEMAS
 from rules.evaluate import Verdict
 from rules.mutate import MutationResult
 from rules.request import STATUS
-from webhook._violation_counter import GuardViolationCounter
+from webhook._violation_counter import ViolationCounter
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, resource_plural
@@ -53,7 +53,12 @@ class WebhookMetrics:
             buckets=BUCKETS,
         )
         self._violations = new.counter("violations", "Rule violations.", "rule", "enforcement")
-        self._guard_violations = GuardViolationCounter(new)
+        self._guard_violations = ViolationCounter(
+            new, "guard_violations", "Guard violations in any mode", "guard"
+        )
+        self._namespace_violations = ViolationCounter(
+            new, "namespace_violations", "Rule violations except in dry runs", "rule", "enforcement"
+        )
         self._mutations = new.counter("mutations", "Mutations applied.", "mutation")
         self._skipped_guards = new.counter(
             "guards_unanswered", "Guards and mutations skipped because a lookup failed.", "rule"
@@ -69,7 +74,9 @@ class WebhookMetrics:
         self._shed = new.counter(
             "shed", "Requests dropped or denied because too many were waiting."
         )
-        self.events = new.counter("events", "Kubernetes Events about pod updates.", "result")
+        self.events = new.counter(
+            "events", "Kubernetes Events about pod updates and denied reports.", "result"
+        )
         self.reload_failures = new.counter(
             "certificate_reload_failures", "New certificates that could not be used."
         )
@@ -102,9 +109,12 @@ class WebhookMetrics:
     def record_validation(self, review: Review, verdict: Verdict, seconds: float) -> None:
         self.record_request(VALIDATING, review, decision(verdict), seconds)
         for violation in verdict.violations:
-            _cached_labeled_metric(self._violations, violation.rule, violation.enforcement).inc()
+            labels = violation.rule, violation.enforcement
+            _cached_labeled_metric(self._violations, *labels).inc()
+            if not review.dry_run:
+                self._namespace_violations.count(review.namespace, *labels)
             if violation.rule in GUARDS:
-                self._guard_violations.count(violation.rule, review.namespace)
+                self._guard_violations.count(review.namespace, violation.rule)
         for guard in verdict.unanswered:
             _cached_labeled_metric(self._skipped_guards, guard).inc()
 

@@ -79,6 +79,7 @@ def _pod_json(eviction: PodEviction, now: datetime) -> dict[str, Any]:
             "expectedCompletionTime": _format_optional_time(turn.expected_completion_time),
             "message": turn.message,
             "absent": bool(eviction.absence(now)),
+            "deniedBy": turn.denied_by or None,
         },
         "nextResponder": turn and turn.next_responder,
         "wait": eviction.hold

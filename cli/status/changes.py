@@ -57,7 +57,7 @@ def _pod_fingerprint(eviction: PodEviction, now: datetime) -> Hashable:
         eviction.hold,
         eviction.absence(now),
         eviction.node,
-        turn and (turn.responder, turn.message),
+        turn and (turn.responder, turn.message, turn.denied_by),
         refusal and refusal.words,
         failure and failure.message,
         eviction.deadline,

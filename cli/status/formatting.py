@@ -12,6 +12,7 @@ from cluster.failures import ClusterFailure
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
 from rules._drain.disruption.pdb_counts import clarify_counts
 from rules._lifecycle.controller_failure import with_controller_failure
+from rules._lifecycle.denied_reports import with_denied_report
 from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
 from rules._lifecycle.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
 from rules._lifecycle.turns import ActiveResponder
@@ -90,7 +91,7 @@ def _state_message(eviction: PodEviction) -> str:
 
 def _turn_message(turn: ActiveResponder) -> str:
     length = _MAX_OWN_MESSAGE if turn.responder == SURGE_RESPONDER else MAX_MESSAGE
-    return truncate_keeping_limit(printable(turn.message), length)
+    return with_denied_report(truncate_keeping_limit(printable(turn.message), length), turn)
 
 
 def describe_next_responder(turn: ActiveResponder) -> str:

@@ -34,6 +34,7 @@ from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import PodCondition, is_ready, is_service
 from rules._drain.hold.requests import has_old_hold, is_open
 from rules._lifecycle.current_eviction import relevance_rank
+from rules._lifecycle.denied_reports import denied_report_annotations
 from rules._lifecycle.old_hold_format import HELD_LABEL
 from rules._lifecycle.request_metadata import (
     CACHED_ANNOTATIONS,
@@ -247,7 +248,10 @@ def read_eviction(document: Encoded) -> Eviction:
         api_version=_deduplicate(watched.api_version),
         kind=_deduplicate(watched.kind),
         metadata=_slim_metadata(
-            metadata, labels=roles, owner_references=short_owners(metadata.owner_references)
+            metadata,
+            annotations=denied_report_annotations(metadata),
+            labels=roles,
+            owner_references=short_owners(metadata.owner_references),
         ),
         spec=watched.spec,
         status=replace(

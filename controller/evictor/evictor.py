@@ -11,6 +11,7 @@ import structlog
 
 from cluster._responses.verdict import Verdict, verdict_of
 from cluster.backoff import jittered, retry_after
+from cluster.event import involved_objects
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -27,7 +28,7 @@ from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning._request_deadlines import requests_to_evict_for
-from controller.eviction.planning.events import eviction_denied_event, involved_objects
+from controller.eviction.planning.events import eviction_denied_event
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.routing import WorkItem

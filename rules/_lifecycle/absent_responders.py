@@ -12,7 +12,8 @@ FIRST_HEARTBEAT_TIME: Final = timedelta(seconds=90)
 
 def absent_from(turn: ActiveResponder) -> datetime | None:
     """Return from when the responder counts as not running, or None if it has reported."""
-    if turn.is_evictor or turn.heartbeat_time is not None or turn.start_time is None:
+    has_reported = turn.heartbeat_time is not None or bool(turn.denied_by)
+    if turn.is_evictor or has_reported or turn.start_time is None:
         return None
     return add_duration(turn.start_time, FIRST_HEARTBEAT_TIME)
 

@@ -8,6 +8,7 @@ import re
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from rules._lifecycle.denied_reports import denying_rule
 from rules._lifecycle.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
 from rules._lifecycle.turns import ActiveResponder, find_active_responder
 from rules.api import Condition, ConditionStatus, ConditionType, Eviction
@@ -78,6 +79,8 @@ def classify_eviction(eviction: Eviction) -> EvictionProgress:
     if turn is None:
         return EvictionProgress(EvictionStage.NOT_STARTED)
     if not turn.is_evictor:
+        if rule := denying_rule(eviction, turn):
+            turn = turn._replace(denied_by=rule)
         return EvictionProgress(EvictionStage.RESPONDING, turn)
     return _classify_evictor_turn(turn)
 

@@ -23,6 +23,8 @@ class ActiveResponder(NamedTuple):
     silent_until: datetime | None = None
     """When the turn times out unless the responder sends a heartbeat."""
     next_responder: str | None = None
+    denied_by: str = ""
+    """The rule that denied its last report. Only ``classify_eviction`` sets it."""
 
     @property
     def is_evictor(self) -> bool:

@@ -39,6 +39,7 @@ OLDEST_REQUEST = "usher_controller_node_health_oldest_request_seconds"
 STORED = "usher_controller_stored_objects"
 CONTROLLER_READS = "usher_controller_reading_failures_total"
 WEBHOOK_READS = "usher_webhook_gate_reading_failures_total"
+VIOLATIONS = "usher_webhook_namespace_violations_total"
 BUNDLE_WRITES = "usher_certs_ca_bundle_writes_total"
 AGENTS = [target(f"usher-{index}", "certs-health") for index in range(3)]
 CONFIGURATIONS = 9
@@ -67,7 +68,15 @@ def fresh(per_minute):
     return grows(per_minute, before=None)
 
 
+def violations(value, enforcement="deny", namespace="shop"):
+    labels = {"resource_namespace": namespace, "rule": "response-budget"}
+    return series(VIOLATIONS, WEBHOOK, value, enforcement=enforcement, **labels)
+
+
 FAULTS = [
+    ("UsherWritesDenied", violations(fresh(1))),
+    # A ReplicaSet's controller at its longest delay
+    ("UsherWritesDenied", violations(lambda now: 1 + now * 60 // 1000)),
     ("UsherWebhookAbsent", lambda metrics: metrics.remove(WEBHOOK)),
     ("UsherCrashes", series("up", STANDBY, becomes(0, before=1))),
     ("UsherCrashes", series("up", STANDBY, lambda now: int(now % 5 > 0))),
@@ -185,7 +194,7 @@ def test_every_alert_is_covered_by_a_simulated_fault():
 
 @pytest.mark.parametrize(("alert", "fault"), FAULTS, ids=[alert for alert, _ in FAULTS])
 def test_fault_raises_only_its_own_alert(alert, fault):
-    metrics = Metrics(minutes=80 if alert == "UsherPaused" else 45)
+    metrics = Metrics(minutes=80 if alert in ("UsherPaused", "UsherWritesDenied") else 45)
     fault(metrics)
     assert metrics.fired(NODE_HEALTH) == {alert}
 
@@ -229,6 +238,25 @@ def test_old_events_raise_no_alert_when_prometheus_starts_or_scrapes_again():
     for scraped in (API_SERVER, WEBHOOK, LEADER):
         metrics.set("up", scraped, lambda now: int(now not in gap))
     assert metrics.fired() == set()
+
+
+def test_warnings_and_short_denials_raise_no_alert():
+    metrics = Metrics(minutes=80)
+    for mode in ("warn", "audit"):
+        violations(fresh(5), mode)(metrics)
+    violations(lambda now: fresh(5)(min(now, FAULT_MINUTE + 5)))(metrics)
+    violations(becomes(1, before=None, minute=FAULT_MINUTE + 20), namespace="other")(metrics)
+    assert metrics.fired() == set()
+
+
+def test_dashboard_tells_a_denied_namespace_from_a_warned_one():
+    metrics = Metrics()
+    violations(appears(1))(metrics)
+    violations(appears(1), "warn", "warned")(metrics)
+    (query,) = dashboard_queries("Violations by namespace and mode")
+    query = re.sub(r"\$(namespace|job)", ".*", query).replace("$__range", "40m")
+    assert metrics.label_values(query, "resource_namespace") == {"shop", "warned"}
+    assert metrics.label_values(query, "enforcement") == {"deny", "warn"}
 
 
 def dashboard_queries(title):

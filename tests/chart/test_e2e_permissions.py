@@ -1,5 +1,6 @@
 """Least privilege: the chart grants every permission that is needed, and no other."""
 
+import json
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import pytest
 
+from rules._lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running_cluster
 from tests.chart.holds import Pods
@@ -106,6 +108,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     scene.create_pod("web-0")
     scene.ask("web-0")
     path = scene.await_turn("web-0")
+    _send_a_denied_report(cluster, path)
     scene.finish(path)
     eventually(lambda: not cluster.exists("/api/v1/namespaces/shop/pods/web-0"), "it is evicted")
     unmark = ("evictionrequest", "drain-web-0", "-n", "shop", "usher.dev/filled-uid-")
@@ -165,6 +168,15 @@ def test_every_granted_permission_is_used_and_none_is_missing(
         if event.get("responseStatus", {}).get("code") == 403
     }
     assert refused == set()
+
+
+def _send_a_denied_report(cluster: Cluster, path: str) -> None:
+    """The webhook annotates the Eviction if it denies a report, here for its date."""
+    heartbeat = {"op": "add", "path": "/status/responders/0/heartbeatTime", "value": ago(hours=-1)}
+    command = ("patch", "eviction", path.removesuffix("/status").rpartition("/")[2], "-n", "shop")
+    patch = ("--subresource=status", "--type=json", "-p", json.dumps([heartbeat]))
+    assert "denied" in cluster.plane.kubectl(*command, *patch).stderr
+    eventually(lambda: DENIED_REPORT_ANNOTATION in str(cluster.call("GET", path)), "it is recorded")
 
 
 def _check_with_the_checker_role(cluster: Cluster) -> None:

@@ -713,7 +713,6 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
             },
             set(),
             {
-                ("create", "events", ""),
                 ("create", "evictionrequests", "lifecycle.k8s.io"),
                 _ROLE,
                 _PROBE,
@@ -844,6 +843,7 @@ def test_only_the_guards_permissions_remain_without_controller_and_gate() -> Non
     assert _rights(found) == {
         ("create", "subjectaccessreviews", "authorization.k8s.io"),
         ("create", "events", ""),
+        ("patch", "evictions", "lifecycle.k8s.io"),
         ("get", "pods", ""),
         ("list", "pods", ""),
         *_BUNDLES,

@@ -67,6 +67,18 @@ def test_dump_shows_the_active_responder(
     assert holds.startswith("unknown: pods that a policy holds: the dump has no EvictionHolds")
 
 
+def test_denied_responder_is_shown_with_the_rule_and_not_as_absent(usher: Usher) -> None:
+    dump, denial = _dump(), {"responder": RESPONDER, "rule": "responder-identity"}
+    dump["items"][-1]["metadata"]["annotations"] = {"usher.dev/denied-report": json.dumps(denial)}
+    command = ("status", "-f", "-", "--now", NOW)
+    text = usher(*command, stdin=json.dumps(dump)).stdout
+    assert "syncing; Usher denied the responder's last report (rule responder-identity)" in text
+    assert "not running" not in text
+    (pod,) = json.loads(usher(*command, "-o", "json", stdin=json.dumps(dump)).stdout)["pods"]
+    assert pod["responder"]["deniedBy"] == "responder-identity"
+    assert pod["responder"]["absent"] is False
+
+
 def test_dump_filters_by_namespace_and_rejects_unknown_names_and_watch(usher: Usher) -> None:
     text = json.dumps(_dump())
     other = usher("status", "-f", "-", "-n", "web", "--now", NOW, "-o", "json", stdin=text)

@@ -63,6 +63,21 @@ def test_responder_activation_and_completion_are_recorded() -> None:
     assert (active.level, active.message) == (EventLevel.ALL, f"Responder {EVICTOR} is active.")
 
 
+@pytest.mark.parametrize(
+    ("message", "quoted"),
+    [("Gave up: no journal", "Gave up: no journal"), ("x" * 4000, "x" * 599 + "…")],
+    ids=["short", "long"],
+)
+def test_completion_quotes_the_responders_last_message(message: str, quoted: str) -> None:
+    scene = Scene(FIRST)
+    scene.write()
+    scene.store.report(
+        NAME, FIRST, {"completionTime": format_time(scene.store.now), "message": message}
+    )
+    completed, _ = scene.write()
+    assert completed.message == f"Responder {FIRST} has completed. Its last message: {quoted}"
+
+
 def test_heartbeat_timeout_of_any_responder_is_a_warning() -> None:
     scene = Scene(FIRST)
     scene.write()

@@ -8,11 +8,10 @@ import pytest
 from prometheus_client import CollectorRegistry, Counter
 
 from cluster import recorder as recorder_module
-from cluster.event import Event, EventLevel
+from cluster.event import Event, EventLevel, involved_objects
 from cluster.failures import ClusterFailure, Forbidden, Unreachable
 from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, EventRecorder
 from cluster.resources import EVENTS, Resource
-from controller.eviction.planning.events import involved_objects
 from rules.api import Eviction
 from rules.decode import decode_model
 from tests.builders import served_objects

@@ -21,6 +21,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
 from cluster._admission.lookups import LookupClient
 from cluster._process.listening import listen
+from cluster.failures import NotFound
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
 from tests.patience import PATIENCE
@@ -46,13 +47,19 @@ class StoppedTime:
         return NOW
 
 
+class EmptyCluster:
+    """The client with which the webhook records a denied report."""
+
+    async def merge(self, *_: object) -> None:
+        raise NotFound("no such Eviction")
+
+
 class TimeSource:
     """The part of a cluster that provides the API server's time."""
 
     time = StoppedTime()
     clock_ahead = timedelta()
-    cluster = None
-    """The client that would send Events."""
+    cluster = EmptyCluster()
 
     async def ask_time(self) -> None:
         """Do nothing: the time is always known."""

@@ -29,7 +29,7 @@ def policy(port, at_most="1h", **metadata):
 def respond(operation, new, old=None, settings=Policy(), **request):
     call = review(operation, new, old, kind=KIND)
     call["request"] |= request
-    pending = ValidatingEndpoint(settings, WebhookMetrics()).start_review(
+    pending = ValidatingEndpoint(settings, WebhookMetrics(), None).start_review(
         decode(encoded(call), NOW), 0.0
     )
     return json.loads(pending.decide(NO_FACTS))["response"]

@@ -1,4 +1,4 @@
-"""The counter of violations by guard and namespace."""
+"""The counters of violations by namespace."""
 
 from prometheus_client import CollectorRegistry
 
@@ -7,17 +7,20 @@ from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.builders.reviews import eviction_request, review
 from tests.webhook.running import running
-from webhook._violation_counter import MAX_SERIES, OTHER_NAMESPACES, GuardViolationCounter
+from webhook._violation_counter import MAX_SERIES, OTHER_NAMESPACES, ViolationCounter
 
 METRIC = "usher_webhook_guard_violations_total"
+BY_MODE = "usher_webhook_namespace_violations_total"
 GUARD = "response-budget"
 
 
 def counted(namespaces):
     registry = CollectorRegistry()
-    counter = GuardViolationCounter(MetricFactory(registry, "usher_webhook_"))
+    counter = ViolationCounter(
+        MetricFactory(registry, "usher_webhook_"), "guard_violations", "Violations", "guard"
+    )
     for namespace in namespaces:
-        counter.count(GUARD, namespace)
+        counter.count(namespace, GUARD)
     (family,) = registry.collect()
     samples = (each for each in family.samples if each.name == METRIC)
     return {each.labels["resource_namespace"]: each.value for each in samples}
@@ -33,8 +36,24 @@ def test_guards_are_counted_in_every_mode_that_checks_them(tmp_path):
             assert reply.response["allowed"] is (mode != Enforcement.DENY)
             count = site.metric(METRIC, guard=GUARD, resource_namespace=namespace)
             assert count == int(mode != Enforcement.OFF)
+            labels = {"rule": GUARD, "resource_namespace": namespace, "enforcement": mode}
+            assert site.metric(BY_MODE, **labels) == count
         assert not site.call(review("CREATE", eviction_request(intent="x"))).response["allowed"]
         assert site.metric(METRIC) == 3, "built-in rules are not counted"
+
+
+def test_built_in_rule_is_counted_in_its_namespace_except_in_a_dry_run(tmp_path):
+    with running(tmp_path) as site:
+        for namespace, is_dry_run in (("real", False), ("dry", True)):
+            call = review("CREATE", eviction_request(intent="x"), dryRun=is_dry_run)
+            call["request"]["namespace"] = namespace
+            assert not site.call(call).response["allowed"]
+        assert site.metric(BY_MODE, resource_namespace="real", enforcement="deny") == 1
+        assert site.metric(BY_MODE) == 1
+
+
+def test_cluster_scoped_object_has_an_empty_namespace():
+    assert counted([""]) == {"": 1}
 
 
 def test_namespaces_beyond_the_limit_share_one_series():
@@ -44,4 +63,4 @@ def test_namespaces_beyond_the_limit_share_one_series():
 
 
 def test_text_that_is_no_namespace_name_never_becomes_a_label():
-    assert counted(["", "a" * 64, 'a"\n', "other"]) == {OTHER_NAMESPACES: 3, "other": 1}
+    assert counted(["a" * 64, 'a"\n', "other"]) == {OTHER_NAMESPACES: 2, "other": 1}

@@ -20,7 +20,7 @@ INVALID = workload("StatefulSet", own=RESERVED)
 
 def respond(call, **flags):
     endpoint = ValidatingEndpoint(
-        ServeOptions(self_signed=True, **flags).policy(), WebhookMetrics()
+        ServeOptions(self_signed=True, **flags).policy(), WebhookMetrics(), None
     )
     pending = endpoint.start_review(decode(encoded(call), NOW), 0)
     return json.loads(pending.decide(NO_FACTS))["response"]

@@ -18,6 +18,7 @@ from rules._drain.hold.record import EvictionHold
 from rules._drain.hold.requests import first_hold, has_old_hold
 from rules._drain.hold.responders import may_disrupt
 from rules._lifecycle.current_eviction import has_ended, relevance_rank
+from rules._lifecycle.denied_reports import denied_report_annotations
 from rules._lifecycle.request_metadata import GATE_LABEL, gate_request_name, is_gate_request
 from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
 from rules.decode import Encoded, decode
@@ -248,7 +249,11 @@ def _read_eviction(document: Encoded) -> Eviction | None:
     metadata, status = eviction.metadata, eviction.status
     return replace(
         eviction,
-        metadata=ObjectMeta(name=metadata.name, creation_timestamp=metadata.creation_timestamp),
+        metadata=ObjectMeta(
+            name=metadata.name,
+            creation_timestamp=metadata.creation_timestamp,
+            annotations=denied_report_annotations(metadata),
+        ),
         status=EvictionStatus(
             requesters=status.requesters,
             target_responders=status.target_responders,

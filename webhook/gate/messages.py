@@ -9,6 +9,7 @@ from typing import Final
 
 from rules._admission.prediction import PodDenial
 from rules._drain.hold.record import RELEASE_ANNOTATION
+from rules._lifecycle.denied_reports import with_denied_report
 from rules._lifecycle.turns import ActiveResponder
 from rules._text.texts import printable, truncate
 from rules._text.time_limits import truncate_keeping_limit
@@ -78,7 +79,7 @@ def waiting_message(
         length = _MAX_SURGE_MESSAGE if turn.responder == SURGE_RESPONDER else _MAX_MESSAGE
         shown = truncate_keeping_limit(printable(turn.message), length)
         message = f": {shown}" if shown else ""
-        return f"{MESSAGE_PREFIX}: waiting for {details}{message}"
+        return with_denied_report(f"{MESSAGE_PREFIX}: waiting for {details}{message}", turn)
     if not responders:
         return f"{MESSAGE_PREFIX}: waiting for the controller to call the pod's responders"
     names = ", ".join(each.name for each in responders)

@@ -49,6 +49,12 @@ patches:
       - lifecycle.k8s.io
       resources:
       - evictions
+      verbs:
+      - patch
+    - apiGroups:
+      - lifecycle.k8s.io
+      resources:
+      - evictions
       - evictionrequests
       verbs:
       - list

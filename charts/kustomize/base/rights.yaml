@@ -60,6 +60,12 @@ rules:
   - lifecycle.k8s.io
   resources:
   - evictions
+  verbs:
+  - patch
+- apiGroups:
+  - lifecycle.k8s.io
+  resources:
+  - evictions
   - evictionrequests
   verbs:
   - list

@@ -294,7 +294,7 @@ webhooks:
 - name: validate.usher.dev
   admissionReviewVersions:
   - v1
-  sideEffects: None
+  sideEffects: NoneOnDryRun
   matchPolicy: Equivalent
   timeoutSeconds: 5
   clientConfig:

@@ -137,6 +137,17 @@ count_over_time((
   severity: critical
   summary: API servers are rejecting requests because they cannot reach Usher.
   description: failurePolicy is Fail. Check firewalls, network policies, DNS and caBundle.
+- alert: UsherWritesDenied
+  # A workload's controller retries a denied pod at least every 1,000 seconds.
+  expr: |-
+    sum by (resource_namespace, rule) (
+      {{- include "usher.increase" (dict "counter" (printf `usher_webhook_namespace_violations_total{%s,enforcement="deny"}` $release) "range" "20m") | nindent 6 }}
+    )
+  above: 0
+  for: 30m
+  severity: warning
+  summary: Usher keeps denying writes in the namespace {{ "{{" }} $labels.resource_namespace }} (rule {{ "{{" }} $labels.rule }}).
+  description: A workload may lack pods, or a responder may be unable to report. The webhook's log names the user and the object.
 {{- if eq .values.gate "hold" }}
 - alert: UsherGateHoldsLong
   # Each unresponsive responder takes 20 minutes to time out. The metric omits wait policies.

@@ -54,12 +54,14 @@
   verbs: [get]
 {{- end }}
 {{- end }}
-{{- if or (ne $gate "off") .Values.registration.pods.enabled }}
-# Events about held pods, and about ignored changes to a pod's responders.
+# Events about held pods, denied reports, and ignored changes to a pod's responders.
 - apiGroups: [""]
   resources: [events]
   verbs: [create]
-{{- end }}
+# An annotation records that a responder's report was denied.
+- apiGroups: [lifecycle.k8s.io]
+  resources: [evictions]
+  verbs: [patch]
 {{- if ne $gate "off" }}
 # The gate watches evictions and reads the pods being evicted, a node at a time in a drain.
 - apiGroups: [lifecycle.k8s.io]

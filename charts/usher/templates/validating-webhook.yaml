@@ -10,7 +10,7 @@ kind: ValidatingWebhookConfiguration
 webhooks:
   - name: validate.usher.dev
     admissionReviewVersions: [v1]
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     matchPolicy: Equivalent
     timeoutSeconds: {{ int $validating.timeoutSeconds }}
     clientConfig:

@@ -4,12 +4,12 @@ from datetime import timedelta
 from typing import Final
 
 from cluster._caches.store import Change, Entry
-from cluster.event import Event
+from cluster.event import Event, involved_objects
 from controller.add_on import AddOn, AddOnContext
-from controller.eviction.planning.events import involved_objects
 from controller.eviction.routing import WorkItem, target_uid
 from rules._lifecycle.absent_responders import absent_from, absent_responder_message
-from rules._lifecycle.turns import ActiveResponder, find_active_responder
+from rules._lifecycle.progress import classify_eviction
+from rules._lifecycle.turns import ActiveResponder
 from rules.api import Eviction
 
 _ABSENT_RESPONDER: Final = "absent-responder"
@@ -57,4 +57,4 @@ def _turn_of(entry: Entry[Eviction] | None) -> ActiveResponder | None:
     # An Eviction that has ended is compressed.
     if entry is None or not isinstance(entry.kept, Eviction):
         return None
-    return find_active_responder(entry.kept.status)
+    return classify_eviction(entry.kept).turn

@@ -16,7 +16,7 @@ from cluster._drain.hold.pdbs import read_pdb_problem
 from cluster._drain.hold.store import HoldStore, write_problem
 from cluster._reads import get_or_none
 from cluster.client import Cluster
-from cluster.event import pod_reference
+from cluster.event import involved_objects, pod_reference
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
@@ -27,7 +27,6 @@ from controller.eviction._pod_labels import PartialLabels
 from controller.eviction.caches import InformerCaches
 from controller.eviction.planning._policy_responders import policy_responders
 from controller.eviction.planning.deadline import has_request_expired
-from controller.eviction.planning.events import involved_objects
 from rules._drain.disruption.tolerations import Toleration
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.conditions import policy_waits

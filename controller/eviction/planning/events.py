@@ -3,17 +3,16 @@
 from collections.abc import Iterator
 from typing import Final
 
-from cluster.event import Event, EventLevel, ObjectReference, pod_reference
+from cluster.event import Event, EventLevel, ObjectReference
 from cluster.key import Key
 from controller.eviction.planning.conditions import CANCELED
 from rules._lifecycle.states import HEARTBEAT_DEADLINE, is_final
 from rules._lifecycle.turns import has_responders
+from rules._text.texts import truncate
 from rules.api import (
-    API_VERSION,
     EVICTOR,
     ConditionStatus,
     ConditionType,
-    Eviction,
     EvictionStatus,
     ResponderState,
     TargetResponder,
@@ -22,18 +21,12 @@ from rules.policies import SURGE_RESPONDER
 
 _QUIET_RESPONDERS: Final = frozenset({EVICTOR, SURGE_RESPONDER})
 """Their turns and their success are not notable. Surge has Events of its own."""
+_MAX_MESSAGE: Final = 600
+"""Characters quoted of a responder's message, which may have 4000."""
 
 
 def object_reference(api_version: str, kind: str, key: Key, uid: str) -> ObjectReference:
     return {"apiVersion": api_version, "kind": kind, **key._asdict(), "uid": uid}
-
-
-def involved_objects(eviction: Eviction) -> Iterator[ObjectReference]:
-    """Yield the involved objects of an Event: the Eviction and its pod."""
-    key = Key(eviction.metadata.namespace, eviction.metadata.name)
-    yield object_reference(API_VERSION, "Eviction", key, eviction.metadata.uid)
-    if pod := eviction.spec.target.pod:
-        yield pod_reference(key.namespace, pod)
 
 
 def eviction_denied_event(refusal: str) -> Event:
@@ -42,21 +35,27 @@ def eviction_denied_event(refusal: str) -> Event:
 
 def status_change_events(before: EvictionStatus, after: EvictionStatus) -> Iterator[Event]:
     states = {responder.name: responder.state for responder in before.target_responders}
+    messages = {report.name: report.message or "" for report in after.responders}
     has_ended = is_final(after.conditions, ())
     for responder in after.target_responders:
         if states.get(responder.name) != responder.state:
-            yield from _responder_events(responder, has_ended=has_ended)
+            last_message = messages.get(responder.name, "")
+            yield from _responder_events(responder, last_message, has_ended=has_ended)
     if has_ended and not is_final(before.conditions, ()):
         yield from _outcome_events(after)
 
 
-def _responder_events(responder: TargetResponder, *, has_ended: bool) -> Iterator[Event]:
+def _responder_events(
+    responder: TargetResponder, last_message: str, *, has_ended: bool
+) -> Iterator[Event]:
     name = responder.name
     level = EventLevel.ALL if name in _QUIET_RESPONDERS else EventLevel.NOTABLE
     if responder.state == ResponderState.ACTIVE:
         yield Event("ResponderActive", f"Responder {name} is active.", level)
     elif responder.state == ResponderState.COMPLETED:
-        yield Event("ResponderCompleted", f"Responder {name} has completed.", level)
+        # A responder that gives up completes too. Only its message tells the difference.
+        quote = f" Its last message: {truncate(last_message, _MAX_MESSAGE)}" if last_message else ""
+        yield Event("ResponderCompleted", f"Responder {name} has completed.{quote}", level)
     elif responder.state == ResponderState.INTERRUPTED and has_ended:
         message = f"The eviction has ended before responder {name} reported its completion."
         yield Event("ResponderInterrupted", message, level)

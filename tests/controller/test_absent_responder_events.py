@@ -1,0 +1,41 @@
+"""The controller reports a silent responder as not running, unless Usher denies its reports."""
+
+import json
+from datetime import timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from cluster._caches.store import build_cache_entry
+from controller._add_ons.gate_requests._absent import AbsentResponderAddOn
+from controller.eviction.caches import InformerCaches, read_eviction
+from rules._lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
+from tests.builders.reviews import NOW, eviction
+
+DENIAL = json.dumps({"responder": "db.acme.io/failover", "rule": "responder-identity"})
+
+
+@pytest.mark.parametrize(
+    ("annotation", "expected"),
+    [("", ["ResponderNotRunning"]), (DENIAL, []), (DENIAL + " " * 2000, ["ResponderNotRunning"])],
+    ids=["silent", "denied", "oversized-annotation"],
+)
+async def test_denial_during_the_wait_for_a_first_heartbeat_prevents_the_event(
+    annotation, expected
+):
+    queue, reasons, view = [], [], InformerCaches()
+    core = SimpleNamespace(
+        view=view,
+        cluster=SimpleNamespace(time=SimpleNamespace(now=lambda: NOW + timedelta(minutes=5))),
+        enqueue=lambda item, _: queue.append(item),
+        record=lambda event, _: reasons.append(event.reason),
+    )
+    add_on, document = AbsentResponderAddOn(core), eviction(heartbeat=None)
+    for version, annotations in enumerate(({}, {DENIED_REPORT_ANNOTATION: annotation}), 1):
+        document["metadata"] |= {"resourceVersion": str(version), "annotations": annotations}
+        for change in view.evictions.put(build_cache_entry(document, read_eviction(document))):
+            add_on.eviction_changed(change)
+    assert queue
+    for item in queue:
+        await add_on.handlers[item.work](item)
+    assert reasons == expected
