@@ -109,11 +109,21 @@ def page(by_feature: dict[str, set[Grant]]) -> str:
     return "\n".join(parts)
 
 
+def _condition(feature: str) -> str:
+    """Name the values that a grant needs, including the switch of the value's own group."""
+    if not feature:
+        return ""
+    switch = f"{feature.rpartition('.')[0]}.enabled"
+    if switch != feature and switch in _FEATURES:
+        return f"with `{switch}` and `{feature}`"
+    return f"with `{feature}`"
+
+
 def _table(role: str, by_feature: dict[str, set[Grant]]) -> str:
     rows = defaultdict(list)
     for feature, granted in by_feature.items():
         for each in sorted(each for each in granted if each.role == role):
-            limits = filter(None, (each.limit, feature and f"with `{feature}`"))
+            limits = filter(None, (each.limit, _condition(feature)))
             rows[each.resource, "; ".join(limits)].append(each.verb)
     resources = defaultdict(list)
     for (resource, limit), verbs in rows.items():
