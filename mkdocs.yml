@@ -52,7 +52,6 @@ nav:
       - What offline validation judges: validation-reference.md
       - The rules of policies: policy-reference.md
       - The rules of keepAvailable: keep-available-reference.md
-      - The rules of surge: surge-reference.md
       - The rules of usher drain: drain-reference.md
       - Node health without taint eviction: node-health-without-taint-eviction.md
       - Findings of usher check: findings.md

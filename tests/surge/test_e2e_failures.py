@@ -152,7 +152,7 @@ def test_documented_commands_find_and_undo_a_surge_whose_record_is_lost(
     def minimum() -> int:
         return shop.get("horizontalpodautoscalers", "web")["spec"]["minReplicas"]
 
-    section = page("surge-reference.md").partition("## Undo a surge by hand")[2]
+    section = page("surge.md").partition("### Undo a surge by hand")[2]
     find, restore, unmark = blocks(re.sub(r"(?m)^   ", "", section), "sh")
     shop.deploy("web", "api")
     autoscale(shop)
