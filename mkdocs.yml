@@ -50,7 +50,6 @@ nav:
       - Python SDK: sdk.md
       - Rules: rules.md
       - What offline validation judges: validation-reference.md
-      - The rules of policies: policy-reference.md
       - The rules of keepAvailable: keep-available-reference.md
       - The rules of usher drain: drain-reference.md
       - Node health without taint eviction: node-health-without-taint-eviction.md

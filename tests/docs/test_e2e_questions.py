@@ -255,7 +255,7 @@ def test_docs_explain_an_early_eviction(scene, terminal):
 
 
 def test_docs_show_limit_of_two_policies(scene, terminal):
-    answer = Answer("policy-reference.md", "With two policies, when does the pod go?")
+    answer = Answer("policies.md", "With two policies, when does the pod go?")
     guide = Answer("policies.md", "How long a pod is held")
     (show_holds,), (simulate_drain,) = answer.blocks("sh"), guide.blocks("sh")
     opens = (now() + timedelta(hours=4)).replace(second=0, microsecond=0)
