@@ -51,7 +51,6 @@ nav:
       - Rules: rules.md
       - What offline validation judges: validation-reference.md
       - The rules of keepAvailable: keep-available-reference.md
-      - The rules of usher drain: drain-reference.md
       - Node health without taint eviction: node-health-without-taint-eviction.md
       - Findings of usher check: findings.md
       - Assumptions of the forecast: forecast.md
