@@ -1,4 +1,4 @@
-"""The JSON output of ``usher nodes``, described in docs/json-output.md."""
+"""The JSON output of ``usher nodes``, described in docs/file-formats.md#json-output."""
 
 import json
 from typing import Any

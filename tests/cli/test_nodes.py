@@ -124,7 +124,7 @@ def test_json_output_has_the_documented_fields(usher: Usher, folder: Path) -> No
         "pods": 2,
     }
     for name in ("now", "until", *zone, "waiting", "since", "zoneChanges", "withdrawals", "pods"):
-        assert f"`{name}`" in PAGE + page("json-output.md")
+        assert f"`{name}`" in PAGE + page("file-formats.md")
 
 
 def test_simulation_reports_withdrawals(usher: Usher, folder: Path) -> None:

@@ -9,23 +9,16 @@ _UNINSTALL = ("upgrade-and-uninstall.md", "Uninstall")
 
 
 @pytest.mark.parametrize(
-    ("setting", "guide", "removals"),
+    "section",
     [
-        (
-            "`-taint-eviction-controller`",
-            ("node-health-without-taint-eviction.md", "Turn taint eviction off"),
-            [("node-health-without-taint-eviction.md", "Turn taint eviction on again")],
-        ),
-        (
-            "minReplicas: 1`",
-            ("drain-tools.md", "Vertical Pod Autoscaler"),
-            [("surge.md", "Disable surge"), ("keep-available.md", "Remove the policy"), _UNINSTALL],
-        ),
+        ("drain-tools.md", "Vertical Pod Autoscaler"),
+        ("surge.md", "Disable surge"),
+        ("keep-available.md", "Remove the policy"),
+        _UNINSTALL,
     ],
 )
-def test_removal_names_the_setting_of_its_guide(setting, guide, removals):
-    for section in (guide, *removals):
-        assert setting in Answer(*section).text, section
+def test_guide_and_removals_name_the_setting_of_the_vertical_pod_autoscaler(section):
+    assert "minReplicas: 1`" in Answer(*section).text
 
 
 def test_uninstalling_warns_first_and_restores_taint_eviction():
@@ -36,4 +29,6 @@ def test_uninstalling_warns_first_and_restores_taint_eviction():
 
 
 def test_guide_to_node_health_leaves_taint_eviction_on():
-    assert "-taint-eviction-controller" not in page("node-health.md")
+    turn_on = Answer("node-health.md", "Turn taint eviction on again").text
+    assert "Remove `-taint-eviction-controller`" in turn_on
+    assert "-taint-eviction-controller" not in page("node-health.md").replace(turn_on, "")

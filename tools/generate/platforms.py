@@ -1,13 +1,12 @@
-"""Write the manual's two tables of platforms: ``python -m tools.generate.platforms``."""
+"""Write the manual's table of platforms: ``python -m tools.generate.platforms``."""
 
-from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
-from cli._forecast.prediction.platforms import PLATFORMS, Marker, Platform
+from cli._forecast.prediction.platforms import PLATFORMS, Platform
 from rules._text.times import format_duration
 
-_DOCS: Final = Path(__file__).parents[2] / "docs"
+PAGE: Final = Path(__file__).parents[2] / "docs" / "drain-tools.md"
 _START: Final = "<!-- 'make docs' generates this table. -->\n\n"
 _HEADINGS: Final = (
     "Platform",
@@ -18,13 +17,10 @@ _HEADINGS: Final = (
 )
 
 
-def current_tables() -> dict[Path, str]:
-    """Return the table that each page should have."""
-    markers = (_row(each.name, _describe(each.marker)) for each in PLATFORMS if each.marker)
-    return {
-        _DOCS / "drain-tools.md": _table(_HEADINGS, map(_platform_row, PLATFORMS)),
-        _DOCS / "forecast.md": _table(("Platform", "Its nodes have"), markers),
-    }
+def current_table() -> str:
+    """Return the table that the page should have."""
+    rule = "|---" * len(_HEADINGS) + "|"
+    return "\n".join([_row(*_HEADINGS), rule, *map(_platform_row, PLATFORMS)])
 
 
 def with_table(page: str, table: str) -> str:
@@ -32,10 +28,6 @@ def with_table(page: str, table: str) -> str:
     before, rest = page.split(_START)
     _, _, after = rest.partition("\n\n")
     return f"{before}{_START}{table}\n\n{after}"
-
-
-def _table(headings: Sequence[str], rows: Iterable[str]) -> str:
-    return "\n".join([_row(*headings), "|---" * len(headings) + "|", *rows])
 
 
 def _platform_row(platform: Platform) -> str:
@@ -51,11 +43,6 @@ def _platform_row(platform: Platform) -> str:
     )
 
 
-def _describe(marker: Marker) -> str:
-    text = f"{marker.name}={marker.value}" if marker.value else marker.name
-    return f"{marker.kind.value} `{text}`"
-
-
 def _row(*cells: str) -> str:
     return f"| {' | '.join(cells)} |"
 
@@ -65,5 +52,4 @@ def _capitalize(text: str) -> str:
 
 
 if __name__ == "__main__":
-    for path, current in current_tables().items():
-        path.write_text(with_table(path.read_text(encoding="utf-8"), current), encoding="utf-8")
+    PAGE.write_text(with_table(PAGE.read_text(encoding="utf-8"), current_table()), encoding="utf-8")

@@ -98,7 +98,7 @@ def _unchecked_awaited_replacements(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Get the missing permission. Or make sure yourself that the replacement can start on
     another node, and then pass `--ignore unchecked-replacement=SUBJECT`.
-    See docs/forecast.md#pods-that-fit-no-other-node.
+    See docs/check.md#pods-that-fit-no-other-node.
     """
     awaited = awaited_pods(forecast)
     remedy = f"{_MAKE_SURE}, and then pass --ignore unchecked-replacement"
@@ -144,7 +144,7 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
     not read an object that only this check needs.
 
     Remedy: Get the missing permission, or check the named point yourself before you drain.
-    See docs/forecast.md.
+    See docs/check.md#assumptions-of-the-forecast.
     """
     state = forecast.state
     yield from _without(state.unchecked)

@@ -97,7 +97,7 @@ def _pending_for_good(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Add a node with the zone or label that the report names. If a pod can run only on its
     own node, move it and its data yourself, or keep the node.
-    See docs/forecast.md#pods-that-fit-no-other-node.
+    See docs/check.md#pods-that-fit-no-other-node.
     """
     if not forecast.selection:
         return
@@ -183,7 +183,7 @@ def _lacking(forecast: Forecast) -> Iterator[Occurrence]:
     """Replacements may find no room, so the drain waits in vain or the pods stay Pending.
 
     Remedy: Before you drain, add a node with the room that the report names.
-    See docs/forecast.md#free-room.
+    See docs/check.md#free-room.
     """
     # Report the longest waits first, because only wide output has all messages.
     found = sorted(_shortages(forecast), key=lambda e: (e[0].is_stranded, _wait(*e)), reverse=True)
@@ -197,7 +197,7 @@ def _lacking_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
     """Replacements may find no room until their node returns. The drain does not wait.
 
     Remedy: Add a node before you drain, or uncordon each node before you drain the next.
-    See docs/forecast.md#free-room.
+    See docs/check.md#free-room.
     """
     for each, shortage in _shortages(forecast):
         if not _consequence(each, shortage, forecast):
@@ -228,7 +228,7 @@ def _new_nodes(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Make sure that `atMost` leaves time for a node to start. If only an upgrade adds the
     node, add one yourself before any other drain.
-    See docs/forecast.md#pools-that-an-autoscaler-grows.
+    See docs/check.md#pools-that-an-autoscaler-grows.
     """
     for pool in forecast.room.grown_pools:
         if pool.is_upgrade:

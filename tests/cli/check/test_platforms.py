@@ -11,7 +11,7 @@ from cli._forecast.report.text import render
 from rules._drain.hold.record import EvictionHold, HoldStatus, Phase
 from tests.cli.check.scenes.platforms import CRITICAL, EKS, GKE, KARPENTER, findings, node, report
 from tools.generate.check_scene import cluster, pdb, pod, policy
-from tools.generate.platforms import current_tables, with_table
+from tools.generate.platforms import PAGE, current_table, with_table
 from tools.generate.status_scene import FAILOVER, NOW
 
 JOB, DNS, AGENT = "ci/Job/train", "ci/Deployment/dns", "ci/DaemonSet/agent"
@@ -320,8 +320,7 @@ def test_responder_timeouts_add_up_across_karpenters_eviction_groups():
 
 
 def test_manual_has_the_current_table_of_platforms():
-    for path, table in current_tables().items():
-        page = path.read_text(encoding="utf-8")
-        assert page == with_table(page, table), "run 'make docs'"
-        assert table in page
-        assert with_table(page.replace(table, "| stale |"), table) == page
+    page, table = PAGE.read_text(encoding="utf-8"), current_table()
+    assert page == with_table(page, table), "run 'make docs'"
+    assert table in page
+    assert with_table(page.replace(table, "| stale |"), table) == page

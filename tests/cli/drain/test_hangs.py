@@ -3,7 +3,6 @@
 check/test_e2e_agreement.py tries that on a real cluster.
 """
 
-import re
 from dataclasses import replace
 
 import pytest
@@ -26,7 +25,6 @@ from rules.decode import decode_model
 from rules.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import needs, pod_webhook, sized, unready, with_unready_pod
 from tests.cli.check.scenes.hangs import DB, GUARD, NODES, WEB
-from tests.examples.shell import page
 from tools.generate.check_scene import WEBHOOKS, apart, cluster, node, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, before, lease
 
@@ -183,12 +181,33 @@ def test_each_finding_that_explains_a_hang_reaches_the_preflight(name):
     assert max((each for _, each in found), key=list(DrainEffect).index) is effect
 
 
-def test_each_problem_that_the_manual_lists_as_blocking_explains_a_hang():
-    section = page("check.md").partition("### Things that block a drain")[2].partition("\n#")[0]
-    named = re.findall(r"\(findings.md#([a-z-]+)\)", section)
-    problems = [name for name in named if not FINDINGS[name].is_note]
-    drain_finishes = {"no-remaining-node", "over-limit"}
-    assert {name for name in problems if not FINDINGS[name].explains_hang} == drain_finishes
+@pytest.mark.parametrize(
+    "name",
+    [
+        "spent-budget",
+        "several-budgets",
+        "stranding-budget",
+        "replacement-not-created",
+        "replacement-denied",
+        "self-blocking-webhook",
+        "unschedulable-replacement",
+        "no-room",
+        "stuck-pod",
+        "node-not-ready",
+        "hold-not-stored",
+        "eviction-quota",
+        "paused",
+        "no-leader",
+        "gate-wrong-secret",
+    ],
+)
+def test_problem_that_blocks_a_drain_explains_a_hang(name):
+    assert FINDINGS[name].explains_hang
+
+
+@pytest.mark.parametrize("name", ["no-remaining-node", "over-limit"])
+def test_problem_that_lets_the_drain_finish_explains_no_hang(name):
+    assert not FINDINGS[name].explains_hang
 
 
 def test_hang_that_no_finding_explains_still_blocks(monkeypatch):
