@@ -383,8 +383,7 @@ def test_docs_show_how_to_end_holds(cluster, scene, terminal):
 @pytest.mark.exhaustive
 def test_docs_set_up_keep_available(cluster, scene, terminal):
     guide = Answer("keep-available.md", "Keep workloads available")
-    # test_first_pages.py compares the opt-out with its reference page.
-    _opt_out, enable, apply, verify, check, protect_jobs, remove = guide.blocks("sh")
+    enable, apply, verify, check, protect_jobs, remove = guide.blocks("sh")
     for name in ("store-0", "store-1"):
         scene.add_pod(name, owner("example.com/v1", "Store", "store"))
 

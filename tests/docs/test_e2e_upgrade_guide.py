@@ -139,8 +139,10 @@ def test_guide_waits_for_a_job_upgrades_one_node_in_place_and_removes_another(po
     guide.run(CORDON)
     with guide.start(DRAIN_HELD) as drain:
         eventually(lambda: "ResponderPolicy jobs" in drain.output or drain.has_ended, "a hold")
-        states = Answer("node-pool-upgrade.md", "Watch")
-        states.assert_explains(guide.run(WATCH), "waiting for wait.usher.dev/policy")
+        status = guide.run(WATCH)
+        assert "waiting for wait.usher.dev/policy" in " ".join(status.split())
+        states = Answer("troubleshooting.md", "Why is a drain stuck?")
+        states.assert_explains(status, "wait.usher.dev/policy")
         assert nodes_of(pool, "report") == [upgraded]
         finished = {"status": {"phase": "Succeeded"}}
         pool.call("PATCH", pool.path("pods", job_pod) + "/status", finished)

@@ -2,10 +2,9 @@
 
 import re
 
-import pytest
 import yaml
 
-from tests.docs import quick_start, upgrade_guide
+from tests.docs import quick_start
 from tests.docs.answer import Answer
 from tests.examples.shell import ROOT, blocks, page
 
@@ -32,30 +31,3 @@ def test_quick_start_shows_the_policies_that_it_applies_and_each_selects_only_it
         assert policy["kind"] == "ResponderPolicy"
         assert policy["spec"]["podSelector"] == {"matchLabels": labels}
         assert labels["app"].startswith("usher-demo-")
-
-
-def test_node_pool_guide_prepares_the_cluster_as_the_keep_available_guide_does():
-    commands = blocks(page("keep-available.md"), "sh")
-    assert upgrade_guide.ENABLE_SURGE in commands
-    assert upgrade_guide.PROTECT_JOBS in commands
-
-
-@pytest.mark.parametrize(
-    ("name", "heading", "reference"),
-    [
-        ("install.md", "Upgrade Usher", "upgrade-and-uninstall.md"),
-        ("install.md", "Uninstall Usher", "upgrade-and-uninstall.md"),
-        ("node-pool-upgrade.md", "Release a held pod", "incidents.md"),
-        ("node-pool-upgrade.md", "Pause", "incidents.md"),
-        ("limits-and-support.md", "While Usher is down", "security.md"),
-    ],
-)
-def test_repeated_commands_match_their_reference_page(name, heading, reference):
-    (block,) = Answer(name, heading).blocks("sh")
-    known = {line.strip() for line in page(reference).splitlines()}
-    assert set(block.splitlines()) <= known
-
-
-def test_keep_available_guide_opts_out_with_the_command_of_the_surge_page():
-    opt_out, _ = Answer("keep-available.md", "1. Enable surge").blocks("sh")
-    assert opt_out in Answer("surge.md", "Opt out").blocks("sh")

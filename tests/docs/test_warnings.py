@@ -24,19 +24,17 @@ def _offenders(is_wrong):
     return [(name, step) for name, text in texts.items() for step in _steps(text) if is_wrong(step)]
 
 
-@pytest.mark.parametrize(
-    "path",
-    [
-        "README.md",
-        "docs/keep-available.md",
-        "docs/node-pool-upgrade.md",
-        "docs/surge.md",
-    ],
-)
+@pytest.mark.parametrize("path", ["docs/keep-available.md", "docs/surge.md"])
 def test_page_links_the_opt_out_before_it_enables_surge(path):
     before, step, _ = (ROOT / path).read_text(encoding="utf-8").partition("surge.enabled=true")
     assert step
     assert "#opt-out)" in before
+
+
+def test_node_pool_guide_links_the_opt_out_where_it_says_to_enable_surge():
+    steps = _steps(Answer("node-pool-upgrade.md", "Before you start").text)
+    (step,) = (each for each in steps if "[enable surge]" in each)
+    assert "#opt-out)" in step
 
 
 def test_quick_start_needs_no_opt_out_because_it_surges_only_its_demo():

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from tests.docs.answer import Answer
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT, blocks, fill_in, page
@@ -20,8 +21,6 @@ from tools.controlplane import ControlPlane
 
 _PAGE = page("node-pool-upgrade.md")
 (
-    ENABLE_SURGE,
-    PROTECT_JOBS,
     APPLY_POLICY,
     CHECK,
     CORDON,
@@ -31,11 +30,12 @@ _PAGE = page("node-pool-upgrade.md")
     REMOVE_NODE,
     RETURN_NODE,
     WATCH,
-    RELEASE,
-    PAUSE,
     CANCEL,
 ) = blocks(_PAGE, "sh")
 (OUTAGE_LINE,) = blocks(_PAGE, "text")
+# The guide links these steps.
+(PROTECT_JOBS,) = Answer("keep-available.md", "Protect Jobs").blocks("sh")
+RELEASE = Answer("incidents.md", "Release held pods").blocks("sh")[0]
 
 
 class RunningCommand:

@@ -158,7 +158,7 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
             _REPORT,
             f"assumes that Kubernetes' own eviction controller is off ({state.upstream_doubt})",
             "check the flags of kube-controller-manager, or ask your provider "
-            "(docs/controller.md#kubernetes-138)",
+            "(docs/upstream-controller.md#leave-it-off)",
         )
     for each in forecast.evictions:
         if state.webhooks is not None and each.pod.key in state.context.unchecked_replacements:

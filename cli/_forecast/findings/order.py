@@ -32,7 +32,7 @@ def _outdated_crd(forecast: Forecast) -> Iterator[Occurrence]:
     """The EvictionHold CRD is out of date, so no pod goes last under `keepAvailable`.
 
     Remedy: Apply the chart with `crds.enabled=true`, or apply the output of `usher crds`.
-    See docs/concepts.md#pods-that-go-last.
+    See docs/keep-available-reference.md#pods-that-go-last.
     """
     if forecast.state.hold_storage.is_outdated:
         message = "is out of date, so a pod that must go down does not go last"

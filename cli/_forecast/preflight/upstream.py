@@ -12,7 +12,7 @@ from rules.api import TargetResponder
 from rules.policies import WAIT_RESPONDER
 
 TURN_OFF_UPSTREAM: Final = (
-    "turn off Kubernetes' own eviction controller (docs/controller.md#kubernetes-138)"
+    "turn off Kubernetes' own eviction controller (docs/upstream-controller.md#leave-it-off)"
 )
 """The remedy for every problem that the upstream controller causes."""
 
