@@ -371,7 +371,7 @@ log:
 
 # `sidecar`: the webhook, controller and certificate agent share each pod and one ServiceAccount.
 # `separate`: each has its own Deployment, ServiceAccount and permissions. In both, the webhook
-# keeps serving if another component crashes.
+# keeps serving if another component crashes. An upgrade can switch between them.
 topology: sidecar
 # Number of webhook pods.
 replicas: 3

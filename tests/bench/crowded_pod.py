@@ -1,8 +1,10 @@
 """The CPU time for ten times the requests, Evictions or policies of one pod.
 
-Usage: ``python -m tests.bench.crowded_pod``. For requests and Evictions, a whole controller lists a
-simulated cluster, starts to lead, and then sees every request change. For policies, the gate's
-planner decides and records a pod's first call and a retry.
+Usage: ``python -m tests.bench.crowded_pod``. The target is a ratio of at most 12.
+
+For requests and Evictions, a whole controller lists a simulated cluster, starts to lead, and then
+sees every request change. For policies, the gate's planner decides and records a pod's first call
+and a retry.
 """
 
 import argparse

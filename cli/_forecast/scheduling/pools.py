@@ -2,6 +2,13 @@
 
 A new node is a copy of one that the pool has, with its DaemonSets. Karpenter can also launch
 other types, whose room is unknown.
+
+Karpenter can grow a NodePool that is Ready, has no ``replicas``, and has ``limits`` that admit
+another node. cluster-autoscaler can grow a node group if its recent status says that the cluster
+and the group are healthy, that the group is below its maximum, and that it is not backing off.
+
+A node's group is known on GKE, on AKS and in EKS's managed node groups. For the other nodes, growth
+counts only if all remaining groups can grow, and together have at least that many nodes.
 """
 
 from collections import defaultdict
