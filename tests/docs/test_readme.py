@@ -47,8 +47,14 @@ def test_readme_policy_matches_the_keep_available_example():
     assert policy == example
 
 
-def test_readme_shows_how_to_run_and_test_usher_before_it_mentions_drains():
-    opening = README.lower().partition("drain")[0]
+def test_readmes_first_paragraph_names_the_webhook_and_todays_drains():
+    _title, first, *_ = README.split("\n\n")
+    assert "admission webhook" in first
+    assert "`kubectl drain`" in first
+
+
+def test_readme_shows_how_to_run_and_test_usher_before_its_first_section():
+    opening = README.partition("\n## ")[0]
     assert {"make run", "make test"} <= {line.partition("  ")[0] for line in opening.splitlines()}
 
 
