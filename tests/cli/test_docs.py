@@ -213,7 +213,7 @@ def test_every_flag_that_the_page_names_exists() -> None:
     import click  # noqa: PLC0415
 
     known = {"--help"}
-    for name in ("validate", "replay", "explain", "serve", "audit", "nodes"):
+    for name in ("validate", "replay", "explain", "serve", "audit", "nodes", "status", "drain"):
         command = group.get_command(click.Context(group), name)
         assert command is not None
         known |= {
