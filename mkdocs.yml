@@ -49,7 +49,6 @@ nav:
       - Responder protocol: responder-protocol.md
       - Python SDK: sdk.md
       - Rules: rules.md
-      - What offline validation judges: validation-reference.md
       - The rules of keepAvailable: keep-available-reference.md
       - Findings of usher check: findings.md
       - API: api.md

@@ -1,6 +1,8 @@
 """Apply the namespaces and labels that Flux and Argo CD choose, and that no build here shows.
 
 A value with an unknown variable stays a placeholder, so that no selector is decided by it.
+Objects that are deployed together share even an unknown namespace, as do those whose namespace is
+the same variable.
 """
 
 import re
