@@ -10,14 +10,13 @@ use_directory_urls: false
 nav:
   - Start:
       - Overview: index.md
-      - Try the rules: try-the-rules.md
+      - Run the admission webhook: admission-webhook.md
       - Quick start: quick-start.md
       - Concepts: concepts.md
       - Install: install.md
       - Limits and support: limits-and-support.md
       - Comparison: comparison.md
   - Guides:
-      - Run the admission webhook: admission-webhook.md
       - Upgrade a node pool: node-pool-upgrade.md
       - Check before an upgrade: check.md
       - Drain nodes: draining.md

@@ -1,4 +1,4 @@
-"""The commands of docs/try-the-rules.md print what the page shows."""
+"""The commands that try the rules without a cluster print what the manual shows."""
 
 import re
 import shlex
@@ -8,13 +8,13 @@ from contextlib import contextmanager
 import pytest
 
 from rules import FAMILIES
-from tests.docs.webhook_guide import shows, transcript
+from tests.docs.answer import Answer
+from tests.docs.webhook_guide import PAGE, shows, transcript
 from tests.e2e.quick_usher import usher_command
-from tests.examples.shell import ROOT, blocks, page, run_shell
+from tests.examples.shell import ROOT, run_shell
 from tests.needs import needs_program
 
-PAGE = "try-the-rules.md"
-SERVE, FUNCTION = blocks(page(PAGE), "sh")
+SERVE, FUNCTION = Answer(PAGE, "With curl").blocks("sh")
 _FREE_PORTS = ("--port", "0", "--health-port", "0", "--drain-seconds", "0")
 
 
@@ -32,7 +32,7 @@ def serving():
 
 
 def check_section(heading, folder, prelude="", port=9443):
-    for number, (command, shown) in enumerate(transcript(heading, PAGE)):
+    for number, (command, shown) in enumerate(transcript(heading)):
         directory = folder / str(number)
         directory.mkdir()
         (directory / "examples").symlink_to(ROOT / "examples")
@@ -43,7 +43,7 @@ def check_section(heading, folder, prelude="", port=9443):
 
 @pytest.mark.parametrize("heading", ["With curl", "With usher validate"])
 def test_section_tries_every_family(heading):
-    commands = " ".join(command for command, _ in transcript(heading, PAGE))
+    commands = " ".join(command for command, _ in transcript(heading))
     assert [family for family in FAMILIES if family not in commands] == []
 
 

@@ -64,6 +64,7 @@ _CHECKS = {
 def follow_guide(terminal, install_flags=""):
     """Run all commands in the page's order. ``install_flags`` are added to ``helm install``."""
     headings = re.findall(r"^## (.*)", page(PAGE), re.MULTILINE)
+    headings.remove("Try it without a cluster")  # test_try_the_rules.py runs that
     assert _CHECKS.keys() <= set(headings)
     for heading in headings:
         for command, shown in transcript(heading):

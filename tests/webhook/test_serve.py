@@ -39,7 +39,7 @@ def test_offline_mode_logs_which_guards_are_off(pair: list[str]) -> None:
 
 
 def test_offline_mode_logs_that_mutations_are_off_only_for_new_objects(pair: list[str]) -> None:
-    """An update still gets its stored UID back, as docs/try-the-rules.md shows."""
+    """An update still gets its stored UID back, as docs/admission-webhook.md shows."""
     output = attempt(*pair, "--bind", "no such host").output
     lists = dict(re.findall(r"(off\w*)=\[(.*?)\]", output))
     assert lists["off_for_new_objects"] == "'fill-target-uid', 'register-responders'"
