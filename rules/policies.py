@@ -32,6 +32,8 @@ POLICY_API_VERSION: Final = f"{POLICY_GROUP}/{POLICY_VERSION}"
 
 SURGE_RESPONDER: Final = "surge.usher.dev/replace"
 """The built-in responder that starts a replacement before the pod is removed."""
+SURGE_LABEL: Final = "usher.dev/surge"
+"""The label with which a pod opts in to surge, or out of it."""
 WAIT_RESPONDER: Final = "wait.usher.dev/policy"
 """The built-in responder that a policy's ``wait`` registers."""
 WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")

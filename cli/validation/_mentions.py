@@ -7,11 +7,11 @@ from typing import Final, NamedTuple, TypeGuard
 from cli.manifests.objects import Manifest, read_manifests
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import TargetLines, may_name_own_kind
+from cli.validation.checks import CHECKED_MENTIONS
 from cli.validation.findings import Finding, Severity
 from cluster.files.documents import UnreadableDocument
 from rules._text.texts import printable
 
-CHECKED_MENTIONS: Final = "checked-mentions"
 SCHEMA_FIELD: Final = "openAPIV3Schema"
 """What is below it only describes fields."""
 ONLY_READ: Final = ("matchConditions", "paramKind")

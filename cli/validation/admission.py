@@ -21,7 +21,7 @@ from cli.validation._effects import (
     unknown_field_finding,
 )
 from cli.validation._embedded import Steps, is_pattern
-from cli.validation._mentions import CHECKED_MENTIONS, count_mentions, unchecked
+from cli.validation._mentions import count_mentions, unchecked
 from cli.validation._misspellings import has_misspelling
 from cli.validation._patch_targets import may_name_own_kind
 from cli.validation._patching import PatchError, PatchType
@@ -30,6 +30,7 @@ from cli.validation._rbac.authorizer import Authorizer
 from cli.validation._status import ignored_status_warnings, status_update_warnings
 from cli.validation._template_paths import steps_of
 from cli.validation._yaml_flaws import yaml_flaw_findings
+from cli.validation.checks import CHECKED_MENTIONS
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cli.validation.kinds import check_kind
 from cli.validation.reporting import (

@@ -6,12 +6,12 @@ The webhook admits the latter with a warning.
 
 from typing import Any, Final
 
-from cli.validation._mentions import CHECKED_MENTIONS
-from cli.validation._policies.check import SELECTED_WORKLOADS, SELECTED_WORKLOADS_DOC
 from rules._drain.warnings import policies as policy_warnings
 from rules._partial_decoding import FIELD_TYPES as FIELD_TYPES  # noqa: PLC0414 - exported
 from rules.rule import Enforcement, Rule
 
+CHECKED_MENTIONS: Final = "checked-mentions"
+SELECTED_WORKLOADS: Final = "selected-workloads"
 READABLE_FILE: Final = "readable-file"
 JSON_VALUES: Final = "json-values"
 KNOWN_KIND: Final = "known-kind"
@@ -154,7 +154,20 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         """,
         Enforcement.WARN,
     ),
-    SELECTED_WORKLOADS: (SELECTED_WORKLOADS_DOC, Enforcement.AUDIT),
+    SELECTED_WORKLOADS: (
+        """A policy should select one of the input's pods or workloads.
+
+        This is a note, which never fails the run. It needs a workload in the policy's namespace.
+        Suppress it if the policy is for pods that the input does not show, such as those of a chart
+        or an operator.
+
+        Why: a policy with a mistyped selector is valid, and protects nothing.
+        Source: docs/validate-and-audit.md (Usher's own).
+        Admitted: {matchLabels: {app: web}} beside a Deployment whose pods have that label
+        Refused: {matchLabels: {app: wbe}} beside the same Deployment
+        """,
+        Enforcement.AUDIT,
+    ),
     CHECKED_MENTIONS: (
         """Each mention of Usher's API should be in a place where it can be judged.
 

@@ -11,7 +11,7 @@ from typing import Final
 from cli._terminal.suggestions import did_you_mean
 from cli.manifests.objects import Manifest
 from cli.validation import checks
-from cli.validation._policies.check import SELECTED_WORKLOADS
+from cli.validation.checks import SELECTED_WORKLOADS
 from cli.validation.findings import Finding
 from cli.validation.reporting import field_warning
 from rules._drain.warnings.policies import EFFECTIVE_POLICY

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from heapq import nsmallest
 from typing import Final
 
-from rules._drain.disruption.workload_protection import SURGE_LABEL
+from rules.policies import SURGE_LABEL
 
 MAX_LABELS: Final = 64
 """A pod with up to this many labels is cached with all of them. One can have tens of thousands."""

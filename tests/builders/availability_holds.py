@@ -1,7 +1,7 @@
 """EvictionHolds under ``keepAvailable``, and the leader's answers to them."""
 
-from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.phases import Attempt, Step, record_attempt
+from rules._drain.hold.record import Protection
 from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer
 from rules.decode import decode_model
 from rules.policies import ResponderPolicy

@@ -6,7 +6,6 @@ from rules._drain.disruption.pdbs import BudgetSpec, BudgetStatus, DisruptionBud
 from rules._drain.disruption.slots import workload_of
 from rules._drain.disruption.workload_protection import (
     PodCondition,
-    Protection,
     can_surge,
     choose_protection,
     counts_as_replica,
@@ -21,7 +20,7 @@ from rules._drain.disruption.workload_protection import (
 from rules._drain.hold.node import DELETED_NODE
 from rules._drain.hold.phases import Step, decide_hold, note_inputs, rests_on_pdb
 from rules._drain.hold.pod_view import waiting_pod
-from rules._drain.hold.record import LastPlace, Phase, WorkloadStatus
+from rules._drain.hold.record import LastPlace, Phase, Protection, WorkloadStatus
 from rules._drain.hold.review import Observation, review_hold
 from rules._drain.hold.workload_answer import (
     WorkloadAnswer,

@@ -3,12 +3,11 @@
 import pytest
 
 from rules._drain.disruption.tolerations import Toleration
-from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
 from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
 from rules._drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
 from rules._drain.hold.phases import Step, decide_hold
-from rules._drain.hold.record import LastPlace, new_hold
+from rules._drain.hold.record import LastPlace, Protection, new_hold
 from rules._drain.hold.responders import has_surge_ended
 from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
 from rules._drain.node import Node, NodeDrainState

@@ -14,8 +14,8 @@ from controller._add_ons.gate_requests._surge_outlook import SurgeOutlook, Surge
 from controller._add_ons.surge._volumes import doubtful_claims
 from controller._add_ons.surge.deployments import ReplicaPod
 from rules._drain.disruption.surge import describe_exclusive_claim
-from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
+from rules.policies import SURGE_LABEL
 from tests.builders.realistic_cluster import claim
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 from tests.surge.planner_scenes import REFUSED, converge, surging

@@ -13,7 +13,7 @@ from controller._add_ons.keep_available.plan import (
 )
 from controller._add_ons.keep_available.sizes import compute_sizes
 from controller._add_ons.wait_responder._turns import WorkloadTurn
-from rules._drain.disruption.workload_protection import Protection
+from rules._drain.hold.record import Protection
 from rules._drain.hold.workload_answer import WorkloadAnswer
 from tests.builders.availability_holds import WEB
 from tests.wait.times import at

@@ -12,11 +12,10 @@ from cluster.key import Key
 from controller._add_ons.keep_available import add_on
 from controller.eviction.routing import WorkItem
 from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
-from rules._drain.disruption.workload_protection import SURGE_LABEL, Protection
-from rules._drain.hold.record import HoldSpec, Phase
+from rules._drain.hold.record import HoldSpec, Phase, Protection
 from rules.api import PodReference
 from rules.decode import DecodeError
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.availability_holds import serving
 from tests.builders.holds import OPEN, at, inputs
 from tests.wait.leader import Leader

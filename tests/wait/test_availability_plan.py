@@ -8,7 +8,7 @@ from controller._add_ons.keep_available.plan import Applicant, Replica, Workload
 from controller._add_ons.keep_available.sizes import compute_sizes
 from controller._add_ons.wait_responder._turns import WorkloadTurn
 from controller.eviction.planning._policy_responders import policy_responders
-from rules._drain.disruption.workload_protection import Protection
+from rules._drain.hold.record import Protection
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB
 from tests.builders.holds import policy

@@ -1,7 +1,7 @@
 """Which answers of a pass over a workload are stored first, and which need uncached reads."""
 
 from controller._add_ons.keep_available.workload_pass import HeldPod, Plan
-from rules._drain.disruption.workload_protection import Protection
+from rules._drain.hold.record import Protection
 from rules._drain.hold.workload_answer import WorkloadAnswer
 from tests.builders.availability_holds import NO_ROOM, TURN, WEB
 from tests.wait.parts import record

@@ -20,7 +20,7 @@ from cli._forecast.preflight.predicted_protection import (
     predict_protection,
 )
 from cluster.key import Key
-from rules._drain.disruption.workload_protection import Protection
+from rules._drain.hold.record import Protection
 from rules._text.times import format_duration
 
 _HELD_FIRST: Final = "cordon the node, and run 'usher evict' for the held pods before you drain it"

@@ -10,12 +10,11 @@ from cli._forecast.prediction.pods import PodForecast, has_finding
 from cli._forecast.prediction.warnings import policy_name
 from cli._forecast.preflight.surge_remedies import surges_by_policy
 from cli._forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState
-from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
 from rules._drain.warnings.policy_status import validation_errors
 from rules._text.hazards import AT_A_SAFE_TIME, BEFORE_SURGE, RESTARTS
 from rules.api import MAX_POD_RESPONDERS
-from rules.policies import SURGE_RESPONDER, AnyPolicy
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER, AnyPolicy
 
 _VALUES: Final = {
     DO_NOT_DISRUPT: ("false", "'true', or a duration in h, m or s, such as 24h"),

@@ -9,9 +9,9 @@ from cli._forecast.prediction.forecast import Forecast
 from cli._forecast.prediction.platforms import KARPENTER
 from cli._forecast.preflight.workloads import can_add_replica
 from rules._drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
-from rules._drain.disruption.workload_protection import SURGE_LABEL, can_surge
+from rules._drain.disruption.workload_protection import can_surge
 from rules._text.hazards import IF_IT_CAN_RUN_TWICE, RESTARTS
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER
 
 ALLOW_SHARED_WRITES: Final = (
     f"if two pods can safely write to its volume at once, add the label {SURGE_LABEL}=true to the "

@@ -16,7 +16,7 @@ from cli._forecast.preflight.predicted_protection import (
 )
 from cli._forecast.state import ClusterState
 from cluster.key import Key
-from rules._drain.disruption.workload_protection import Protection
+from rules._drain.hold.record import Protection
 
 
 def with_certain_delays(

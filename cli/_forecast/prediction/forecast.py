@@ -36,7 +36,7 @@ from cli._forecast.state import GATE_WEBHOOKS, ClusterState
 from cluster.key import Key
 from rules._drain.disruption.selector_index import SelectorIndex
 from rules._drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle
-from rules._drain.disruption.workload_protection import SURGE_LABEL
+from rules.policies import SURGE_LABEL
 
 
 @dataclass(frozen=True, slots=True)

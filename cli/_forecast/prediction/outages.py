@@ -11,7 +11,8 @@ from cli._forecast.preflight.predicted_protection import keeps_available, predic
 from cli._forecast.preflight.workloads import can_add_replica
 from cluster.key import Key
 from rules._drain.disruption.surge import ObstacleReason
-from rules._drain.disruption.workload_protection import Protection, can_surge, opts_out_of_surge
+from rules._drain.disruption.workload_protection import can_surge, opts_out_of_surge
+from rules._drain.hold.record import Protection
 
 _LACKS_ROOM: Final = (ObstacleReason.QUOTA, ObstacleReason.PLACEMENT)
 

@@ -15,8 +15,8 @@ from cli._forecast.preflight.results import PreflightFinding, PreflightResult
 from cli._forecast.preflight.upstream import why_request_skips_wait
 from cli._forecast.preflight.waits import PodWait, selecting_policies
 from cluster.key import Key
-from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.order import HeldNeighbor, awaited_neighbors, extends_wait
+from rules._drain.hold.record import Protection
 from rules._text.times import ZERO, format_duration
 from rules.policies import WAIT_RESPONDER
 

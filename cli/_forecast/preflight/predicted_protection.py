@@ -13,7 +13,6 @@ from controller._add_ons.keep_available.sizes import Sizes, compute_sizes
 from rules._drain.disruption.pdbs import DisruptionBudget
 from rules._drain.disruption.ties import is_tied
 from rules._drain.disruption.workload_protection import (
-    Protection,
     choose_protection,
     counts_as_replica,
     free_places,
@@ -24,7 +23,7 @@ from rules._drain.disruption.workload_protection import (
 )
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.pod_view import observe_pod
-from rules._drain.hold.record import ConditionKind
+from rules._drain.hold.record import ConditionKind, Protection
 from rules._drain.hold.unready import may_be_unready_from_drain
 from rules.policies import AnyPolicy
 

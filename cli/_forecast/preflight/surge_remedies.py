@@ -7,9 +7,9 @@ from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.predicted_protection import keeps_available
 from cli._forecast.preflight.waits import selecting_policies
 from rules._drain.disruption.surge import find_surge_obstacle
-from rules._drain.disruption.workload_protection import SURGE_LABEL, opts_out_of_surge
+from rules._drain.disruption.workload_protection import opts_out_of_surge
 from rules._text.hazards import AT_A_SAFE_TIME, BEFORE_SURGE, RESTARTS
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER
 
 
 def surges_by_policy(pod: DrainedPod, context: PreflightContext) -> bool:

@@ -7,13 +7,12 @@ from typing import NamedTuple
 from cli._forecast.objects.pods import DrainedPod
 from cli._forecast.preflight.check import PreflightContext
 from cli._forecast.preflight.predicted_protection import keeps_available, predict_protection
-from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.clock import reset_clocks
 from rules._drain.hold.limits import WaitDecision, longest_wait
 from rules._drain.hold.node import NodeState
 from rules._drain.hold.phases import HoldInputs, decide_hold
 from rules._drain.hold.pod_view import observe_pod, waiting_pod
-from rules._drain.hold.record import ConditionKind, EvictionHold
+from rules._drain.hold.record import ConditionKind, EvictionHold, Protection
 from rules._drain.wait.table import conditions_of
 from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, AnyPolicy, WaitSpec, policy_selects_pod
 

@@ -6,7 +6,6 @@ from functools import cache
 from itertools import chain
 from typing import TypeAlias
 
-from cli.validation._policies.check import SELECTED_WORKLOADS
 from cli.validation._policies.groups import Group
 from cli.validation._policies.labels import Labels, decided_part
 from cli.validation._policies.matching import GivenPolicy, PolicySet
@@ -14,6 +13,7 @@ from cli.validation._policies.notes import Note
 from cli.validation._policies.unbuilt_targets import UnbuiltTargets
 from cli.validation._policies.workloads import Workload
 from cli.validation._repository.placement import known_name
+from cli.validation.checks import SELECTED_WORKLOADS
 from cli.validation.findings import Notice
 from rules._text.texts import printable
 from rules.field import Path

@@ -13,7 +13,7 @@ from cli.manifests._searched import MANIFEST_SUFFIXES, is_found_by_search
 from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
 from cli.validation import checks
-from cli.validation._mentions import CHECKED_MENTIONS, concerns_usher, unchecked
+from cli.validation._mentions import concerns_usher, unchecked
 from cli.validation._patch_targets import OWN_KINDS, inline_patches
 from cli.validation._repository.build import Builder, BuildError, BuildLimitError, Built
 from cli.validation._repository.documents import File, Role, validate_as_applied
@@ -35,6 +35,7 @@ from cli.validation._repository.verdicts import (
 )
 from cli.validation._settings import ValidateOptions
 from cli.validation.admission import ValidationSettings
+from cli.validation.checks import CHECKED_MENTIONS
 from cli.validation.findings import DocumentReport, Finding, Severity
 from cluster.files.positions import format_field_path
 from rules._text.texts import printable

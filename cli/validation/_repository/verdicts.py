@@ -13,9 +13,10 @@ from typing import Final, NamedTuple
 
 from cli.manifests.objects import Manifest
 from cli.validation import checks
-from cli.validation._mentions import CHECKED_MENTIONS, unchecked
+from cli.validation._mentions import unchecked
 from cli.validation._patch_targets import UNAPPLIED_PATCH
 from cli.validation._repository.documents import Checked, Role
+from cli.validation.checks import CHECKED_MENTIONS
 from cli.validation.findings import DocumentReport, Finding, Severity
 from rules._drain.warnings.policies import EFFECTIVE_POLICY
 from rules.api import Pod

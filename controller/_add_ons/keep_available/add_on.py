@@ -55,14 +55,13 @@ from controller.eviction.routing import WorkItem
 from rules._drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from rules._drain.disruption.virtual_clusters import host_owner_of
 from rules._drain.disruption.workload_protection import (
-    Protection,
     has_one_pod_per_template,
     may_leave_to_pdb,
     opts_out_of_surge,
 )
 from rules._drain.hold.order import has_pod_to_await, is_on_drained_node, plan_last_place
 from rules._drain.hold.phases import HoldInputs
-from rules._drain.hold.record import LAPSE_TIME, EvictionHold, is_recent
+from rules._drain.hold.record import LAPSE_TIME, EvictionHold, Protection, is_recent
 from rules._drain.hold.responders import started_responders
 from rules._drain.hold.workload_answer import (
     WorkloadAnswer,

@@ -9,13 +9,12 @@ from typing import Final, NamedTuple
 from controller._add_ons.keep_available.sizes import Sizes
 from controller._add_ons.wait_responder._turns import WorkloadState, WorkloadTurn
 from rules._drain.disruption.workload_protection import (
-    Protection,
     choose_protection,
     free_places,
     max_unavailable,
     replaces_early,
 )
-from rules._drain.hold.record import CLOCK_ERROR
+from rules._drain.hold.record import CLOCK_ERROR, Protection
 from rules._drain.hold.workload_answer import WorkloadAnswer
 
 _PAIR: Final = 2

@@ -9,8 +9,8 @@ from datetime import timedelta
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.api import ObjectMeta, OwnerReference
+from rules.policies import SURGE_LABEL
 
 DEFAULT_SURGE_TIMEOUT: Final = timedelta(minutes=10)
 

@@ -2,19 +2,17 @@
 
 from collections.abc import Collection, Hashable, Mapping
 from datetime import timedelta
-from enum import StrEnum
 from math import ceil
 from typing import Final
 
 from rules._drain.disruption.pdbs import READY, DisruptionBudget
 from rules._drain.disruption.virtual_clusters import parse_virtual_workload
+from rules._drain.hold.record import Protection
 from rules.api import ApiType, EvictionResponder
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER
 
 SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
 """It has the lowest allowed priority. Surge removes the pod, so it must be the last responder."""
-
-SURGE_LABEL: Final = "usher.dev/surge"
 
 WORKERS_KIND: Final = "DeploymentWorkers"
 """The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
@@ -29,20 +27,6 @@ _REPLICA_SET_KINDS: Final = frozenset(
     {"Deployment", "Rollout", "workload", "ReplicaSet", "DeploymentConfig", "ReplicationController"}
 )
 _MAX_UNAVAILABLE: Final = 0.25
-
-
-class Protection(StrEnum):
-    """What keeps a workload available while one of its ready pods is evicted."""
-
-    TURNS = "Turns"
-    """Its pods take turns, as under a PDB."""
-    SURGE = "Surge"
-    """A replacement starts first."""
-    PDB = "PodDisruptionBudget"
-    NONE = "None"
-    """The workload will have no ready pod for a time, so its pod goes last on its node."""
-    LAST = "GoesLast"
-    """The pod can return only to its node, so it awaits its neighbors before its turn or PDB."""
 
 
 def is_service(workload: str, restart_policy: str = "") -> bool:

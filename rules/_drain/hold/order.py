@@ -12,11 +12,10 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.clock import last_call_time
 from rules._drain.hold.limits import WaitDecision
 from rules._drain.hold.phases import HoldInputs, decide_hold, record_interval
-from rules._drain.hold.record import EvictionHold, LastPlace, Phase
+from rules._drain.hold.record import EvictionHold, LastPlace, Phase, Protection
 from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer
 
 _CALL_DELAY: Final = timedelta(minutes=1)

@@ -10,7 +10,6 @@ from typing import Annotated, Any, Final
 
 from msgspec.structs import replace
 
-from rules._drain.disruption.workload_protection import Protection
 from rules._text.times import ZERO
 from rules.api import ApiType, Int32, ObjectMeta, PodReference, Time
 from rules.constraints import Immutable, Required
@@ -32,6 +31,20 @@ WAIT_RETRY_WINDOW: Final = timedelta(minutes=7)
 """The caller for a waiting pod counts as retrying for this long after a recorded call."""
 MAX_TEXT: Final = 1024
 """The characters of a stored reason or user name."""
+
+
+class Protection(StrEnum):
+    """What keeps a workload available while one of its ready pods is evicted."""
+
+    TURNS = "Turns"
+    """Its pods take turns, as under a PDB."""
+    SURGE = "Surge"
+    """A replacement starts first."""
+    PDB = "PodDisruptionBudget"
+    NONE = "None"
+    """The workload will have no ready pod for a time, so its pod goes last on its node."""
+    LAST = "GoesLast"
+    """The pod can return only to its node, so it awaits its neighbors before its turn or PDB."""
 
 
 class Phase(StrEnum):

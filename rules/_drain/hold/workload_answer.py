@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._drain.disruption.workload_protection import Protection
 from rules._drain.hold.clock import MET_TIME, note_conditions, reset_clocks, without_clocks
 from rules._drain.hold.conditions import policy_waits
 from rules._drain.hold.phases import HoldInputs, decide_hold, note_inputs
@@ -20,6 +19,7 @@ from rules._drain.hold.record import (
     EvictionHold,
     LastPlace,
     PolicyClock,
+    Protection,
     WorkloadStatus,
     is_recent,
 )

@@ -7,7 +7,6 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Final
 
-from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules._drain.hold.windows import longest_gap
 from rules._drain.wait.table import conditions_of
 from rules._drain.warnings.slips import EMPTY_FIELD, find_slips
@@ -21,6 +20,7 @@ from rules.api import EvictionResponder, Pod, TargetResponder
 from rules.field import ErrorType, FieldError, Path, format_value
 from rules.pod.responder_lists import responder_lists
 from rules.policies import (
+    SURGE_LABEL,
     SURGE_RESPONDER,
     WAIT_RESPONDER,
     AnyPolicy,

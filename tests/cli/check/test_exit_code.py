@@ -5,8 +5,7 @@ import pytest
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore
 from cluster._installation.registration.probe import GateAnswer, Probe
-from rules._drain.disruption.workload_protection import SURGE_LABEL
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment, sized
 from tests.cli.check.printing import printed
 from tests.cli.check.scenes.outages import DB, KEEP, NODES, POOL, WEB, pair, with_settings

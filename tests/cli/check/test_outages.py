@@ -8,8 +8,7 @@ from cli._forecast.report.as_json import report_json
 from cli._forecast.report.building import build_report
 from cluster._installation.registration.probe import GateAnswer, Probe
 from cluster._installation.upstream import UpstreamState
-from rules._drain.disruption.workload_protection import SURGE_LABEL
-from rules.policies import SURGE_RESPONDER
+from rules.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment
 from tests.cli.check.printing import printed
 from tests.cli.check.scenes.outages import (

@@ -6,8 +6,8 @@ from cli._forecast.objects.quotas import ResourceQuota, usage
 from cli._forecast.report.building import build_report
 from cli._forecast.report.ignoring import ignore
 from controller._add_ons.surge.deployments import DeploymentObject
-from rules._drain.disruption.workload_protection import SURGE_LABEL
 from rules.decode import decode_model
+from rules.policies import SURGE_LABEL
 from tests.builders.forecast_objects import OPERATOR, disk
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.printing import printed

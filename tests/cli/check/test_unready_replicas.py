@@ -6,8 +6,7 @@ import pytest
 from msgspec import structs
 
 from cli._forecast.preflight.predicted_protection import predict_protection
-from rules._drain.disruption.workload_protection import Protection
-from rules._drain.hold.record import Phase
+from rules._drain.hold.record import Phase, Protection
 from rules.api import Condition
 from tests.wait.parts import DB, record
 from tools.generate.check_scene import NOW, cluster, pod
