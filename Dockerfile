@@ -44,6 +44,7 @@ RUN python3.13 -m pip install --quiet --no-deps --require-hashes --only-binary :
 
 COPY pyproject.toml README.md LICENSE kube_usher.py ./
 COPY rules rules
+COPY drain drain
 COPY cluster cluster
 COPY webhook webhook
 COPY controller controller

@@ -8,7 +8,7 @@ INSTALL := pip install --quiet --disable-pip-version-check
 # Dependabot reads these flags from each lock file's header.
 LOCK := uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
 	--no-strip-extras --no-emit-index-url
-CODE := kube_usher.py rules cluster webhook controller certs cli sdk tests examples tools
+CODE := kube_usher.py rules drain cluster webhook controller certs cli sdk tests examples tools
 
 # Tests start hundreds of Python processes, which need the bytecode cache.
 unexport PYTHONDONTWRITEBYTECODE
@@ -96,11 +96,11 @@ fast-tests: unit-tests rule-tests ## All quick tests that need no cluster
 unit-tests: setup ## Those outside tests/rules
 	$(BIN)/pytest -n auto --dist worksteal -m "not e2e and not slow and not real_nodes" --ignore tests/rules
 
-rule-tests: setup ## Those in tests/rules, which must cover all of rules/
+rule-tests: setup ## Those in tests/rules, which must cover all of rules/, drain/ and cli/crd/
 	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
 	$(BIN)/pytest -n auto --dist worksteal -m "not slow" tests/rules \
-		--ignore tests/rules/test_reads.py --cov=rules --cov-report=
-	$(BIN)/coverage report --include='rules/*' --fail-under=100 --skip-covered
+		--ignore tests/rules/test_reads.py --cov=rules --cov=drain --cov=cli/crd --cov-report=
+	$(BIN)/coverage report --include='rules/*,drain/*,cli/crd/*' --fail-under=100 --skip-covered
 
 # The SDK allows lower versions than the rest, so its tests run a second time. Its aiohttp is too old
 # for a newer pytest-aiohttp.

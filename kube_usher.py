@@ -10,7 +10,7 @@ import sys
 from importlib import import_module
 from types import ModuleType
 
-_PACKAGES = ("rules", "cluster", "webhook", "controller", "certs", "cli")
+_PACKAGES = ("rules", "drain", "cluster", "webhook", "controller", "certs", "cli")
 _INTERNAL_ERROR = 3
 """Python would exit with 1 on a failed import, which for Usher means violations."""
 
@@ -18,7 +18,7 @@ _INTERNAL_ERROR = 3
 def main() -> None:
     """Run ``usher`` or ``kubectl-usher``."""
     if "_USHER_SERVER" in os.environ:
-        sys.exit(_load("cli._servers.process").resume())
+        sys.exit(_load("cli.servers.process").resume())
     program = _load("cli.main")
     gc.freeze()  # Modules live until exit. Not scanning them makes short commands faster.
     program.main()
@@ -26,7 +26,7 @@ def main() -> None:
 
 def complete_for_kubectl() -> None:
     """Run ``kubectl_complete-usher``."""
-    _load("cli._command_line.completion").complete_for_kubectl()
+    _load("cli.command_line.completion").complete_for_kubectl()
 
 
 def _load(module: str) -> ModuleType:

@@ -14,10 +14,7 @@ from typing import Final
 
 import structlog
 
-from certs import _gate_secret
-from certs._restored_store import Bundle, with_newer_cas
-from certs._stale_bundles import decide_despite_stale_bundles
-from certs._watches import Watches
+from certs import gate_secret
 from certs.contents import (
     CA_CERTIFICATES,
     CERTIFICATE,
@@ -43,10 +40,13 @@ from certs.renewal import (
     decide,
     renewal_time,
 )
+from certs.restored_store import Bundle, with_newer_cas
+from certs.stale_bundles import decide_despite_stale_bundles
 from certs.store import CertificateStore, DirectoryStore, SecretStore, VersionedFiles
-from cluster._process.grace import CERTIFICATE_GRACE_SECONDS, GracePeriod
+from certs.watches import Watches
 from cluster.failures import ClusterFailure, Conflict, Forbidden
-from rules._lifecycle.states import CLOCK_SKEW
+from cluster.process.grace import CERTIFICATE_GRACE_SECONDS, GracePeriod
+from rules.model.lifecycle.states import CLOCK_SKEW
 
 _log = structlog.get_logger()
 
@@ -90,7 +90,7 @@ class _ObservedState:
         self.configurations = configurations
         self.stored = stored
         self.contents = decode(stored.files)
-        self.gate_secret = _gate_secret.stored(stored.files)
+        self.gate_secret = gate_secret.stored(stored.files)
 
     @property
     def bundles(self) -> list[Bundle]:
@@ -104,7 +104,7 @@ class _ObservedState:
             each
             for each in self.configurations
             if not each.has_authorities(self.contents.authorities)
-            or _gate_secret.has_stale_path(each.document, self.gate_secret)
+            or gate_secret.has_stale_path(each.document, self.gate_secret)
         ]
 
 
@@ -369,11 +369,11 @@ class Agent:
 
     async def _ensure_gate_secret(self, state: _ObservedState) -> _ObservedState:
         """Generate the gate secret if a webhook configuration asks for it; return the new state."""
-        is_wanted = any(_gate_secret.is_wanted(each.document) for each in state.configurations)
+        is_wanted = any(gate_secret.is_wanted(each.document) for each in state.configurations)
         if state.gate_secret or not is_wanted or not isinstance(self._store, SecretStore):
             return state
         # A TLS Secret must have its keys, even before there is a certificate.
-        files = {**encode(StoreContents()), **state.stored.files, **_gate_secret.generate()}
+        files = {**encode(StoreContents()), **state.stored.files, **gate_secret.generate()}
         await self._store.write(state.stored, files)
         _log.info("gate secret generated", store=str(self._store))
         return await self._read_state()
@@ -462,7 +462,7 @@ class Agent:
             CA_CERTIFICATES: encode_bundle(contents.authorities),
         }
         if state.gate_secret:
-            files[_gate_secret.GATE_SECRET] = state.gate_secret.encode()
+            files[gate_secret.GATE_SECRET] = state.gate_secret.encode()
         self._output_files = files
         try:
             if not self._output.holds(files):

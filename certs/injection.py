@@ -3,7 +3,7 @@
 A write sets all of the store's CAs, and is conditional on the resourceVersion of a configuration
 that was read *before* the store. An agent with a stale store therefore also has a stale
 configuration, and its write conflicts. A CA that is in use is never removed by accident.
-For a store that is itself outdated, see :mod:`certs._restored_store`.
+For a store that is itself outdated, see :mod:`certs.restored_store`.
 """
 
 import base64
@@ -12,12 +12,12 @@ from typing import Any, Final, NamedTuple
 
 from cryptography import x509
 
-from certs._gate_secret import wanted_path
 from certs.contents import decode_bundle, encode_bundle
-from cluster._installation.registration.webhooks import KINDS
-from cluster._reads import get_or_none
+from certs.gate_secret import wanted_path
 from cluster.client import Cluster, Document
+from cluster.installation.registration.webhooks import KINDS
 from cluster.key import Key
+from cluster.reads import get_or_none
 from cluster.resources import Resource
 
 _MANAGER: Final = "usher-certs"
@@ -73,7 +73,7 @@ class CaBundleClient:
         for target in self._targets:
             document = await get_or_none(self._cluster, target.resource, Key("", target.name))
             if document is None:
-                continue  # it may be installed later; certs._monitor reports it
+                continue  # it may be installed later; certs.monitor reports it
             found.append(WebhookConfiguration(target, document))
         return found
 

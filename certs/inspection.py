@@ -12,8 +12,8 @@ from certs.contents import StoreContents, subject_alt_names
 from certs.handshake import PresentedCertificate
 from certs.injection import ConfigurationRef, WebhookConfiguration
 from certs.issue import canonical_name
-from rules._text.texts import pluralize
-from rules._text.times import format_time
+from rules.text.texts import pluralize
+from rules.text.times import format_time
 
 ALARM: Final = Fraction(1, 4)
 """Less remaining lifetime than this means that renewal, due at one third, is failing. The chart's

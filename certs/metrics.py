@@ -8,8 +8,8 @@ from prometheus_client import CollectorRegistry, Gauge, disable_created_metrics
 
 from certs.contents import StoreContents
 from certs.injection import ConfigurationRef, WebhookConfiguration
-from cluster._installation.registration.faults import Cause
-from cluster._process.metrics import MetricFactory
+from cluster.installation.registration.faults import Cause
+from cluster.process.metrics import MetricFactory
 
 _PREFIX: Final = "usher_certs_"
 CA: Final = "ca"

@@ -21,7 +21,6 @@ from typing import Final
 
 from cryptography import x509
 
-from certs._restored_store import is_usher_ca
 from certs.contents import ServingKeyPair, StoreContents, is_issuer_of, is_valid, issued_at
 from certs.issue import (
     AUTHORITY_LIFETIME,
@@ -30,6 +29,7 @@ from certs.issue import (
     issue_authority,
     issue_serving,
 )
+from certs.restored_store import is_usher_ca
 
 RENEW_AT: Final = Fraction(2, 3)
 """The fraction of a lifetime after which to renew. The rest leaves time to fix failures."""

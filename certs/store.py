@@ -11,13 +11,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Protocol
 
-from certs import _generations
-from certs._gate_secret import GATE_SECRET
+from certs import generations
 from certs.contents import CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY, Files
-from cluster._reads import get_or_none
+from certs.gate_secret import GATE_SECRET
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key
+from cluster.reads import get_or_none
 from cluster.resources import SECRETS
 
 _FILES: Final = (CA_CERTIFICATES, CA_KEY, CERTIFICATE, KEY)
@@ -107,9 +107,9 @@ class DirectoryStore:
         with self._locked():
             if (await self.read()).version != read.version:
                 raise Conflict(f"{self._path}: was changed by another process")
-            if not read.files.get(CA_KEY) and _generations.repair_links(self._path):
+            if not read.files.get(CA_KEY) and generations.repair_links(self._path):
                 raise Conflict(f"{self._path}: its earlier certificates were recovered")
-            _generations.replace_files(self._path, files)
+            generations.replace_files(self._path, files)
 
     def holds(self, files: Files) -> bool:
         """Return whether the directory already contains ``files``."""
@@ -118,7 +118,7 @@ class DirectoryStore:
     def put(self, files: Files) -> None:
         """Replace the certificate files without checking for concurrent changes."""
         with self._locked():
-            _generations.replace_files(self._path, files)
+            generations.replace_files(self._path, files)
 
     def _read_file(self, name: str) -> bytes:
         try:

@@ -1,7 +1,7 @@
 """The ``usher`` command. ``commands/`` has one module for each subcommand.
 
 One package does the work of each job, such as ``drain/``. The jobs share two engines: the drain
-forecast in ``_forecast/``, and the validation of files in ``validation/``.
+forecast in ``forecast/``, and the validation of files in ``validation/``.
 """
 
 DISTRIBUTION = "kube-usher"

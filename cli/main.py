@@ -12,9 +12,9 @@ from typing import Any, NoReturn
 
 import click
 
-from cli._command_line.group import COMPLETION_VARIABLE, PLUGIN, rewrite_help_for_kubectl, usher
-from cli._terminal.error_report import report_error
-from cli._terminal.exits import CLEAN, INTERRUPTED, OUTPUT_CLOSED, OutputClosed
+from cli.command_line.group import COMPLETION_VARIABLE, PLUGIN, rewrite_help_for_kubectl, usher
+from cli.terminal.error_report import report_error
+from cli.terminal.exits import CLEAN, INTERRUPTED, OUTPUT_CLOSED, OutputClosed
 
 
 def main(args: Sequence[str] | None = None, **extra: Any) -> NoReturn:

@@ -9,16 +9,16 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import aiohttp
 from msgspec import Raw, field
 
-from cluster._connection.transport import APPLY, JSON, STREAM_TIMEOUT, HttpRequest, Transport
-from cluster._responses.decoding import RequestAttributes, decode, describe_error
-from cluster._responses.paging import PageTooLarge, next_limit, smaller_limit
-from cluster._responses.watch import WATCH_SECONDS, WatchEvent, read_events
 from cluster.backoff import jittered
+from cluster.connection.transport import APPLY, JSON, STREAM_TIMEOUT, HttpRequest, Transport
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
-from rules.api import ApiType
-from rules.decode import Encoded
+from cluster.responses.decoding import RequestAttributes, decode, describe_error
+from cluster.responses.paging import PageTooLarge, next_limit, smaller_limit
+from cluster.responses.watch import WATCH_SECONDS, WatchEvent, read_events
+from rules.model.api import ApiType
+from rules.model.decode import Encoded
 
 Document = dict[str, Any]
 PAGE_SIZE: Final = 500

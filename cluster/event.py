@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import TypeAlias
 
-from rules.api import API_VERSION, Eviction, PodReference
+from rules.model.api import API_VERSION, Eviction, PodReference
 
 ObjectReference: TypeAlias = Mapping[str, str]
 """The object that an Event is about: apiVersion, kind, namespace ("" for none), name and uid."""

@@ -21,8 +21,8 @@ from cluster.client import Cluster, Document
 from cluster.event import Event, EventLevel, ObjectReference
 from cluster.failures import ClusterFailure, Forbidden
 from cluster.resources import EVENTS
-from rules._text.texts import printable
-from rules._text.times import format_time
+from rules.text.texts import printable
+from rules.text.times import format_time
 
 REPEAT_SECONDS: Final = 600.0
 """For this long, repeats of an Event on the same object are counted instead of sent."""

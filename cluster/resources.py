@@ -5,8 +5,8 @@ from typing import Final
 from urllib.parse import quote
 
 from cluster.key import Key
-from rules.api import GROUP, VERSION
-from rules.policies import POLICY_GROUP, POLICY_VERSION
+from rules.model.api import GROUP, VERSION
+from rules.model.policies import POLICY_GROUP, POLICY_VERSION
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 import structlog
 from prometheus_client import Gauge
 
-from cluster._leases.controller_lease import LeaderRole, Pause
+from cluster.leases.controller_lease import LeaderRole, Pause
 
 _Work: TypeAlias = Callable[[], Coroutine[Any, Any, None]]
 

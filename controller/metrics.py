@@ -9,12 +9,12 @@ from typing import Final
 
 from prometheus_client import Counter, disable_created_metrics
 
-from cluster._process.containment import ContainedRegistry
-from cluster._process.metrics import MetricFactory, register_process_metrics
+from cluster.process.containment import ContainedRegistry
+from cluster.process.metrics import MetricFactory, register_process_metrics
 from controller.eviction.planning import measurements
 from controller.eviction.planning.measurements import REASONS, OutcomeLabel, ResponderLabel
-from rules._lifecycle.states import PROCESSED
-from rules.api import Eviction
+from rules.model.api import Eviction
+from rules.model.lifecycle.states import PROCESSED
 
 PREFIX: Final = "usher_controller_"
 _BUCKETS: Final = (0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0, 10.0, 60.0)

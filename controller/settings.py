@@ -4,28 +4,28 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from cluster._connection.kubeconfig import Kubeconfig
-from cluster._leases.leader_election import ElectionTimings
+from cluster.connection.kubeconfig import Kubeconfig
 from cluster.event import EventLevel
 from cluster.key import Key
-from controller._add_ons.cluster_autoscaler.add_on import AutoscalerAddOn
-from controller._add_ons.cluster_autoscaler.warning import AutoscalerWarningAddOn
-from controller._add_ons.gate_requests._absent import AbsentResponderAddOn
-from controller._add_ons.gate_requests.add_on import GateAddOn
-from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
-from controller._add_ons.hold_records.checker import WaitSettings
-from controller._add_ons.keep_available.add_on import AvailabilityAddOn
-from controller._add_ons.node_health.add_on import NodeHealthAddOn
-from controller._add_ons.node_health.reconciler import NodeHealthSettings
-from controller._add_ons.policy_status import PolicyReconciler
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.surge.add_on import SurgeAddOn
-from controller._add_ons.surge.reconciler import SurgeSettings
-from controller._add_ons.wait_responder.add_on import WaitAddOn
-from controller.add_on import AddOn, AddOnContext
+from cluster.leases.leader_election import ElectionTimings
+from controller.add_on_base import AddOn, AddOnContext
+from controller.add_ons.cluster_autoscaler.add_on import AutoscalerAddOn
+from controller.add_ons.cluster_autoscaler.warning import AutoscalerWarningAddOn
+from controller.add_ons.gate_requests.absent import AbsentResponderAddOn
+from controller.add_ons.gate_requests.add_on import GateAddOn
+from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller.add_ons.keep_available.add_on import AvailabilityAddOn
+from controller.add_ons.node_health.add_on import NodeHealthAddOn
+from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from controller.add_ons.policy_status import PolicyReconciler
+from controller.add_ons.surge.add_on import SurgeAddOn
+from controller.add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.wait_responder.add_on import WaitAddOn
 from controller.eviction.planning.extensions import PlanningOptions
-from rules._rule_parts.installation import Installation
-from rules._rule_parts.mutation import ApiMode
+from controller.holds.checker import WaitSettings
+from controller.prompts.prompter import Prompts
+from rules.rule_parts.installation import Installation
+from rules.rule_parts.mutation import ApiMode
 
 
 @dataclass(frozen=True)

@@ -19,11 +19,11 @@ from controller.eviction.compression import CompressedObject, metrics_summary
 from controller.eviction.planning.measurements import WaitReasonLabel, wait_reason_label
 from controller.eviction.routing import target_uid
 from controller.metrics import PREFIX
-from rules._drain.hold.clock import running_waits
-from rules._drain.hold.record import EvictionHold
-from rules._lifecycle.turns import find_active_responder
-from rules.api import ConditionType, Eviction, Intent, ResponderState
-from rules.policies import WAIT_RESPONDER
+from drain.hold.clock import running_waits
+from rules.model.api import ConditionType, Eviction, Intent, ResponderState
+from rules.model.hold_record import EvictionHold
+from rules.model.lifecycle.turns import find_active_responder
+from rules.model.policies import WAIT_RESPONDER
 
 MAX_OLDEST: Final = 100
 """The limit on eviction age series, for clusters with thousands of namespaces."""

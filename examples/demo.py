@@ -27,7 +27,7 @@ from rich.console import Console
 from rich.padding import Padding
 from rich.text import Text
 
-from rules._text.times import format_time, parse_time
+from rules.text.times import format_time, parse_time
 
 REVIEWS: Final = Path(__file__).parents[1] / "tools" / "demo-reviews.yaml"
 LOG: Final = Path(__file__).parents[1] / "build" / "webhook.log"

@@ -1,7 +1,7 @@
-"""The API types, and the decisions that servers and commands share, as pure functions.
+"""The admission rules and the API's models, as pure functions.
 
-For admission, start at :func:`rules.evaluate.evaluate`; :mod:`rules.catalog` lists all rules.
-:mod:`rules._drain` has what only drains need. Callers supply the time.
+Start at :func:`rules.evaluate.evaluate`; :mod:`rules.catalog` lists all rules.
+Callers supply the time.
 """
 
 DISTRIBUTION = "kube-usher"

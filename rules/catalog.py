@@ -4,8 +4,6 @@ from collections.abc import Set as AbstractSet
 from functools import cache, lru_cache
 from typing import Any, Final, TypeAlias
 
-from rules._model_parts.changes import PARTS
-from rules.api import Eviction, EvictionRequest, Pod
 from rules.constraints import CONSTRAINTS
 from rules.eviction import (
     active_reports,
@@ -40,16 +38,18 @@ from rules.guards import (
     target_truth,
 )
 from rules.meta import conditions, deadlines, object_metadata
+from rules.model.api import Eviction, EvictionRequest, Pod
+from rules.model.changes import PARTS
+from rules.model.policies import ClusterResponderPolicy, ResponderPolicy
+from rules.model.request import ValidatedObject
 from rules.pod import fixed_pod_responders, no_scheduling_group, readable_annotation
-from rules.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.policy import selectors, wait
-from rules.request import ValidatedObject
 from rules.rule import Check, Rule
 
 CONSTRAINT_RULES: Final[tuple[Rule[Any], ...]] = tuple(
     Rule(name=constraint.rule, doc=constraint.__doc__ or "") for constraint in CONSTRAINTS
 )
-"""The field constraints; :mod:`rules._model_parts.field_validation` applies them to every kind."""
+"""The field constraints; :mod:`rules.model.field_validation` applies them to every kind."""
 
 EVICTION_REQUEST: Final[tuple[Rule[Any], ...]] = (
     object_metadata.RULE,

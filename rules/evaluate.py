@@ -9,17 +9,15 @@ from typing import Any, Final
 from msgspec import Struct
 
 from rules import catalog
-from rules._lifecycle.reports import pair_responder_reports
-from rules._lifecycle.states import state_transition
-from rules._model_parts.changes import changed_fields
-from rules._model_parts.field_validation import ConstraintViolation, fields_of, validate_fields
-from rules._rule_parts.callers import classify_caller
-from rules._rule_parts.installation import Installation
-from rules.api import Eviction, Pod, PodSpec
-from rules.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
 from rules.field import FieldError, Path
+from rules.model.api import Eviction, Pod, PodSpec
+from rules.model.changes import changed_fields
+from rules.model.facts import NO_FACTS, USER_LOOKUP, Facts, Lookup
+from rules.model.field_validation import ConstraintViolation, fields_of, validate_fields
+from rules.model.lifecycle.reports import pair_responder_reports
+from rules.model.lifecycle.states import state_transition
+from rules.model.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.pod.responder_lists import responder_lists
-from rules.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule import (
     DEFAULT_RESPONSE_BUDGET,
     Context,
@@ -28,6 +26,8 @@ from rules.rule import (
     PriorityRange,
     Rule,
 )
+from rules.rule_parts.callers import classify_caller
+from rules.rule_parts.installation import Installation
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 
 # In characters. A longer value would bury the error message.
 MAX_SHOWN_VALUE: Final = 200

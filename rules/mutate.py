@@ -4,13 +4,13 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
-from rules._rule_parts.mutation import ApiMode, Mutation, MutationContext
-from rules._rule_parts.patch import Document, PatchOperation, set_field
-from rules._text import formats
-from rules.decode import decode_model
-from rules.facts import NO_FACTS, Facts, Lookup
+from rules.model.decode import decode_model
+from rules.model.facts import NO_FACTS, Facts, Lookup
+from rules.model.request import Request
 from rules.mutations import fill_target_uid, register_responders, trim_requesters
-from rules.request import Request
+from rules.rule_parts.mutation import ApiMode, Mutation, MutationContext
+from rules.rule_parts.patch import Document, PatchOperation, set_field
+from rules.text import formats
 
 _IN_ORDER: Final[tuple[Mutation[Any], ...]] = (
     fill_target_uid.MUTATION,

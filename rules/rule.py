@@ -9,12 +9,12 @@ from typing import Any, Final, Generic, NamedTuple, Protocol, TypeVar
 
 from msgspec import Struct
 
-from rules._lifecycle.reports import ResponderReport
-from rules._lifecycle.states import StateTransition
-from rules._rule_parts.callers import Caller
-from rules.facts import NO_FACTS, Facts, Lookup
 from rules.field import FieldError, Path
-from rules.request import Operation, User
+from rules.model.facts import NO_FACTS, Facts, Lookup
+from rules.model.lifecycle.reports import ResponderReport
+from rules.model.lifecycle.states import StateTransition
+from rules.model.request import Operation, User
+from rules.rule_parts.callers import Caller
 
 DEFAULT_RESPONSE_BUDGET: Final = 5
 """Five unresponsive responders delay a drain by 100 minutes, which fits a two-hour window."""
@@ -33,7 +33,7 @@ class DenialReason(StrEnum):
     """The reason of a denial, as in ``metav1.Status``."""
 
     INVALID = "Invalid"
-    """The object is invalid for any user: HTTP 422. See :mod:`rules._admission.denial_reason`."""
+    """The object is invalid for any user: HTTP 422. See :mod:`rules.admission.denial_reason`."""
     FORBIDDEN = "Forbidden"
     """The user lacks permission, or the write contradicts the cluster's state: HTTP 403."""
 
@@ -55,7 +55,7 @@ class Context(Struct, gc=False):
     operation: Operation
     namespace: str
     root: Path
-    """The field path of the validated part; see :class:`rules.request.Request`."""
+    """The field path of the validated part; see :class:`rules.model.request.Request`."""
     user: User
     caller: Caller
     response_budget: int
@@ -65,7 +65,7 @@ class Context(Struct, gc=False):
     adds_responders: bool
     """Whether policies add their responders to new pods."""
     changed: AbstractSet[str]
-    """The fields that an update changes, see :mod:`rules._model_parts.changes`."""
+    """The fields that an update changes, see :mod:`rules.model.changes`."""
     progress: StateTransition | None = None
     """The state transition of an Eviction's status write; None if its lists are malformed."""
     reports: Sequence[ResponderReport] = ()
@@ -97,7 +97,7 @@ class Rule(Generic[ModelT_contra]):
 
     ``create`` and ``update`` validate the main resource and ignore ``status``. ``update_status``
     validates ``/status`` and ignores ``spec`` and most metadata. A rule without checks describes a
-    field constraint, which :mod:`rules._model_parts.field_validation` applies.
+    field constraint, which :mod:`rules.model.field_validation` applies.
     """
 
     name: str

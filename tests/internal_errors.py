@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster._process.containment import FailureLog
+from cluster.process.containment import FailureLog
 
 
 @pytest.fixture(autouse=True)

@@ -10,21 +10,21 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
 import structlog
 
-from rules._admission.denial_reason import denial_reason
-from rules._admission.reapplied import Reapplication, with_own_count
-from rules._rule_parts.patch import Document
+from rules.admission.denial_reason import denial_reason
+from rules.admission.reapplied import Reapplication, with_own_count
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
-from rules.facts import NO_FACTS, Facts, Lookup
+from rules.model.facts import NO_FACTS, Facts, Lookup
+from rules.model.request import Request
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
-from rules.request import Request
-from webhook._denial_recorder import DenialRecorder
-from webhook._responder_keeper import ResponderKeeper
-from webhook._trail import request_change
-from webhook._type_errors import type_error_verdict
-from webhook._warnings import with_effectiveness
+from rules.rule_parts.patch import Document
+from webhook.denial_recorder import DenialRecorder
 from webhook.metrics import WebhookMetrics
+from webhook.policy_warnings import with_effectiveness
+from webhook.responder_keeper import ResponderKeeper
 from webhook.response import decision, encode, encode_mutation
 from webhook.review import Review
+from webhook.trail import request_change
+from webhook.type_errors import type_error_verdict
 
 _log = structlog.get_logger()
 

@@ -13,29 +13,29 @@ from urllib.parse import parse_qs
 import structlog
 from aiohttp import web
 
-from cluster._admission.facts import ClusterLookupError, ClusterStateFinder
+from cluster.admission.facts import ClusterLookupError, ClusterStateFinder
 from cluster.recorder import Record
-from rules._text.texts import printable, truncate
-from rules._text.times import parse_duration
-from rules.decode import DecodeError
 from rules.evaluate import Policy
-from rules.facts import NO_FACTS, Facts
+from rules.model.decode import DecodeError
+from rules.model.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
-from webhook._denial_recorder import DenialRecorder
-from webhook._oversized import HEAD_BYTES, deny_oversized
-from webhook._responder_keeper import ResponderKeeper
-from webhook._review_subject import SUBJECT
+from rules.text.texts import printable, truncate
+from rules.text.times import parse_duration
 from webhook.content import JSON, content_encoding, gunzip
+from webhook.denial_recorder import DenialRecorder
 from webhook.endpoints import MutatingEndpoint, PendingReview, ValidatingEndpoint
-from webhook.gate._access import GateAuthenticator
-from webhook.gate._lookup_queue import LookupQueue, lookup_seconds
+from webhook.gate.access import GateAuthenticator
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
+from webhook.gate.lookup_queue import LookupQueue, lookup_seconds
 from webhook.limits import UID, ConnectionLimiter, OverloadedError
 from webhook.metrics import WebhookMetrics
+from webhook.oversized import HEAD_BYTES, deny_oversized
 from webhook.recording.entry import RequestAndResponse
 from webhook.recording.recorder import Recorder
+from webhook.responder_keeper import ResponderKeeper
 from webhook.review import Review, decode
+from webhook.review_subject import SUBJECT
 from webhook.settings import ANSWER_MARGIN_SECONDS, WebhookSettings
 
 PATH: Final = "/validate"

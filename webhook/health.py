@@ -13,7 +13,7 @@ from math import inf
 from time import monotonic
 from typing import Final
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from webhook.settings import REFRESH_SECONDS
 from webhook.tls import ServingCertificate
 

@@ -11,9 +11,9 @@ from contextlib import ExitStack
 
 import structlog
 
-from cluster._admission.facts import Connect
-from cluster._process.grace import CERTIFICATE_GRACE_SECONDS, GracePeriod
-from cluster._process.listening import listen
+from cluster.admission.facts import Connect
+from cluster.process.grace import CERTIFICATE_GRACE_SECONDS, GracePeriod
+from cluster.process.listening import listen
 from rules.evaluate import Policy
 from webhook.app import Server, Shutdown, serve_health
 from webhook.settings import WebhookSettings

@@ -19,7 +19,7 @@ from typing import Final, cast
 import structlog
 from aiohttp import HttpVersion10, HttpVersion11, hdrs, web
 
-from webhook._review_subject import SUBJECT
+from webhook.review_subject import SUBJECT
 from webhook.settings import (
     HEADER_SECONDS,
     IDLE_SECONDS,

@@ -9,18 +9,18 @@ from typing import Final, TypeVar
 from aiohttp.web import HTTPException
 from prometheus_client import Counter, Histogram, disable_created_metrics
 
-from cluster._process.containment import ContainedRegistry
-from cluster._process.metrics import MetricFactory, register_process_metrics
+from cluster.process.containment import ContainedRegistry
+from cluster.process.metrics import MetricFactory, register_process_metrics
 from rules.catalog import GUARDS
-from rules.decode import KIND_SCHEMAS
 from rules.evaluate import Verdict
+from rules.model.decode import KIND_SCHEMAS
+from rules.model.request import STATUS
 from rules.mutate import MutationResult
-from rules.request import STATUS
-from webhook._violation_counter import ViolationCounter
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, resource_plural
 from webhook.tls import ServingCertificate
+from webhook.violation_counter import ViolationCounter
 
 BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 """Upper bounds in seconds."""

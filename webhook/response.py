@@ -13,18 +13,18 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.json import Encoder
 
-from cluster._installation.registration.probe import WEBHOOK_ANSWER
 from cluster.client import PROBE
+from cluster.installation.registration.probe import WEBHOOK_ANSWER
 from cluster.resources import POLICIES
-from rules._admission.denial_reason import denial_reason
-from rules._rule_parts.patch import render
-from rules._text.texts import ELLIPSIS, printable, truncate, truncate_middle
+from rules.admission.denial_reason import denial_reason
 from rules.evaluate import MAX_VIOLATIONS, Verdict, Violation
 from rules.mutate import MutationResult
 from rules.rule import DenialReason, Enforcement
-from webhook._trail import request_change
-from webhook._unjudged import unjudged_warnings
+from rules.rule_parts.patch import render
+from rules.text.texts import ELLIPSIS, printable, truncate, truncate_middle
 from webhook.review import KIND, Review, resource_plural
+from webhook.trail import request_change
+from webhook.unjudged import unjudged_warnings
 
 MAX_CAUSES: Final = 100
 """Causes per response. An object within the API's size limits cannot have more."""

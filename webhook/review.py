@@ -10,14 +10,14 @@ from typing import Final
 
 from msgspec import Raw, Struct
 
-from rules._partial_decoding import UndecodableField, decode_partially
-from rules._rule_parts.patch import Document
-from rules._text.texts import is_control_character
-from rules.api import ApiType, ObjectMeta, Pod
-from rules.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
 from rules.evaluate import validates_deletion
 from rules.field import FieldError, Path
-from rules.request import STATUS, Operation, Request, User, ValidatedObject
+from rules.model.api import ApiType, ObjectMeta, Pod
+from rules.model.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
+from rules.model.partial_decoding import UndecodableField, decode_partially
+from rules.model.request import STATUS, Operation, Request, User, ValidatedObject
+from rules.rule_parts.patch import Document
+from rules.text.texts import is_control_character
 
 API_VERSION: Final = "admission.k8s.io/v1"
 API_VERSIONS: Final = (API_VERSION, "admission.k8s.io/v1beta1")

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Final
 
 from cluster.key import Key
-from rules._drain.hold.limits import DEFAULT_WAIT_LIMIT
-from rules._drain.hold.node import RECLAIM_TAINTS
-from rules._rule_parts.mutation import ApiMode
+from drain.hold.limits import DEFAULT_WAIT_LIMIT
+from drain.hold.node import RECLAIM_TAINTS
 from rules.mutate import MUTATIONS
+from rules.rule_parts.mutation import ApiMode
 from webhook.gate.decision import GateMode
 
 MIB: Final = 1024 * 1024

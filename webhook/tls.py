@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple, NoReturn
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from webhook.settings import WebhookSettings
 
 # Forward secrecy and authenticated encryption; TLS 1.3 has no other suites.

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
-from cli.validation.findings import DocumentReport, Finding, Report, Severity
+from cli.validation.report.findings import DocumentReport, Finding, Report, Severity
 from cluster.key import Key
 from cluster.resources import Resource
-from rules._text.texts import truncate
+from rules.text.texts import truncate
 
 NAME: Final = "usher-audit"
 LABELS: Final = {"app.kubernetes.io/managed-by": NAME}

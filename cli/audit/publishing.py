@@ -3,9 +3,9 @@
 from contextlib import suppress
 from typing import Any, Final
 
-from cli._terminal.exits import ClusterError
 from cli.audit.policy_reports import APIS, LABELS, NAME, ReportApi, policy_reports
-from cli.validation.findings import Report
+from cli.terminal.exits import ClusterError
+from cli.validation.report.findings import Report
 from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Forbidden, NotFound
 from cluster.key import Key

@@ -8,23 +8,23 @@ from typing import Any, NamedTuple
 
 from msgspec import Raw
 
-from cli._terminal.progress import Count
 from cli.audit.target_evicted import check_target_evicted, reported_evicted_uid
 from cli.manifests.objects import Manifest
-from cli.validation.admission import ValidationSettings, validate_manifest
-from cli.validation.findings import DocumentReport, FileReport
-from cli.validation.responder_declarations import declared_responders
-from cluster._pod_id import PodId
+from cli.terminal.progress import Count
+from cli.validation.objects.admission import ValidationSettings, validate_manifest
+from cli.validation.objects.responder_declarations import declared_responders
+from cli.validation.report.findings import DocumentReport, FileReport
 from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
 from cluster.key import Key
+from cluster.pod_id import PodId
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
-from rules._model_parts.pod_parts import StatusWithPhase
-from rules.api import GROUP, TERMINAL_PHASES, ApiType, Pod
-from rules.decode import KIND_SCHEMAS, KindSchema, load, read
-from rules.facts import LivePod, NamedPod
+from rules.model.api import GROUP, TERMINAL_PHASES, ApiType, Pod
+from rules.model.decode import KIND_SCHEMAS, KindSchema, load, read
+from rules.model.facts import LivePod, NamedPod
+from rules.model.pod_parts import StatusWithPhase
 from webhook.review import resource_plural
 
 _may_declare = re.compile(rb"usher|evict|respon", re.IGNORECASE).search

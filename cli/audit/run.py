@@ -3,24 +3,24 @@
 from collections.abc import Iterator
 from typing import Annotated
 
-from cli._cluster.clients import ClusterOptions, run
-from cli._command_line.common_labels import CommonLabelsOptions
-from cli._command_line.model import Option
-from cli._command_line.policy_options import GuardOptions
-from cli._command_line.values import Now
-from cli._terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
-from cli._terminal.progress import progress_counter, with_progress_bar
+from cli.command_line.common_labels import CommonLabelsOptions
+from cli.command_line.model import Option
+from cli.command_line.policy_options import GuardOptions
+from cli.command_line.values import Now
+from cli.connection.clients import ClusterOptions, run
 from cli.manifests.dumps import read_dump, warn_of_unseen_namespace
 from cli.manifests.objects import read_content
 from cli.manifests.sources import Source, find_sources
-from cli.validation._installation import InstallationOptions
-from cli.validation._output.destinations import ReportOptions, write_report
-from cli.validation.admission import ValidationSettings, validate_manifest
-from cli.validation.findings import DocumentReport, FileReport, Report
-from cli.validation.notices import notices
-from cli.validation.reporting import report_unreadable
+from cli.terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
+from cli.terminal.progress import progress_counter, with_progress_bar
+from cli.validation.installation import InstallationOptions
+from cli.validation.objects.admission import ValidationSettings, validate_manifest
+from cli.validation.report.findings import DocumentReport, FileReport, Report
+from cli.validation.report.notices import notices
+from cli.validation.report.output.destinations import ReportOptions, write_report
+from cli.validation.report.reporting import report_unreadable
 from cluster import clock
-from cluster._connection.kubeconfig import Kubeconfig
+from cluster.connection.kubeconfig import Kubeconfig
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import UnreadableDocument
 
@@ -86,10 +86,10 @@ def _audit_documents(
 
 async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -> Report:
     # Importing the client takes longer than reading a small dump.
-    from cli._cluster.namespaces import confirm_namespace  # noqa: PLC0415
     from cli.audit.publishing import publish  # noqa: PLC0415
     from cli.audit.reading import ClusterAudit  # noqa: PLC0415
-    from cluster._own_objects import OwnObjectsClient  # noqa: PLC0415
+    from cli.connection.namespaces import confirm_namespace  # noqa: PLC0415
+    from cluster.own_objects import OwnObjectsClient  # noqa: PLC0415
 
     namespace = options.namespace or ""
     cluster = OwnObjectsClient(kubeconfig, "usher-audit", options.common_labels, retries=10)

@@ -8,15 +8,15 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from cli.manifests.objects import Manifest
-from cli.validation.admission import ValidationSettings, violation_finding
-from cli.validation.findings import Finding
-from rules._lifecycle.states import is_condition_true
-from rules.api import ConditionType, Eviction, EvictionRequest
-from rules.decode import DecodeError, decode_object
+from cli.validation.objects.admission import ValidationSettings, violation_finding
+from cli.validation.report.findings import Finding
 from rules.evaluate import Validation
-from rules.facts import Facts, NamedPod, PodsByNameAndUid
 from rules.guards import target_truth
-from rules.request import STATUS, Operation, Request
+from rules.model.api import ConditionType, Eviction, EvictionRequest
+from rules.model.decode import DecodeError, decode_object
+from rules.model.facts import Facts, NamedPod, PodsByNameAndUid
+from rules.model.lifecycle.states import is_condition_true
+from rules.model.request import STATUS, Operation, Request
 
 
 def reported_evicted_uid(manifest: Manifest) -> str:

@@ -11,15 +11,15 @@ from typing import IO, Any, Final
 import click
 import msgspec
 
-from cli._cluster.clients import ClusterOptions, connect, run
-from cli._cluster.namespaces import confirm_namespace
-from cli._terminal.exits import InputError
-from cli._terminal.progress import Count, progress_counter
-from cluster._connection.kubeconfig import Kubeconfig
-from cluster._installation.upstream import PROBE_REQUESTER
+from cli.connection.clients import ClusterOptions, connect, run
+from cli.connection.namespaces import confirm_namespace
+from cli.terminal.exits import InputError
+from cli.terminal.progress import Count, progress_counter
+from cluster.connection.kubeconfig import Kubeconfig
+from cluster.installation.upstream import PROBE_REQUESTER
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
-from rules._text.texts import pluralize, printable
-from rules.api import API_VERSION
+from rules.model.api import API_VERSION
+from rules.text.texts import pluralize, printable
 
 _KINDS: Final = {EVICTION_REQUESTS: "EvictionRequest", EVICTIONS: "Eviction"}
 _SERVER_METADATA: Final = ("managedFields", "resourceVersion", "selfLink")

@@ -10,15 +10,15 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from cli._cluster.clients import ClusterOptions, connect, explain_failure, run
-from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
-from cli._terminal.log_lines import echo_inert
-from cli._terminal.progress import progress_bar_if_piped
 from cli.backup.export import ROLE_PAGE
-from cli.manifests._json_lines import read_lines, warn_empty_file
+from cli.connection.clients import ClusterOptions, connect, explain_failure, run
+from cli.manifests.json_lines import read_lines, warn_empty_file
 from cli.manifests.sources import Source
-from cluster._connection.kubeconfig import Kubeconfig
+from cli.terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli.terminal.log_lines import echo_inert
+from cli.terminal.progress import progress_bar_if_piped
 from cluster.client import Cluster
+from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_UNREADABLE
@@ -29,8 +29,8 @@ from controller.eviction.planning.restoration import (
     decode_backup_object,
     plan_restoration,
 )
-from rules._text.texts import printable
-from rules.decode import DecodeError
+from rules.model.decode import DecodeError
+from rules.text.texts import printable
 
 
 class RestoreOutcome(StrEnum):

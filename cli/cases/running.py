@@ -4,20 +4,20 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from cli.cases._clusters import Stated
-from cli.cases._inputs import SharedInputs
-from cli.cases._manifests import load_manifests, load_with_sources
-from cli.cases._policy_effects import PolicyEffects, apply_policies
+from cli.cases.clusters import Stated
+from cli.cases.inputs import SharedInputs
+from cli.cases.manifests import load_manifests, load_with_sources
+from cli.cases.policy_effects import PolicyEffects, apply_policies
 from cli.cases.schema import Case, CaseTable
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.validation._patching import PatchType
-from cli.validation._rbac.authorizer import with_implied_groups
-from cli.validation._uid_mutation import fills_uids
-from cli.validation.admission import ValidationSettings, report_malformed, validate_manifest
-from cli.validation.findings import DocumentReport, Finding, Severity
-from cli.validation.skipped_guards import RBAC, USER, explain_skipped_guards
+from cli.validation.objects.admission import ValidationSettings, report_malformed, validate_manifest
+from cli.validation.objects.patching import PatchType
+from cli.validation.objects.rbac.authorizer import with_implied_groups
+from cli.validation.objects.uid_mutation import fills_uids
+from cli.validation.report.findings import DocumentReport, Finding, Severity
+from cli.validation.report.skipped_guards import RBAC, USER, explain_skipped_guards
 from rules.evaluate import Policy
-from rules.request import User
+from rules.model.request import User
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,15 +4,15 @@ from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
-from cli._terminal.suggestions import did_you_mean
-from cli.cases._responders import NameOrResponder
-from cli.validation._patching import PatchType
+from cli.cases.responders import NameOrResponder
+from cli.terminal.suggestions import did_you_mean
+from cli.validation.objects.patching import PatchType
 from cluster.files.models import FileModel, Timestamp
 from rules import FAMILIES
-from rules._drain.warnings.policies import EFFECTIVE_POLICY, EFFECTIVE_RESPONDERS
-from rules._text import formats
 from rules.catalog import RULES
-from rules.request import Operation
+from rules.model.request import Operation
+from rules.text import formats
+from rules.warnings.policies import EFFECTIVE_POLICY, EFFECTIVE_RESPONDERS
 
 _RULE_IDS: Final = (*RULES, EFFECTIVE_POLICY, EFFECTIVE_RESPONDERS)
 

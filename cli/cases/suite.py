@@ -6,15 +6,15 @@ from xml.etree.ElementTree import Element, SubElement
 
 import click
 
-from cli._terminal.exits import CLEAN, VIOLATIONS, InputError
-from cli._terminal.log_lines import inert, inert_with_position
-from cli._terminal.xml_reports import junit_report
-from cli.cases._inputs import SharedInputs
-from cli.cases._search import find_case_tables
+from cli.cases.inputs import SharedInputs
 from cli.cases.running import Result, run_cases
+from cli.cases.search import find_case_tables
+from cli.terminal.exits import CLEAN, VIOLATIONS, InputError
+from cli.terminal.log_lines import inert, inert_with_position
+from cli.terminal.xml_reports import junit_report
 from cluster import clock
-from rules._text.texts import pluralize, printable
 from rules.evaluate import Policy
+from rules.text.texts import pluralize, printable
 
 
 def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:

@@ -7,10 +7,10 @@ from typing import Annotated, Final
 from certs.handshake import Address
 from certs.issue import check_name
 from certs.renewal import DEFAULT_LIVES, Lifetimes
-from cli._command_line.durations import Duration
-from cli._command_line.model import Option, Options
-from cli._command_line.values import KEY, ParserParamType
-from cli._terminal.exits import InputError
+from cli.command_line.durations import Duration
+from cli.command_line.model import Option, Options
+from cli.command_line.values import KEY, ParserParamType
+from cli.terminal.exits import InputError
 from cluster.key import Key
 
 ADDRESS: Final = ParserParamType("host:port", Address.parse)

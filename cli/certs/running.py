@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Coroutine
 from typing import Any, TypeVar
 
-from cli.certs._errors import explain_error
-from cluster._connection.kubeconfig import ConfigurationError
+from cli.certs.errors import explain_error
+from cluster.connection.kubeconfig import ConfigurationError
 from cluster.failures import ClusterFailure
 
 ResultT = TypeVar("ResultT")

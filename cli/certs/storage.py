@@ -6,10 +6,10 @@ from typing import Annotated
 import click
 
 from certs.injection import ConfigurationRef
-from cli._cluster.clients import ClusterOptions, connect
-from cli._command_line.model import Option
-from cli._command_line.values import KEY
-from cli.certs._location import StoreLocation
+from cli.certs.location import StoreLocation
+from cli.command_line.model import Option
+from cli.command_line.values import KEY
+from cli.connection.clients import ClusterOptions, connect
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS

@@ -4,9 +4,9 @@ from typing import Final
 
 import click
 
-from cli._command_line.model import typed_command
-from cli._command_line.options import PATH
 from cli.audit.run import AuditOptions, audit
+from cli.command_line.model import typed_command
+from cli.command_line.options import PATH
 
 _EPILOG: Final = """\b
 Examples:

@@ -8,19 +8,19 @@ from typing import Annotated, Final, Literal
 import click
 from rich.console import Console
 
-from cli._cluster.clients import ClusterOptions, run
-from cli._cluster.leases import LeaseOptions
-from cli._command_line.durations import Duration
-from cli._command_line.model import Option, typed_command
-from cli._forecast.reading.client import CheckClient
-from cli._forecast.reading.targets import find_nodes
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from cli._forecast.report.ignoring import ignore, ignore_error
-from cli._forecast.report.model import Report, Scope
-from cli._forecast.report.text import render
-from cli._terminal.exits import CLEAN, VIOLATIONS
-from cli._terminal.log_lines import echo_inert
+from cli.command_line.durations import Duration
+from cli.command_line.model import Option, typed_command
+from cli.connection.clients import ClusterOptions, run
+from cli.connection.leases import LeaseOptions
+from cli.forecast.reading.client import CheckClient
+from cli.forecast.reading.targets import find_nodes
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from cli.forecast.report.ignoring import ignore, ignore_error
+from cli.forecast.report.model import Report, Scope
+from cli.forecast.report.text import render
+from cli.terminal.exits import CLEAN, VIOLATIONS
+from cli.terminal.log_lines import echo_inert
 
 _EPILOG: Final = """\b
 Examples:

@@ -4,8 +4,8 @@ from typing import Final
 
 import click
 
-from cli._command_line.completion import SHELLS, script
-from cli._command_line.options import CONTEXT_SETTINGS
+from cli.command_line.completion import SHELLS, script
+from cli.command_line.options import CONTEXT_SETTINGS
 
 _EPILOG: Final = """\b
 Examples:

@@ -5,23 +5,23 @@ from typing import Annotated, Final, Literal
 
 import click
 
-from cli._cluster.clients import NamespaceOptions, connect, run
-from cli._cluster.leases import LeaseOptions
-from cli._cluster.namespaces import reject_missing_namespace
-from cli._command_line.durations import Duration
-from cli._command_line.model import Option, typed_command
-from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli.command_line.durations import Duration
+from cli.command_line.model import Option, typed_command
 from cli.conformance.output import as_json, as_junit, result_lines, summary
 from cli.conformance.requirements import PAGE
 from cli.conformance.running import ScenarioResult, run_scenarios
 from cli.conformance.scenario_run import ResponderUnderTest
 from cli.conformance.simulated_controller import responder_list
+from cli.connection.clients import NamespaceOptions, connect, run
+from cli.connection.leases import LeaseOptions
+from cli.connection.namespaces import reject_missing_namespace
+from cli.terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cluster import clock
-from cluster._connection.kubeconfig import Kubeconfig
+from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import Rejected
-from rules._admission.responders import responder_list_error
-from rules.api import Pod, PodSpec
+from rules.admission.responders import responder_list_error
 from rules.guards import controller_fields, controller_objects
+from rules.model.api import Pod, PodSpec
 
 _EPILOG: Final = """\b
 Examples:

@@ -3,13 +3,13 @@
 from functools import partial
 from typing import Final
 
-from cli._command_line.model import typed_command
-from cli._servers.controller_settings import ControllerOptions
-from cli._servers.process import Server, run_server
-from cli._terminal.exits import InputError
-from cluster._connection.kubeconfig import ConfigurationError
-from cluster._process.listening import AddressError
-from controller._launch import launch
+from cli.command_line.model import typed_command
+from cli.servers.controller_settings import ControllerOptions
+from cli.servers.process import Server, run_server
+from cli.terminal.exits import InputError
+from cluster.connection.kubeconfig import ConfigurationError
+from cluster.process.listening import AddressError
+from controller.launch import launch
 
 _EPILOG: Final = """\b
 Examples:

@@ -6,9 +6,9 @@ from typing import Any
 import click
 import yaml
 
-from cli._command_line.options import CONTEXT_SETTINGS, common_options, output_option
-from rules._rule_parts.mutation import ApiMode
-from rules.crd import definitions, policy_definitions
+from cli.command_line.options import CONTEXT_SETTINGS, common_options, output_option
+from cli.crd import definitions, policy_definitions
+from rules.rule_parts.mutation import ApiMode
 
 
 @click.command(

@@ -8,17 +8,17 @@ from typing import Any, Final
 import click
 from msgspec import to_builtins
 
-from cli._command_line.options import CONTEXT_SETTINGS, common_options, output_option
-from cli._explain.findings import finding_docs
-from cli._explain.reference import TIERS, rule_docs
-from cli._explain.tiers import HEADINGS, INTRODUCTIONS
-from cli._forecast.catalog import FINDINGS
-from cli._terminal.exits import InputError
-from cli._terminal.suggestions import did_you_mean
-from cli.validation._rule_docs import RuleDoc
+from cli.command_line.options import CONTEXT_SETTINGS, common_options, output_option
+from cli.explain.findings import finding_docs
+from cli.explain.reference import TIERS, rule_docs
+from cli.explain.tiers import HEADINGS, INTRODUCTIONS
+from cli.forecast.catalog import FINDINGS
+from cli.terminal.exits import InputError
+from cli.terminal.suggestions import did_you_mean
+from cli.validation.report.rule_docs import RuleDoc
 from rules import FAMILIES
-from rules._text.hazards import find_hazards, link_restarts
-from rules._text.texts import printable
+from rules.text.hazards import find_hazards, link_restarts
+from rules.text.texts import printable
 
 
 @click.command(

@@ -4,13 +4,13 @@ from typing import Final
 
 import click
 
-from cli._cluster.clients import ClusterOptions, connect, run
-from cli._cluster.leases import LeaseHolderOptions
-from cli._cluster.running_controller.choice import lease_name
-from cli._cluster.running_controller.leader import PATIENCE_SECONDS, wait_for_leader
-from cli._command_line.model import typed_command
-from cli._terminal.exits import CLEAN, VIOLATIONS
-from rules._text.texts import printable
+from cli.command_line.model import typed_command
+from cli.connection.clients import ClusterOptions, connect, run
+from cli.connection.leases import LeaseHolderOptions
+from cli.connection.running_controller.choice import lease_name
+from cli.connection.running_controller.leader import PATIENCE_SECONDS, wait_for_leader
+from cli.terminal.exits import CLEAN, VIOLATIONS
+from rules.text.texts import printable
 
 _EPILOG: Final = f"""\b
 Examples:

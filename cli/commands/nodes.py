@@ -4,8 +4,8 @@ from typing import Final
 
 import click
 
-from cli._command_line.model import typed_command
-from cli._command_line.options import PATH
+from cli.command_line.model import typed_command
+from cli.command_line.options import PATH
 from cli.nodes.run import NodesOptions, show_nodes
 
 _EPILOG: Final = """\b

@@ -4,20 +4,20 @@ from typing import Annotated, Final
 
 import click
 
-from cli._cluster.clients import ClusterOptions, connect, run
-from cli._cluster.leadership import Leadership
-from cli._cluster.leases import LeaseOptions
-from cli._cluster.running_controller.choice import FoundLeases, lease_name
-from cli._cluster.running_controller.pause import (
+from cli.command_line.model import Option, typed_command
+from cli.connection.clients import ClusterOptions, connect, run
+from cli.connection.leadership import Leadership
+from cli.connection.leases import LeaseOptions
+from cli.connection.running_controller.choice import FoundLeases, lease_name
+from cli.connection.running_controller.pause import (
     LeaseChange,
     explain_slow_write,
     pause_controllers,
     wait_for_renewals,
 )
-from cli._cluster.running_controller.search import search_leases
-from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
-from cli._command_line.model import Option, typed_command
-from cli._terminal.exits import CLEAN, VIOLATIONS
+from cli.connection.running_controller.search import search_leases
+from cli.connection.upstream import QUESTION, why_upstream_is_unknown
+from cli.terminal.exits import CLEAN, VIOLATIONS
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 

@@ -4,9 +4,9 @@ from typing import Final
 
 import click
 
-from cli._command_line.model import Options, typed_command
-from cli._command_line.options import PATH
-from cli._command_line.values import Now
+from cli.command_line.model import Options, typed_command
+from cli.command_line.options import PATH
+from cli.command_line.values import Now
 from cli.manifests.sources import Source
 from cli.plan.run import print_plans
 from cluster import clock

@@ -4,15 +4,15 @@ from typing import Annotated, Final
 
 import click
 
-from cli._cluster.clients import NamespaceOptions, run
-from cli._cluster.webhook_probe import ProbeReport, WebhookProbe
-from cli._command_line.common_labels import CommonLabelsOptions
-from cli._command_line.model import Option, typed_command
-from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError
-from cluster._installation.registration.client import RegistrationClient
-from cluster._installation.registration.webhooks import ConfigurationKey
+from cli.command_line.common_labels import CommonLabelsOptions
+from cli.command_line.model import Option, typed_command
+from cli.connection.clients import NamespaceOptions, run
+from cli.connection.webhook_probe import ProbeReport, WebhookProbe
+from cli.terminal.exits import CLEAN, VIOLATIONS, ClusterError
+from cluster.installation.registration.client import RegistrationClient
+from cluster.installation.registration.webhooks import ConfigurationKey
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
-from rules._text.texts import printable
+from rules.text.texts import printable
 
 _EPILOG: Final = """\b
 Examples:

@@ -4,9 +4,9 @@ from typing import Final
 
 import click
 
-from cli._command_line.model import typed_command
-from cli._command_line.options import PATH
-from cli._replay.run import ReplayOptions, replay
+from cli.command_line.model import typed_command
+from cli.command_line.options import PATH
+from cli.replay.run import ReplayOptions, replay
 
 _EPILOG: Final = """\b
 Examples:

@@ -4,10 +4,10 @@ from typing import Annotated, Final, Literal
 
 import click
 
-from cli._cluster.clients import ClusterOptions
-from cli._command_line.model import Option, typed_command
-from cli._command_line.options import PATH
 from cli.backup.restore import restore
+from cli.command_line.model import Option, typed_command
+from cli.command_line.options import PATH
+from cli.connection.clients import ClusterOptions
 
 _EPILOG: Final = """\b
 Examples:

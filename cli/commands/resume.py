@@ -4,17 +4,17 @@ from typing import Final
 
 import click
 
-from cli._cluster.clients import ClusterOptions, connect, run
-from cli._cluster.leases import LeaseOptions
-from cli._cluster.running_controller.choice import FoundLeases, lease_name
-from cli._cluster.running_controller.pause import (
+from cli.command_line.model import typed_command
+from cli.connection.clients import ClusterOptions, connect, run
+from cli.connection.leases import LeaseOptions
+from cli.connection.running_controller.choice import FoundLeases, lease_name
+from cli.connection.running_controller.pause import (
     LeaseChange,
     explain_slow_write,
     resume_controllers,
 )
-from cli._cluster.running_controller.search import search_leases
-from cli._command_line.model import typed_command
-from cli._terminal.exits import CLEAN, VIOLATIONS
+from cli.connection.running_controller.search import search_leases
+from cli.terminal.exits import CLEAN, VIOLATIONS
 
 _EPILOG: Final = """\b
 Examples:

@@ -5,10 +5,10 @@ from typing import Final
 
 import click
 
-from cli._command_line.model import typed_command
-from cli._servers.webhook import serve
-from cli._servers.webhook_settings import ServeOptions
-from cluster._connection.kubeconfig import IN_POD, ConfigurationError, context_names
+from cli.command_line.model import typed_command
+from cli.servers.webhook import serve
+from cli.servers.webhook_settings import ServeOptions
+from cluster.connection.kubeconfig import IN_POD, ConfigurationError, context_names
 
 _EPILOG: Final = """\b
 Examples:

@@ -7,25 +7,25 @@ from typing import Annotated, Final, Literal
 
 import click
 
-from cli._cluster.clients import AllNamespacesOptions, connect, run
-from cli._cluster.leases import LeaseOptions
-from cli._cluster.namespaces import confirm_namespace, reject_missing_namespace
-from cli._command_line.model import Option, typed_command
-from cli._command_line.options import PATH
-from cli._command_line.values import Now
-from cli._terminal.exits import CLEAN, INTERNAL, InputError
-from cli.manifests._snapshots import COMMAND
+from cli.command_line.model import Option, typed_command
+from cli.command_line.options import PATH
+from cli.command_line.values import Now
+from cli.connection.clients import AllNamespacesOptions, connect, run
+from cli.connection.leases import LeaseOptions
+from cli.connection.namespaces import confirm_namespace, reject_missing_namespace
+from cli.manifests.snapshots import COMMAND
 from cli.manifests.sources import Source
-from cli.status._nodes import NodeStatusCache
 from cli.status.from_dump import overview_of_dump
 from cli.status.live import StatusCache
+from cli.status.nodes import NodeStatusCache
 from cli.status.overview import PartialPod, PodFilter
 from cli.status.selecting import NODE, StatusQuery, resolve_pod_filter
 from cli.status.showing import follow, show_once
 from cli.status.showing import show as show_overview
+from cli.terminal.exits import CLEAN, INTERNAL, InputError
 from cluster import clock
-from cluster._connection.kubeconfig import Kubeconfig
 from cluster.client import Cluster
+from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES

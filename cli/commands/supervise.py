@@ -6,9 +6,9 @@ from typing import Final
 
 import click
 
-from cli._command_line.options import CONTEXT_SETTINGS, PORT, common_options
-from cli._servers.process import Server, run_server
-from cli.supervision._restart_log import log_restart
+from cli.command_line.options import CONTEXT_SETTINGS, PORT, common_options
+from cli.servers.process import Server, run_server
+from cli.supervision.restart_log import log_restart
 from cli.supervision.running import supervise
 
 _EPILOG: Final = """\b

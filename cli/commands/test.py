@@ -4,10 +4,10 @@ from typing import Annotated, Final, Literal
 
 import click
 
-from cli._command_line.model import Option, typed_command
-from cli._command_line.options import PATH
 from cli.cases.suite import run_suite
-from cli.validation._installation import InstallationOptions
+from cli.command_line.model import Option, typed_command
+from cli.command_line.options import PATH
+from cli.validation.installation import InstallationOptions
 
 _EPILOG: Final = """\b
 Examples:

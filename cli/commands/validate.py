@@ -4,9 +4,9 @@ from typing import Final
 
 import click
 
-from cli._command_line.model import typed_command
-from cli._command_line.options import PATH
-from cli.validation._settings import ValidateOptions
+from cli.command_line.model import typed_command
+from cli.command_line.options import PATH
+from cli.validation.settings import ValidateOptions
 from cli.validation.validate import validate
 
 _EPILOG: Final = """\b

@@ -4,9 +4,9 @@ import json
 
 import click
 
-from cli._command_line.options import CONTEXT_SETTINGS, common_options, output_option
+from cli.command_line.options import CONTEXT_SETTINGS, common_options, output_option
 from cluster.release import VERSION
-from rules.api import API_VERSION, UPSTREAM_VERSION
+from rules.model.api import API_VERSION, UPSTREAM_VERSION
 
 
 @click.command(

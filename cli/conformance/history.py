@@ -11,15 +11,15 @@ from typing import Final
 
 from cli.conformance.requirements import ProtocolViolation
 from cli.conformance.validation import EvictionRevision, find_protocol_violations
-from cluster._caches.informer import Informer
-from cluster._caches.store import Store, decode_metadata
+from cluster.caches.informer import Informer
+from cluster.caches.store import Store, decode_metadata
 from cluster.client import Cluster
 from cluster.key import Key
 from cluster.resources import EVICTIONS
 from controller.eviction.ownership import MANAGER
 from controller.metrics import Metrics
-from rules.api import Eviction, ResponderStatus
-from rules.decode import Encoded, decode
+from rules.model.api import Eviction, ResponderStatus
+from rules.model.decode import Encoded, decode
 
 _POLL_SECONDS: Final = 0.05
 """Polling interval while the watch starts."""

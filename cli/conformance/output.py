@@ -6,9 +6,9 @@ from xml.etree.ElementTree import Element, SubElement
 
 import click
 
-from cli._terminal.xml_reports import junit_report
 from cli.conformance.requirements import PAGE
 from cli.conformance.running import ScenarioResult
+from cli.terminal.xml_reports import junit_report
 
 
 def result_lines(result: ScenarioResult) -> Iterator[str]:

@@ -4,16 +4,16 @@ from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import NamedTuple
 
-from cli._cluster.leadership import Leadership, read_leader_status
-from cli._cluster.pausing import find_lease
-from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
-from cli._terminal.exits import InputError
-from cli._terminal.progress import spinner
 from cli.conformance.history import EvictionHistory
 from cli.conformance.requirements import ProtocolViolation
 from cli.conformance.scenario_run import NoHeartbeat, ResponderUnderTest, ScenarioRun, Skipped
 from cli.conformance.scenarios import SCENARIOS, Scenario
 from cli.conformance.simulated_controller import SimulatedController
+from cli.connection.leadership import Leadership, read_leader_status
+from cli.connection.pausing import find_lease
+from cli.connection.upstream import QUESTION, why_upstream_is_unknown
+from cli.terminal.exits import InputError
+from cli.terminal.progress import spinner
 from cluster.client import Cluster
 from cluster.key import Key
 

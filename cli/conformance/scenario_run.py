@@ -6,19 +6,19 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._terminal.exits import InputError
 from cli.conformance.history import EvictionHistory
 from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
 from cli.conformance.simulated_controller import SimulatedController
-from cluster._reads import get_or_none, list_decoded
+from cli.forecast.objects.pods import DrainedPod
+from cli.terminal.exits import InputError
 from cluster.client import Cluster
 from cluster.key import Key
+from cluster.reads import get_or_none, list_decoded
 from cluster.resources import EVICTIONS, PODS
-from rules._lifecycle.current_eviction import has_ended
-from rules._text.times import format_duration
-from rules.api import Eviction, PodReference
-from rules.decode import decode_model
+from rules.model.api import Eviction, PodReference
+from rules.model.decode import decode_model
+from rules.model.lifecycle.current_eviction import has_ended
+from rules.text.times import format_duration
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,10 +24,8 @@ from controller.eviction.planning.eviction import plan_eviction
 from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.planning.writes import Plan, Write, eviction_write
-from rules._lifecycle.current_eviction import has_ended, new_eviction_name
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
-from rules._text.times import format_time
-from rules.api import (
+from rules.evaluate import evaluate
+from rules.model.api import (
     API_VERSION,
     Eviction,
     EvictionRequest,
@@ -37,9 +35,11 @@ from rules.api import (
     ObjectMeta,
     PodReference,
 )
-from rules.decode import Encoded, decode_model
-from rules.evaluate import evaluate
-from rules.request import STATUS
+from rules.model.decode import Encoded, decode_model
+from rules.model.lifecycle.current_eviction import has_ended, new_eviction_name
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
+from rules.model.request import STATUS
+from rules.text.times import format_time
 
 FIRST: Final = "conformance.usher.dev/first"
 """A simulated responder that runs before the one under test."""

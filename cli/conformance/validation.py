@@ -7,10 +7,10 @@ from typing import Any, Final, NamedTuple
 from msgspec import field
 
 from cli.conformance.requirements import ProtocolRequirement, ProtocolViolation
-from rules.api import ApiType, Eviction, Time
-from rules.decode import Encoded, decode
 from rules.evaluate import evaluate
-from rules.request import STATUS, Operation, Request, User
+from rules.model.api import ApiType, Eviction, Time
+from rules.model.decode import Encoded, decode
+from rules.model.request import STATUS, Operation, Request, User
 
 REQUIREMENTS_BY_RULE: Final[Mapping[str, ProtocolRequirement]] = {
     "controller-fields": ProtocolRequirement.OWN_ENTRY,

@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from cli._forecast.preflight.check import DrainEffect
-from cli._forecast.preflight.results import PreflightResult
 from cli.drain.planning import RemainingPod
+from cli.forecast.preflight.check import DrainEffect
+from cli.forecast.preflight.results import PreflightResult
 
 
 def preflight_json(outlooks: Sequence[PreflightResult]) -> dict[str, Any]:

@@ -10,15 +10,15 @@ from typing import Final
 import click
 from click.core import ParameterSource
 
-from cli._cluster.clients import ClusterOptions, run
-from cli._forecast.reading.targets import Targets
-from cli._terminal.log_lines import echo_inert
-from cli.drain._client import DrainClient
-from cli.drain._signals import canceled_by_signals
+from cli.connection.clients import ClusterOptions, run
+from cli.drain.client import DrainClient
 from cli.drain.running import DrainRun
-from cluster._connection.kubeconfig import Kubeconfig
+from cli.drain.signals import canceled_by_signals
+from cli.forecast.reading.targets import Targets
+from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
-from rules._text.texts import pluralize, printable
+from cluster.connection.kubeconfig import Kubeconfig
+from rules.text.texts import pluralize, printable
 
 Find = Callable[[Cluster], Awaitable[Targets]]
 

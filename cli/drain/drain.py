@@ -8,38 +8,38 @@ from datetime import timedelta
 from itertools import islice
 from typing import Final
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.preflight.order import with_last_places
-from cli._forecast.preflight.results import PreflightResult, check_pod
-from cli._forecast.reading.preflight import holds_by_pod_uid
-from cli._forecast.reading.targets import list_pods
-from cli.drain import _out_of_order
-from cli.drain._arrivals import UNCHECKED, UNCORDONED, Arrivals, is_uncordoned, read_node
-from cli.drain._authorization import authorize_eviction
-from cli.drain._retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
-from cli.drain._slot_queue import SlotQueue
-from cli.drain._volumes import DetachWait
+from cli.drain import out_of_order
+from cli.drain.arrivals import UNCHECKED, UNCORDONED, Arrivals, is_uncordoned, read_node
+from cli.drain.authorization import authorize_eviction
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainHistory, DrainProgress, RemainingPod, drain_progress, plan_drain
+from cli.drain.retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
+from cli.drain.slot_queue import SlotQueue
 from cli.drain.spec import DrainSpec
 from cli.drain.stopping import DrainStop
+from cli.drain.volumes import DetachWait
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.order import with_last_places
+from cli.forecast.preflight.results import PreflightResult, check_pod
+from cli.forecast.reading.preflight import holds_by_pod_uid
+from cli.forecast.reading.targets import list_pods
 from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
-from cluster._drain.hold.store import HoldStore
-from cluster._drain.then_evict import THEN_EVICT_ANNOTATION
-from cluster._reads import list_decoded
-from cluster._responses.missing_permissions import is_permission_missing
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
+from cluster.drain.hold.store import HoldStore
+from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
+from cluster.reads import list_decoded
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
+from cluster.responses.missing_permissions import is_permission_missing
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
-from rules._drain.hold.clock import running_waits
-from rules._lifecycle.request_metadata import deadline_of
-from rules._text.texts import printable
-from rules._text.times import ZERO
+from drain.hold.clock import running_waits
+from rules.model.lifecycle.request_metadata import deadline_of
+from rules.text.texts import printable
+from rules.text.times import ZERO
 
 Show = Callable[[DrainProgress], None]
 
@@ -287,16 +287,16 @@ class Drain:
         held = {uid for uid, result in self._preflight_cache.items() if result.wait.holds_now}
         started = {pod.metadata.namespace for pod in state.started}
         for namespace in started & {pod.metadata.namespace for pod in state.later}:
-            protection = _out_of_order.Protection(await list_pdbs(self._cluster, namespace), held)
-            local = _out_of_order.pods_in_namespace(state, namespace)
-            awaited = list(_out_of_order.unready_pods_that_block(local, protection))
-            if standbys := _out_of_order.movable_standbys(local, protection):
+            protection = out_of_order.Protection(await list_pdbs(self._cluster, namespace), held)
+            local = out_of_order.pods_in_namespace(state, namespace)
+            awaited = list(out_of_order.unready_pods_that_block(local, protection))
+            if standbys := out_of_order.movable_standbys(local, protection):
                 pods = await list_decoded(self._cluster, PODS, DrainedPod, namespace)
                 nodes = set(self._spec.nodes) - self._arrivals.done_nodes
                 awaited += [
                     pod
                     for pod in standbys
-                    if _out_of_order.can_move_standby(pod, pods, nodes, self._history, now)
+                    if out_of_order.can_move_standby(pod, pods, nodes, self._history, now)
                 ]
             self._history.out_of_order.update(pod.metadata.uid for pod in awaited)
 

@@ -8,13 +8,13 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from cli._cluster.clients import ClusterOptions, NamespaceOptions
-from cli._cluster.leases import LeaseOptions
-from cli._command_line.durations import Duration
-from cli._command_line.model import Option
-from cli._forecast.preflight.check import AcceptedRisks
+from cli.command_line.durations import Duration
+from cli.command_line.model import Option
+from cli.connection.clients import ClusterOptions, NamespaceOptions
+from cli.connection.leases import LeaseOptions
+from cli.forecast.preflight.check import AcceptedRisks
 from cluster.key import Key
-from rules._lifecycle.request_metadata import DRAIN_REQUESTER
+from rules.model.lifecycle.request_metadata import DRAIN_REQUESTER
 
 
 class DryRun(StrEnum):

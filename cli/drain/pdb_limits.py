@@ -7,17 +7,17 @@ role may list but not watch them.
 from collections.abc import Sequence
 from contextlib import suppress
 
-from cli._forecast.objects.pods import DrainedPod
+from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, PODS
 from controller.eviction.planning.deadline import has_request_expired
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
-from rules._lifecycle.request_metadata import deadline_of, is_done, wants_eviction
-from rules.decode import decode_model
+from drain.disruption.pdbs import DisruptionBudget
+from drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_eviction
 
 
 async def list_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:

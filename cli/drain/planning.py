@@ -6,27 +6,27 @@ from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import DrainEffect
-from cli._forecast.preflight.results import PreflightResult
 from cli.drain.spec import DrainSpec
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import DrainEffect
+from cli.forecast.preflight.results import PreflightResult
 from cli.status import formatting
 from cli.status.overview import Overview, Phase, PodEviction, stuck_terminating_cause
 from cluster.key import Key
-from controller.eviction.planning._expired_requests import has_missed_deadline
-from controller.eviction.planning._request_deadlines import is_overdue
 from controller.eviction.planning.conditions import DEADLINE_EXCEEDED, parse_requested_deadline
-from rules._lifecycle.request_metadata import (
+from controller.eviction.planning.expired_requests import has_missed_deadline
+from controller.eviction.planning.request_deadlines import is_overdue
+from rules.model.api import ConditionType, EvictionRequest
+from rules.model.lifecycle.request_metadata import (
     RETRY_WINDOW,
     deadline_of,
     is_done,
     is_queued,
     wants_eviction,
 )
-from rules._lifecycle.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
-from rules._text.times import ZERO, add_duration
-from rules.api import ConditionType, EvictionRequest
-from rules.policies import WAIT_RESPONDER
+from rules.model.lifecycle.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
+from rules.model.policies import WAIT_RESPONDER
+from rules.text.times import ZERO, add_duration
 
 SETTLING: Final = timedelta(seconds=10)
 """How long after the cordon a pod may still arrive because the scheduler had already chosen the

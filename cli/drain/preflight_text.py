@@ -9,13 +9,13 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from cli._forecast.prediction.interruptions import INTERRUPTED, Interruption, describe_interruptions
-from cli._forecast.preflight.check import DrainEffect
-from cli._forecast.preflight.results import PreflightResult
+from cli.forecast.prediction.interruptions import INTERRUPTED, Interruption, describe_interruptions
+from cli.forecast.preflight.check import DrainEffect
+from cli.forecast.preflight.results import PreflightResult
 from cluster.key import Key
-from rules._text.hazards import find_hazards
-from rules._text.texts import list_first, pluralize, printable
-from rules._text.times import format_duration
+from rules.text.hazards import find_hazards
+from rules.text.texts import list_first, pluralize, printable
+from rules.text.times import format_duration
 
 _HEADINGS: Final = {
     DrainEffect.WARN: ("Warnings:", "bold"),

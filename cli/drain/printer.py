@@ -10,22 +10,22 @@ from rich.console import Console, RenderableType
 from rich.live import Live
 from rich.text import Text
 
-from cli._forecast.prediction.interruptions import Interruption
-from cli._forecast.preflight.results import PreflightResult
-from cli._terminal.log_lines import echo_inert
 from cli.drain import preflight_text, progress_text
-from cli.drain._volumes import occupied_nodes
 from cli.drain.as_json import preflight_json, remaining_pods_json
 from cli.drain.drain import Show
 from cli.drain.planning import DrainProgress, RemainingPod, remaining_pods
 from cli.drain.spec import DrainSpec
+from cli.drain.volumes import occupied_nodes
 from cli.drain.withdrawal import WithdrawalResult
+from cli.forecast.prediction.interruptions import Interruption
+from cli.forecast.preflight.results import PreflightResult
 from cli.status.as_json import change_json
 from cli.status.changes import changes
 from cli.status.lines import change_line
 from cli.status.overview import Overview
-from rules._text.texts import pluralize, printable
-from rules._text.times import format_time
+from cli.terminal.log_lines import echo_inert
+from rules.text.texts import pluralize, printable
+from rules.text.times import format_time
 
 _PIPE_WIDTH: Final = 10_000
 """The console width for pipes, wide enough that no line wraps."""

@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from rich.console import RenderableType
 from rich.text import Text
 
-from cli._cluster.leadership import describe_leader, describe_pause
+from cli.connection.leadership import describe_leader, describe_pause
 from cli.drain.planning import DrainProgress, estimate_time_left
 from cli.status.overview import Overview
 from cli.status.rows import PodRow, PodTable, eviction_row
-from rules._text.texts import printable
-from rules._text.times import format_duration
+from rules.text.texts import printable
+from rules.text.times import format_duration
 
 
 def render(progress: DrainProgress, height: int) -> RenderableType:

@@ -5,48 +5,48 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from cli._cluster.controller_settings import ControllerSettings
-from cli._cluster.upstream import find_ungated_namespaces
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.prediction.interruptions import find_interruptions
-from cli._forecast.preflight.check import DrainEffect, PreflightContext
-from cli._forecast.preflight.denials import UNKNOWN_SETTINGS, with_denied_surges
-from cli._forecast.preflight.results import PreflightResult, responders_that_reported
-from cli._forecast.preflight.upstream import TURN_OFF_UPSTREAM
-from cli._forecast.reading.preflight import (
+from cli.connection.controller_settings import ControllerSettings
+from cli.connection.upstream import find_ungated_namespaces
+from cli.drain.drain import Drain
+from cli.drain.options import DrainSettings, DryRun
+from cli.drain.pdb_limits import list_pdbs
+from cli.drain.planning import DrainProgress, remaining_pods
+from cli.drain.printer import DrainPrinter
+from cli.drain.retries import retry_during_startup
+from cli.drain.spec import DrainSpec
+from cli.drain.stopping import StopResult
+from cli.drain.volumes import DetachWait
+from cli.drain.withdrawal import withdraw_requests
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.prediction.interruptions import find_interruptions
+from cli.forecast.preflight.check import DrainEffect, PreflightContext
+from cli.forecast.preflight.denials import UNKNOWN_SETTINGS, with_denied_surges
+from cli.forecast.preflight.results import PreflightResult, responders_that_reported
+from cli.forecast.preflight.upstream import TURN_OFF_UPSTREAM
+from cli.forecast.reading.preflight import (
     Attempt,
     complete_context,
     explain_denials,
     holds_by_pod_uid,
     once,
 )
-from cli._forecast.reading.replacements import with_denied_replacements
-from cli._forecast.reading.targets import Targets
-from cli._forecast.state import ClusterState
-from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
-from cli._terminal.log_lines import echo_inert
-from cli.drain._retries import retry_during_startup
-from cli.drain._volumes import DetachWait
-from cli.drain.drain import Drain
-from cli.drain.options import DrainSettings, DryRun
-from cli.drain.pdb_limits import list_pdbs
-from cli.drain.planning import DrainProgress, remaining_pods
-from cli.drain.printer import DrainPrinter
-from cli.drain.spec import DrainSpec
-from cli.drain.stopping import StopResult
-from cli.drain.withdrawal import withdraw_requests
+from cli.forecast.reading.replacements import with_denied_replacements
+from cli.forecast.reading.targets import Targets
+from cli.forecast.state import ClusterState
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter, PodSummary
-from cluster._own_objects import RUNBOOK
-from cluster._reads import if_permitted
-from cluster._responses.denials import is_from_other_rule
-from cluster._responses.missing_permissions import is_permission_missing
+from cli.terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
+from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
 from cluster.failures import Forbidden, Rejected
+from cluster.own_objects import RUNBOOK
+from cluster.reads import if_permitted
 from cluster.resources import EVICTIONS, PODS
-from rules._rule_parts.mutation import ApiMode
-from rules._text.texts import printable
-from rules.decode import decode
+from cluster.responses.denials import is_from_other_rule
+from cluster.responses.missing_permissions import is_permission_missing
+from rules.model.decode import decode
+from rules.rule_parts.mutation import ApiMode
+from rules.text.texts import printable
 
 _MAX_WATCHES: Final = 20
 """Up to this many nodes get a pod watch each. Above it, one watch covers all pods of the cluster,
@@ -244,7 +244,7 @@ class DrainRun:
         if all(each.is_skipped for each in results):
             return results
         # usher evict and --withdraw start faster without the whole forecast.
-        from cli.drain._hangs import with_predicted_hangs  # noqa: PLC0415
+        from cli.drain.hangs import with_predicted_hangs  # noqa: PLC0415
 
         pods = [pod for pod in observer.pods().values() if spec.includes_pod(pod)]
         leadership = observer.overview(PodFilter()).leadership

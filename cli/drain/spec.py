@@ -6,10 +6,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from cli._forecast.objects.pods import DrainedPod
+from cli.forecast.objects.pods import DrainedPod
 from cluster.key import Key
-from controller.eviction.planning._expired_requests import has_missed_deadline
-from rules._lifecycle.request_metadata import (
+from controller.eviction.planning.expired_requests import has_missed_deadline
+from rules.model.api import API_VERSION, EvictionRequest, Intent, PodReference
+from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
     DEADLINE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
@@ -23,8 +24,7 @@ from rules._lifecycle.request_metadata import (
     node_cordoned_by_command,
     wants_eviction,
 )
-from rules._text.times import format_time
-from rules.api import API_VERSION, EvictionRequest, Intent, PodReference
+from rules.text.times import format_time
 
 _OPTION_ANNOTATIONS: Final = (DEADLINE_ANNOTATION, DELETE_OPTIONS_ANNOTATION)
 

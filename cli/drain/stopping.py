@@ -8,23 +8,23 @@ from typing import Final
 
 import click
 
-from cli._forecast.objects.pods import DrainedPod
-from cli.drain._slot_queue import SlotQueue
 from cli.drain.options import DryRun
 from cli.drain.planning import DrainHistory
+from cli.drain.slot_queue import SlotQueue
 from cli.drain.spec import DrainSpec
 from cli.drain.withdrawal import withdraw_request
+from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
-from cluster._pod_id import PodId
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key
-from controller.eviction.planning._expired_requests import has_missed_deadline
-from controller.eviction.planning._request_deadlines import is_overdue
+from cluster.pod_id import PodId
+from controller.eviction.planning.expired_requests import has_missed_deadline
+from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.routing import target_uid
-from rules._drain.hold.requests import is_open
-from rules._lifecycle.request_metadata import is_done, is_queued, wants_eviction
-from rules.api import EvictionRequest
+from drain.hold.requests import is_open
+from rules.model.api import EvictionRequest
+from rules.model.lifecycle.request_metadata import is_done, is_queued, wants_eviction
 
 STOP_SECONDS: Final = 20.0
 """The time limit of a withdrawal. A pod has 30 seconds between SIGTERM and SIGKILL by default."""

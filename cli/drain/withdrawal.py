@@ -5,24 +5,26 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.reading.preflight import Attempt, holds_by_pod_uid, list_holds, once
-from cli._forecast.reading.targets import list_pods
-from cli._terminal.log_lines import echo_inert
-from cli.drain._arrivals import is_uncordoned, read_node
-from cli.drain._retries import ignoring_missing_object, retry_during_startup
+from cli.drain.arrivals import is_uncordoned, read_node
 from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
+from cli.drain.retries import ignoring_missing_object, retry_during_startup
 from cli.drain.spec import DrainSpec
-from cluster._drain.hold.store import HoldStore
-from cluster._responses.missing_permissions import is_permission_missing
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.reading.preflight import Attempt, holds_by_pod_uid, list_holds, once
+from cli.forecast.reading.targets import list_pods
+from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster, Document
+from cluster.drain.hold.store import HoldStore
 from cluster.failures import Conflict, Forbidden, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
-from rules._drain.hold.record import EvictionHold
-from rules._lifecycle.old_hold_format import is_in_wait_phase
-from rules._lifecycle.request_metadata import (
+from cluster.responses.missing_permissions import is_permission_missing
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.hold_record import EvictionHold
+from rules.model.lifecycle.old_hold_format import is_in_wait_phase
+from rules.model.lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     GATE_REQUESTER,
     is_done,
@@ -30,8 +32,6 @@ from rules._lifecycle.request_metadata import (
     wants_eviction,
     withdrawal_patch,
 )
-from rules.api import EvictionRequest
-from rules.decode import decode_model
 
 
 @dataclass(slots=True)

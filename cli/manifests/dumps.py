@@ -7,13 +7,13 @@ from unicodedata import normalize
 
 import click
 
-from cli._terminal.exits import InputError
-from cli._terminal.log_lines import echo_inert
 from cli.manifests.objects import Manifest, nested_value, unpack_lists
+from cli.terminal.exits import InputError
+from cli.terminal.log_lines import echo_inert
 from cluster.files.content import decode_text
 from cluster.files.documents import Document, UnreadableDocument, read_documents
 from cluster.files.lists import NeedsWholeText, read_item_by_item
-from rules._text.texts import printable
+from rules.text.texts import printable
 
 _DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "EvictionRequest")
 _begins_an_object = re.compile(

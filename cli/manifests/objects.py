@@ -6,13 +6,13 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
 
-from cli.manifests._object_name import ObjectName
+from cli.manifests.object_name import ObjectName
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cluster.files.content import MAX_BYTES
 from cluster.files.documents import Document, UnreadableDocument, read_documents
 from cluster.files.positions import SourcePosition, locate_field_path
 from cluster.files.yaml_values import DocumentError
-from rules.decode import KIND_SCHEMAS, KindSchema
+from rules.model.decode import KIND_SCHEMAS, KindSchema
 
 
 @dataclass(frozen=True)

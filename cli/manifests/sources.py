@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final
 
-from cli._terminal.exits import InputError
-from cli.manifests._globs import is_covered_by_glob, matches_any_glob
-from cli.manifests._searched import MANIFEST_SUFFIXES, is_skipped_folder
+from cli.manifests.globs import is_covered_by_glob, matches_any_glob
+from cli.manifests.searched import MANIFEST_SUFFIXES, is_skipped_folder
+from cli.terminal.exits import InputError
 from cluster.files.content import MAX_BYTES, FileError, read_stream, size_limit_message
-from rules._text.texts import printable
+from rules.text.texts import printable
 
 STANDARD_INPUT: Final = "-"
 

@@ -4,9 +4,9 @@ import json
 from typing import Any
 
 from cli.nodes.forecast import NodeForecast
-from controller._add_ons.node_health.planning.simulation import SimulatedEviction
-from controller._add_ons.node_health.planning.zones import Zone, ZoneStatus
-from rules._text.times import format_time
+from controller.add_ons.node_health.planning.simulation import SimulatedEviction
+from controller.add_ons.node_health.planning.zones import Zone, ZoneStatus
+from rules.text.times import format_time
 
 
 def render(outlook: NodeForecast) -> str:

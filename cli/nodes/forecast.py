@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from cli.nodes.pdbs import PdbBlockedPod
-from controller._add_ons.node_health.planning.plan import NodeHealthPlan
-from controller._add_ons.node_health.planning.simulation import SimulationResult
-from controller._add_ons.node_health.planning.zones import Zone
+from controller.add_ons.node_health.planning.plan import NodeHealthPlan
+from controller.add_ons.node_health.planning.simulation import SimulationResult
+from controller.add_ons.node_health.planning.zones import Zone
 
 
 @dataclass(frozen=True, slots=True)

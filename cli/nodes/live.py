@@ -5,22 +5,22 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
-from cli._cluster.clients import connect, explain_failure, run
-from cli._cluster.running_controller.search import search_leases
-from cli._terminal.exits import ClusterError, InputError
-from cli._terminal.log_lines import echo_inert
-from cli._terminal.progress import progress_counter
+from cli.connection.clients import connect, explain_failure, run
+from cli.connection.running_controller.search import search_leases
 from cli.nodes.reading import ClusterState, ClusterStateBuilder
-from cluster._connection.kubeconfig import Kubeconfig
-from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION, read_pause_state
+from cli.terminal.exits import ClusterError, InputError
+from cli.terminal.log_lines import echo_inert
+from cli.terminal.progress import progress_counter
 from cluster.client import Cluster, Document
+from cluster.connection.kubeconfig import Kubeconfig
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
+from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, read_pause_state
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
-from controller._add_ons.node_health.planning.token_bucket import StoredBuckets
-from rules._text.texts import printable
-from rules.api import API_VERSION
-from rules.decode import DecodeError, decode_model, load
+from controller.add_ons.node_health.planning.token_bucket import StoredBuckets
+from rules.model.api import API_VERSION
+from rules.model.decode import DecodeError, decode_model, load
+from rules.text.texts import printable
 
 _DOCS_PAGE: Final = "docs/node-health.md"
 """The page with the RBAC role for this command."""

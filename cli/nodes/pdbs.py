@@ -3,18 +3,18 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from cli._forecast.objects.pdb_index import pdb_index
+from cli.forecast.objects.pdb_index import pdb_index
 from cluster.key import Key
-from controller._add_ons.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
-from controller._add_ons.node_health.planning.zones import Node
-from rules._drain.disruption.pdbs import (
+from controller.add_ons.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
+from controller.add_ons.node_health.planning.zones import Node
+from drain.disruption.pdbs import (
     READY,
     DisruptionBudget,
     PodForPdbCheck,
     find_pdb_denial,
     pdbs_for_pod,
 )
-from rules._lifecycle.states import is_condition_true
+from rules.model.lifecycle.states import is_condition_true
 
 
 class PodMetaWithLabels(NodePodMeta):

@@ -5,9 +5,9 @@ from typing import Annotated, TypeAlias
 
 from pydantic import Field
 
-from cli._command_line.durations import Duration
-from cli._command_line.model import Option, Options
-from controller._add_ons.node_health.planning.zones import DEFAULTS, ZoneRateLimits
+from cli.command_line.durations import Duration
+from cli.command_line.model import Option, Options
+from controller.add_ons.node_health.planning.zones import DEFAULTS, ZoneRateLimits
 
 _NodesPerSecond: TypeAlias = Annotated[float, Field(ge=0, le=1000)]
 

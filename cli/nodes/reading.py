@@ -5,22 +5,22 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, Final
 
-from cli._terminal.exits import InputError
-from cli._terminal.progress import with_progress_bar
 from cli.manifests.dumps import valid_manifests
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source, find_sources
 from cli.nodes.pdbs import PdbBlockedPod, PodWithReadiness, find_blocked_pods
+from cli.terminal.exits import InputError
+from cli.terminal.progress import with_progress_bar
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.key import Key
-from controller._add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
-from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
-from controller._add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
-from controller._add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, NodeObject
-from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
-from rules._text.texts import printable
-from rules.api import GROUP, EvictionRequest
-from rules.decode import DecodeError, decode_model
+from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
+from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
+from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, NodeObject
+from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from rules.model.api import GROUP, EvictionRequest
+from rules.model.decode import DecodeError, decode_model
+from rules.text.texts import printable
 
 DEFAULT_TOLERATION: Final = timedelta(seconds=300)
 """The toleration that the DefaultTolerationSeconds admission plugin gives to pods."""

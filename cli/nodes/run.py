@@ -7,34 +7,34 @@ from typing import Annotated, Final, Literal
 
 import click
 
-from cli._cluster.clients import ClusterOptions
-from cli._cluster.leases import LeaseOptions
-from cli._command_line.model import Option
-from cli._command_line.options import PATH, is_on_command_line
-from cli._command_line.values import Now
-from cli._terminal.exits import InputError
-from cli._terminal.log_lines import echo_inert
-from cli._terminal.progress import progress_counter
+from cli.command_line.model import Option
+from cli.command_line.options import PATH, is_on_command_line
+from cli.command_line.values import Now
+from cli.connection.clients import ClusterOptions
+from cli.connection.leases import LeaseOptions
 from cli.nodes import as_json, svg, text
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.rates import NodeEvictionRateOptions
 from cli.nodes.reading import ClusterState, read_dump
 from cli.nodes.timeline import read_timeline
+from cli.terminal.exits import InputError
+from cli.terminal.log_lines import echo_inert
+from cli.terminal.progress import progress_counter
 from cluster import clock
-from controller._add_ons.node_health.planning import simulation
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning import simulation
+from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     EvictionTiming,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.simulation import (
+from controller.add_ons.node_health.planning.simulation import (
     Timeline,
     TimelineError,
     resolve_timeline,
     with_full_token_buckets,
 )
-from controller._add_ons.node_health.planning.token_bucket import ZoneBucket
-from rules._text.texts import printable
+from controller.add_ons.node_health.planning.token_bucket import ZoneBucket
+from rules.text.texts import printable
 
 _LATEST: Final = datetime.max.replace(tzinfo=UTC)
 _PAUSED: Final = (

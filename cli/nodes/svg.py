@@ -5,13 +5,13 @@ from datetime import datetime, timedelta
 from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
-from cli._terminal.xml_reports import xml_text
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.text import rate_text, zone_eviction_totals
-from controller._add_ons.node_health.planning.simulation import SimulationResult, ZoneChange
-from controller._add_ons.node_health.planning.zones import Zone, ZoneState
-from rules._text.texts import printable
-from rules._text.times import format_time
+from cli.terminal.xml_reports import xml_text
+from controller.add_ons.node_health.planning.simulation import SimulationResult, ZoneChange
+from controller.add_ons.node_health.planning.zones import Zone, ZoneState
+from rules.text.texts import printable
+from rules.text.times import format_time
 
 # Lengths are in the picture's own units, which are pixels unless it is scaled.
 _WIDTH: Final = 960

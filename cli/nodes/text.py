@@ -8,14 +8,14 @@ import click
 
 from cli.nodes.forecast import NodeForecast
 from cli.nodes.pdbs import PdbBlockedPod
-from controller._add_ons.node_health.planning.simulation import (
+from controller.add_ons.node_health.planning.simulation import (
     SimulatedEviction,
     SimulationResult,
     ZoneChange,
 )
-from controller._add_ons.node_health.planning.zones import Zone, ZoneState
-from rules._text.texts import pluralize, printable
-from rules._text.times import format_time
+from controller.add_ons.node_health.planning.zones import Zone, ZoneState
+from rules.text.texts import pluralize, printable
+from rules.text.times import format_time
 
 _MAX_LISTED: Final = 10
 """The most entries in a list. '-o json' has all of them."""

@@ -2,11 +2,11 @@
 
 from pydantic import Field, StrictFloat
 
-from cli._terminal.exits import InputError
 from cli.manifests.sources import Source
+from cli.terminal.exits import InputError
 from cluster.files.models import FileModel, Timestamp, load_model
-from controller._add_ons.node_health.planning.simulation import HORIZON, Timeline, TimelineEvent
-from controller._add_ons.node_health.planning.zones import Health
+from controller.add_ons.node_health.planning.simulation import HORIZON, Timeline, TimelineEvent
+from controller.add_ons.node_health.planning.zones import Health
 
 
 class NodeEvent(FileModel):

@@ -15,7 +15,7 @@ from controller.evictor.planning import (
     recover_attempts,
     responder_status_write,
 )
-from rules.api import PodReference
+from rules.model.api import PodReference
 
 
 class PlanInput(NamedTuple):

@@ -5,12 +5,12 @@ from collections.abc import Sequence
 from datetime import datetime
 from functools import cache
 
-from cli._forecast.objects.pdb_index import pdb_index
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import DrainEffect, PreflightContext
-from cli._forecast.preflight.results import PreflightFinding, check_pod
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules.api import ApiType, PodReference
+from cli.forecast.objects.pdb_index import pdb_index
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import DrainEffect, PreflightContext
+from cli.forecast.preflight.results import PreflightFinding, check_pod
+from drain.disruption.pdbs import DisruptionBudget
+from rules.model.api import ApiType, PodReference
 
 
 class PodsAndPdbs(ApiType):

@@ -11,11 +11,11 @@ from cli.plan.as_json import PlanInput
 from cluster.key import Key
 from controller.eviction.caches import MAX_REQUESTS
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning._request_deadlines import latest_deadline_first
+from controller.eviction.planning.request_deadlines import latest_deadline_first
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
-from rules._lifecycle.request_metadata import wants_eviction
-from rules._text.times import ZERO
-from rules.api import Eviction, EvictionRequest, PodReference
+from rules.model.api import Eviction, EvictionRequest, PodReference
+from rules.model.lifecycle.request_metadata import wants_eviction
+from rules.text.times import ZERO
 
 _NAME_PREFIX: Final = 200
 """How much of a pod's name survives in an Eviction's name, which is cut to 253 characters."""

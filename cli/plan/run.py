@@ -8,25 +8,25 @@ from typing import Any, Final, cast
 import click
 import msgspec
 
-from cli._terminal.exits import BAD_INPUT, CLEAN, InputError
-from cli._terminal.log_lines import echo_inert
-from cli._terminal.progress import progress_bar_if_piped
-from cli._terminal.suggestions import did_you_mean
-from cli.manifests._json_lines import JsonLine, read_lines, warn_empty_file
-from cli.manifests._snapshots import COMMAND, DumpedSnapshot, read_snapshot
 from cli.manifests.dumps import is_dump
+from cli.manifests.json_lines import JsonLine, read_lines, warn_empty_file
+from cli.manifests.snapshots import COMMAND, DumpedSnapshot, read_snapshot
 from cli.manifests.sources import Source
 from cli.plan.as_json import PlanInput, plan_as_json
 from cli.plan.blockers import Blockers, PodsAndPdbs
 from cli.plan.index import DumpIndex
+from cli.terminal.exits import BAD_INPUT, CLEAN, InputError
+from cli.terminal.log_lines import echo_inert
+from cli.terminal.progress import progress_bar_if_piped
+from cli.terminal.suggestions import did_you_mean
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.key import Key
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.snapshot import Snapshot
-from rules._text.texts import pluralize, printable
-from rules.api import Time
-from rules.decode import DecodeError, decode_model
 from rules.field import Path
+from rules.model.api import Time
+from rules.model.decode import DecodeError, decode_model
+from rules.text.texts import pluralize, printable
 
 
 class _SnapshotLine(Snapshot):

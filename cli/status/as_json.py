@@ -3,20 +3,20 @@
 from datetime import datetime
 from typing import Any
 
-from cli._cluster.leadership import Leadership
-from cli.status._remaining import PodOnCordonedNode
+from cli.connection.leadership import Leadership
 from cli.status.changes import StatusChange
 from cli.status.overview import Overview, PodEviction
+from cli.status.remaining import PodOnCordonedNode
 from controller.evictor.planning import blocking_pdb_name
-from rules._drain.disruption.pdb_counts import clarify_counts
-from rules._lifecycle.controller_failure import with_controller_failure
-from rules._lifecycle.request_metadata import (
+from drain.disruption.pdb_counts import clarify_counts
+from rules.model.api import EvictionRequest
+from rules.model.lifecycle.controller_failure import with_controller_failure
+from rules.model.lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     deadline_of,
     last_eviction_call_time,
 )
-from rules._text.times import ZERO, format_time
-from rules.api import EvictionRequest
+from rules.text.times import ZERO, format_time
 
 
 def overview_json(overview: Overview) -> dict[str, Any]:

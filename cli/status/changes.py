@@ -4,9 +4,9 @@ from collections.abc import Hashable, Iterator
 from datetime import datetime
 from typing import NamedTuple
 
-from cli._cluster.leadership import Leadership
-from cli.status._remaining import PodOnCordonedNode
+from cli.connection.leadership import Leadership
 from cli.status.overview import Overview, PodEviction
+from cli.status.remaining import PodOnCordonedNode
 
 
 class StatusChange(NamedTuple):

@@ -4,22 +4,22 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Final
 
-from cli._terminal.times import format_ago, format_due_time
-from cli.status._upstream_evictor import AWAITING_EVICTOR
 from cli.status.overview import Phase, PodEviction
-from cluster._responses.denials import is_from_gate
+from cli.status.upstream_evictor import AWAITING_EVICTOR
+from cli.terminal.times import format_ago, format_due_time
 from cluster.failures import ClusterFailure
+from cluster.responses.denials import is_from_gate
 from controller.evictor.planning import AttemptResult, EvictionAttempts, blocking_pdb_name
-from rules._drain.disruption.pdb_counts import clarify_counts
-from rules._lifecycle.controller_failure import with_controller_failure
-from rules._lifecycle.denied_reports import with_denied_report
-from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
-from rules._lifecycle.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
-from rules._lifecycle.turns import ActiveResponder
-from rules._text.texts import pluralize, printable, truncate
-from rules._text.time_limits import truncate_keeping_limit
-from rules.api import EVICTOR, EvictionRequest
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from drain.disruption.pdb_counts import clarify_counts
+from drain.time_limits import truncate_keeping_limit
+from rules.model.api import EVICTOR, EvictionRequest
+from rules.model.lifecycle.controller_failure import with_controller_failure
+from rules.model.lifecycle.denied_reports import with_denied_report
+from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE, STUCK_TERMINATING_PREFIX
+from rules.model.lifecycle.request_metadata import CALLER_ANNOTATION, last_eviction_call_time
+from rules.model.lifecycle.turns import ActiveResponder
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.text.texts import pluralize, printable, truncate
 
 MAX_MESSAGE: Final = 200
 """The longest message shown, in characters. A responder's message can have 4,000."""

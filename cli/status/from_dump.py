@@ -4,21 +4,21 @@ from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import Final
 
-from cli._terminal.exits import InputError
-from cli.manifests._snapshots import read_snapshot
 from cli.manifests.dumps import has_kubernetes_kind, warn_of_unseen_namespace
+from cli.manifests.snapshots import read_snapshot
 from cli.manifests.sources import Source
-from cli.status._summary import HELD_PODS, with_unlisted
 from cli.status.overview import Overview, PartialPod, pod_evictions, summarize_pod
 from cli.status.selecting import NODE, split_pods_and_nodes
+from cli.status.summary import HELD_PODS, with_unlisted
+from cli.terminal.exits import InputError
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.key import Key
 from controller.eviction.planning.snapshot import Snapshot
-from rules._drain.hold.clock import is_silent
-from rules._drain.hold.decoding import in_current_format
-from rules._drain.hold.record import EvictionHold
-from rules._text.texts import printable
-from rules.api import ApiType
+from drain.hold.clock import is_silent
+from drain.hold.decoding import in_current_format
+from rules.model.api import ApiType
+from rules.model.hold_record import EvictionHold
+from rules.text.texts import printable
 
 _NO_HOLDS: Final = (
     f"{HELD_PODS}: the dump has no EvictionHolds; there are none, or "

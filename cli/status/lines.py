@@ -3,14 +3,14 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from cli._cluster.leadership import Leadership, describe_leader, describe_pause
+from cli.connection.leadership import Leadership, describe_leader, describe_pause
 from cli.status import formatting
-from cli.status._remaining import PodOnCordonedNode
-from cli.status._summary import summarize
 from cli.status.changes import GONE, STAYING, StatusChange
 from cli.status.overview import Overview, Phase, PodEviction
-from rules._text.texts import printable
-from rules._text.times import format_duration, format_time
+from cli.status.remaining import PodOnCordonedNode
+from cli.status.summary import summarize
+from rules.text.texts import printable
+from rules.text.times import format_duration, format_time
 
 _OUTCOMES = {GONE: "gone", STAYING: "stays on its node"}
 

@@ -8,30 +8,30 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from prometheus_client import Counter
 
-from cli._cluster.missing_api import MISSING_API
-from cli._cluster.running_controller.search import refresh_leases, search_leases
-from cli._cluster.unreadable import UnreadableObject, try_read
-from cli._cluster.upstream import QUESTION, why_upstream_is_unknown
-from cli._terminal.exits import InputError
-from cli.status._summary import HELD_PODS, with_unlisted
+from cli.connection.missing_api import MISSING_API
+from cli.connection.running_controller.search import refresh_leases, search_leases
+from cli.connection.unreadable import UnreadableObject, try_read
+from cli.connection.upstream import QUESTION, why_upstream_is_unknown
 from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
-from cluster._caches.informer import Informer
-from cluster._caches.store import Store
-from cluster._caches.watch_check import WatchGroup
-from cluster._drain.hold.store import HOLDS
-from cluster._responses.missing_permissions import is_permission_missing
+from cli.status.summary import HELD_PODS, with_unlisted
+from cli.terminal.exits import InputError
+from cluster.caches.informer import Informer
+from cluster.caches.store import Store
+from cluster.caches.watch_check import WatchGroup
 from cluster.client import Cluster
+from cluster.drain.hold.store import HOLDS
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
-from rules._drain.hold.decoding import decode_hold
-from rules._drain.hold.record import EvictionHold
-from rules.api import Eviction, EvictionRequest
-from rules.decode import Encoded, decode
+from cluster.responses.missing_permissions import is_permission_missing
+from drain.hold.decoding import decode_hold
+from rules.model.api import Eviction, EvictionRequest
+from rules.model.decode import Encoded, decode
+from rules.model.hold_record import EvictionHold
 
 if TYPE_CHECKING:
-    from cli._cluster.leadership import Leadership
-    from cli._cluster.running_controller.choice import FoundLeases
+    from cli.connection.leadership import Leadership
+    from cli.connection.running_controller.choice import FoundLeases
 
 ValueT = TypeVar("ValueT")
 PodT = TypeVar("PodT")

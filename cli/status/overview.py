@@ -8,28 +8,33 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from cli._cluster.leadership import Leadership
-from cli.status._remaining import PodOnCordonedNode
-from cli.status._upstream_evictor import cause_after_denial
-from cli.status._waits import PolicyHold, find_hold, waiting_holds
+from cli.connection.leadership import Leadership
+from cli.status.remaining import PodOnCordonedNode
+from cli.status.upstream_evictor import cause_after_denial
+from cli.status.waits import PolicyHold, find_hold, waiting_holds
 from cluster.key import Key
 from controller.evictor.planning import AttemptResult, EvictionAttempts
-from rules._drain.hold.record import EvictionHold
-from rules._lifecycle.absent_responders import absent_responder_message
-from rules._lifecycle.controller_failure import controller_failure
-from rules._lifecycle.current_eviction import relevant_eviction
-from rules._lifecycle.progress import (
+from rules.model.api import ApiType, Condition, Eviction, EvictionRequest, Time
+from rules.model.hold_record import EvictionHold
+from rules.model.lifecycle.absent_responders import absent_responder_message
+from rules.model.lifecycle.controller_failure import controller_failure
+from rules.model.lifecycle.current_eviction import relevant_eviction
+from rules.model.lifecycle.progress import (
     STUCK_TERMINATING_PREFIX,
     EvictionProgress,
     EvictionStage,
     classify_eviction,
 )
-from rules._lifecycle.request_metadata import deadline_of, is_queued, queued_reason, wants_eviction
-from rules._lifecycle.turns import ActiveResponder
-from rules._model_parts.pod_parts import SpecWithNodeName
-from rules._text.times import ZERO
-from rules.api import ApiType, Condition, Eviction, EvictionRequest, Time
-from rules.policies import WAIT_RESPONDER
+from rules.model.lifecycle.request_metadata import (
+    deadline_of,
+    is_queued,
+    queued_reason,
+    wants_eviction,
+)
+from rules.model.lifecycle.turns import ActiveResponder
+from rules.model.pod_parts import SpecWithNodeName
+from rules.model.policies import WAIT_RESPONDER
+from rules.text.times import ZERO
 
 
 class _PodMeta(ApiType):

@@ -9,12 +9,12 @@ from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions
 from rich.text import Text
 
-from cli._terminal.log_lines import inert
 from cli.status import formatting
 from cli.status.overview import Phase, PodEviction
-from rules._text.texts import ELLIPSIS, printable
-from rules._text.time_limits import truncate_keeping_limit
-from rules._text.times import ZERO, format_duration
+from cli.terminal.log_lines import inert
+from drain.time_limits import truncate_keeping_limit
+from rules.text.texts import ELLIPSIS, printable
+from rules.text.times import ZERO, format_duration
 
 _STYLES: Final = {Phase.REFUSED: "yellow", Phase.FAILED: "red", Phase.WITHDRAWN: "dim"}
 _INDENT: Final = "  "

@@ -8,16 +8,16 @@ import click
 from rich.console import Console
 from rich.live import Live
 
-from cli._terminal.log_lines import echo_inert
-from cli.status._scope import describe_scope
-from cli.status._summary import scope_of
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PodFilter
+from cli.status.scope import describe_scope
+from cli.status.summary import scope_of
 from cli.status.table import render
-from rules._text.hazards import find_hazards
+from cli.terminal.log_lines import echo_inert
+from rules.text.hazards import find_hazards
 
 _TICK_SECONDS: Final = 1.0
 """How often the table is redrawn to update ages."""

@@ -7,14 +7,14 @@ from typing import Final
 from rich.console import RenderableType
 from rich.text import Text
 
-from cli._cluster.leadership import describe_leader, describe_pause
-from cli._terminal.times import format_due_time
+from cli.connection.leadership import describe_leader, describe_pause
 from cli.status import formatting
-from cli.status._remaining import PodOnCordonedNode
-from cli.status._summary import summarize
 from cli.status.overview import Overview, Phase, PodEviction
+from cli.status.remaining import PodOnCordonedNode
 from cli.status.rows import PodRow, PodTable, eviction_row
-from rules._text.times import format_time
+from cli.status.summary import summarize
+from cli.terminal.times import format_due_time
+from rules.text.times import format_time
 
 _WARNING: Final = "bold yellow"
 

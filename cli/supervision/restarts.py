@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from cli.supervision._memory import is_out_of_memory
+from cli.supervision.memory import is_out_of_memory
 
 _INITIAL_BACKOFF: Final = 10
 _MAX_BACKOFF: Final = 300

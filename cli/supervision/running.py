@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Final
 
-from cli.supervision._memory import seconds_to_next_check
+from cli.supervision.memory import seconds_to_next_check
 from cli.supervision.restarts import consecutive_crashes, kill_reason, restart_delay
 
 Report = Callable[[str, float, int], None]

@@ -7,26 +7,26 @@ from contextlib import contextmanager
 
 import click
 
-from cli._command_line.options import is_on_command_line
-from cli._terminal.log_lines import inert_with_position
+from cli.command_line.options import is_on_command_line
+from cli.manifests.boundary import confined
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
 from cli.manifests.stored import StoredObjects
-from cli.validation._acceptance import accept_unchecked
-from cli.validation._output.destinations import write_report
-from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
-from cli.validation._rbac.reading import RbacManifests
-from cli.validation._repository.boundary import confined
-from cli.validation._repository.inputs import find_inputs
-from cli.validation._repository.old import without_fragments
-from cli.validation._repository.run import RepositoryRun
-from cli.validation._settings import ValidateOptions
-from cli.validation._uid_mutation import fills_uids
-from cli.validation.admission import ValidationSettings
-from cli.validation.findings import Notice, Report, Severity
-from cli.validation.notices import notices
-from cli.validation.run import read_old_objects
+from cli.terminal.log_lines import inert_with_position
+from cli.validation.objects.admission import ValidationSettings
+from cli.validation.objects.old_objects import read_old_objects
+from cli.validation.objects.rbac.authorizer import Authorizer, with_implied_groups
+from cli.validation.objects.rbac.reading import RbacManifests
+from cli.validation.objects.uid_mutation import fills_uids
+from cli.validation.report.acceptance import accept_unchecked
+from cli.validation.report.findings import Notice, Report, Severity
+from cli.validation.report.notices import notices
+from cli.validation.report.output.destinations import write_report
+from cli.validation.repository.inputs import find_inputs
+from cli.validation.repository.old import without_fragments
+from cli.validation.repository.run import RepositoryRun
+from cli.validation.settings import ValidateOptions
 from cluster import clock
-from rules.request import Operation, User
+from rules.model.request import Operation, User
 
 
 def validate(options: ValidateOptions) -> int:

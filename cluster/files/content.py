@@ -8,7 +8,7 @@ from io import BytesIO, TextIOWrapper
 from pathlib import Path
 from typing import IO, Final
 
-from rules._text.texts import printable
+from rules.text.texts import printable
 
 MAX_BYTES: Final = 32 * 2**20
 """The size limit of manifests and other ordinary files."""

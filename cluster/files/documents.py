@@ -27,8 +27,8 @@ from cluster.files.yaml_values import (
     DocumentError,
     read_yaml,
 )
-from rules._text.texts import pluralize
-from rules.decode import DecodeError, load
+from rules.model.decode import DecodeError, load
+from rules.text.texts import pluralize
 
 MAX_ELEMENTS: Final = 4_000_000
 """The most lines, items and collections in a file. Tiny values take 100 times their size in memory,

@@ -16,7 +16,7 @@ from cluster.files.content import as_utf8
 from cluster.files.documents import Document, load_json
 from cluster.files.positions import SourcePosition, json_positions
 from cluster.files.yaml_values import read_yaml
-from rules.decode import DecodeError
+from rules.model.decode import DecodeError
 
 _starts_with_brace: Final = re.compile(rb"\s*\{").match
 _is_blank: Final = re.compile(rb"(---)?(\s|#[^\n]*+)*+").fullmatch

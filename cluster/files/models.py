@@ -12,8 +12,8 @@ from cluster.files.content import FileError
 from cluster.files.documents import Document, read_document
 from cluster.files.positions import Step, position_of_field
 from cluster.files.yaml_values import DocumentError
-from rules._text.texts import closest_match
-from rules._text.times import parse_time
+from rules.text.texts import closest_match
+from rules.text.times import parse_time
 
 ModelT = TypeVar("ModelT", bound=BaseModel)
 

@@ -20,10 +20,10 @@ from yaml.events import (
     SequenceEndEvent,
 )
 
-from cluster.files._tags import MERGE_TAG, is_custom_tag, parse_tagged_scalar
 from cluster.files.positions import SourcePosition, Step, format_field_path
 from cluster.files.scalars import parse_yaml_scalar
-from rules.decode import MAX_DEPTH
+from cluster.files.tags import MERGE_TAG, is_custom_tag, parse_tagged_scalar
+from rules.model.decode import MAX_DEPTH
 
 MAX_VALUES: Final = 1_000_000
 """How many values the aliases of a file may expand to. A List of 10,000 pods has fewer."""

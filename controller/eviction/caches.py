@@ -14,39 +14,26 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from cluster._caches.store import Entry, Index, Store
+from cluster.caches.store import Entry, Index, Store
 from cluster.key import Key
-from controller.eviction._large_values import short_owners, short_responders, short_text
-from controller.eviction._pod_labels import MAX_LABELS, reduce_labels
 from controller.eviction.compression import CompressedObject, pack_eviction, pack_request
+from controller.eviction.large_values import short_owners, short_responders, short_text
 from controller.eviction.ownership import ManagedFields, drop_unowned_requester_labels
-from controller.eviction.planning._request_deadlines import latest_deadline_first
 from controller.eviction.planning.metadata import ParticipantRole
 from controller.eviction.planning.progression import active_evictor_status
+from controller.eviction.planning.request_deadlines import latest_deadline_first
 from controller.eviction.planning.snapshot import (
     Snapshot,
     TargetPod,
     TargetPodSpec,
     TargetPodStatus,
 )
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.disruption.slots import workload_of
-from rules._drain.disruption.workload_protection import PodCondition, is_ready, is_service
-from rules._drain.hold.requests import has_old_hold, is_open
-from rules._lifecycle.current_eviction import relevance_rank
-from rules._lifecycle.denied_reports import denied_report_annotations
-from rules._lifecycle.old_hold_format import HELD_LABEL
-from rules._lifecycle.request_metadata import (
-    CACHED_ANNOTATIONS,
-    gate_request_name,
-    is_done,
-    is_gate_request,
-    wants_eviction,
-)
-from rules._model_parts.pod_parts import BasePodMeta
-from rules._rule_parts.mutation import ApiMode
-from rules._text.times import ZERO
-from rules.api import (
+from controller.eviction.pod_labels import MAX_LABELS, reduce_labels
+from drain.disruption.pdbs import DisruptionBudget
+from drain.disruption.slots import workload_of
+from drain.disruption.workload_protection import PodCondition, is_ready, is_service
+from drain.hold.requests import has_old_hold, is_open
+from rules.model.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
     TERMINAL_PHASES,
@@ -57,7 +44,20 @@ from rules.api import (
     OwnerReference,
     PodReference,
 )
-from rules.decode import Encoded, decode, read
+from rules.model.decode import Encoded, decode, read
+from rules.model.lifecycle.current_eviction import relevance_rank
+from rules.model.lifecycle.denied_reports import denied_report_annotations
+from rules.model.lifecycle.old_hold_format import HELD_LABEL
+from rules.model.lifecycle.request_metadata import (
+    CACHED_ANNOTATIONS,
+    gate_request_name,
+    is_done,
+    is_gate_request,
+    wants_eviction,
+)
+from rules.model.pod_parts import BasePodMeta
+from rules.rule_parts.mutation import ApiMode
+from rules.text.times import ZERO
 
 _STEM_LENGTH: Final = 200
 """Evictions are indexed by this many characters of their pod's name. At least that many survive

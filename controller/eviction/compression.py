@@ -11,13 +11,13 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from cluster._caches.store import CompactCachedObject
+from cluster.caches.store import CompactCachedObject
 from controller.eviction.planning import conditions
 from controller.eviction.planning.writes import request_reference
-from rules._lifecycle.request_metadata import is_done, wants_eviction
-from rules._lifecycle.states import FINAL_CONDITIONS, is_condition_true
-from rules.api import EVICTOR, Eviction, EvictionRequest, EvictionStatus
-from rules.decode import read
+from rules.model.api import EVICTOR, Eviction, EvictionRequest, EvictionStatus
+from rules.model.decode import read
+from rules.model.lifecycle.request_metadata import is_done, wants_eviction
+from rules.model.lifecycle.states import FINAL_CONDITIONS, is_condition_true
 
 ModelT = TypeVar("ModelT", Eviction, EvictionRequest)
 

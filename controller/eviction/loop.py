@@ -9,16 +9,16 @@ from typing import Final, NamedTuple, TypeAlias
 
 import structlog
 
-from cluster._process.work_queue import WorkQueue
 from cluster.backoff import retry_after
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from controller.eviction.routing import POOLS, WorkItem
 from controller.eviction.verification import UNPROVED_SECONDS, StaleCacheError
 from controller.eviction.writer import InvalidWriteError, NotLeadingError
 from controller.metrics import Metrics
-from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.states import HEARTBEAT_DEADLINE
-from rules.api import Eviction
+from controller.work_queue import WorkQueue
+from rules.model.api import Eviction
+from rules.model.lifecycle.current_eviction import has_ended
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 
 _log = structlog.get_logger()
 PERMISSION_SECONDS: Final = 30.0

@@ -6,7 +6,7 @@ from typing import Final
 from msgspec import field
 
 from controller.eviction.planning.metadata import ParticipantRole
-from rules.api import ApiType, Time
+from rules.model.api import ApiType, Time
 
 MANAGER: Final = "usher-controller"
 """The field manager that all three syncs share."""

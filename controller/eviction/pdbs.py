@@ -1,8 +1,8 @@
 """Look up cached pods and PodDisruptionBudgets in the form that the check of PDBs takes."""
 
-from cluster._caches.store import Entry
+from cluster.caches.store import Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
-from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
 
 
 def pod_for_pdb_check(entry: Entry[PodCacheEntry]) -> PodForPdbCheck:

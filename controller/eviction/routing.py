@@ -3,18 +3,18 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple, TypeVar
 
-from cluster._caches.store import Change, Entry
+from cluster.caches.store import Change, Entry
 from cluster.key import Key
 from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
-from controller.eviction.planning._request_deadlines import records_then_evict
 from controller.eviction.planning.progression import active_evictor_status
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.request_metadata import allows_default_evictor, deadline_of, is_done
-from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
-from rules.api import EVICTOR as EVICTOR_NAME
-from rules.api import Eviction, EvictionRequest, OwnerReference
+from controller.eviction.planning.request_deadlines import records_then_evict
+from drain.disruption.pdbs import DisruptionBudget
+from rules.model.api import EVICTOR as EVICTOR_NAME
+from rules.model.api import Eviction, EvictionRequest, OwnerReference
+from rules.model.lifecycle.current_eviction import has_ended
+from rules.model.lifecycle.request_metadata import allows_default_evictor, deadline_of, is_done
+from rules.model.lifecycle.states import FINAL_CONDITIONS, condition_of
 
 PLANNING: Final = "node-health"
 """Plan for all unhealthy nodes at once."""

@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Final
 
-from cluster._reads import get_or_none
 from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.key import Key
+from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS, PODS
 from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.planning.assumptions import (
@@ -16,9 +16,9 @@ from controller.eviction.planning.assumptions import (
     PodIsGone,
     RequestIsInactive,
 )
-from rules._lifecycle.request_metadata import wants_eviction
-from rules.api import PodReference
-from rules.decode import DecodeError, Encoded
+from rules.model.api import PodReference
+from rules.model.decode import DecodeError, Encoded
+from rules.model.lifecycle.request_metadata import wants_eviction
 
 CacheUpdater = Callable[[Encoded], None]
 """Puts a freshly read or written object into its informer cache."""

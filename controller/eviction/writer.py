@@ -15,11 +15,11 @@ from cluster.resources import BY_NAME, PODS
 from controller.eviction.planning.writes import Write
 from controller.eviction.verification import CacheUpdater
 from controller.metrics import Metrics
-from rules._text.times import format_time
-from rules.api import Eviction, ObjectMeta
-from rules.decode import Encoded
 from rules.evaluate import Verdict, evaluate
-from rules.request import STATUS, Request, ValidatedObject
+from rules.model.api import Eviction, ObjectMeta
+from rules.model.decode import Encoded
+from rules.model.request import STATUS, Request, ValidatedObject
+from rules.text.times import format_time
 
 _log = structlog.get_logger()
 

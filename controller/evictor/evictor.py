@@ -9,7 +9,6 @@ from typing import Final
 import msgspec
 import structlog
 
-from cluster._responses.verdict import Verdict, verdict_of
 from cluster.backoff import jittered, retry_after
 from cluster.event import involved_objects
 from cluster.failures import (
@@ -24,19 +23,17 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.recorder import Record
+from cluster.responses.verdict import Verdict, verdict_of
 from controller.eviction.caches import InformerCaches
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
-from controller.eviction.planning._request_deadlines import requests_to_evict_for
 from controller.eviction.planning.events import eviction_denied_event
 from controller.eviction.planning.progression import active_evictor_status
+from controller.eviction.planning.request_deadlines import requests_to_evict_for
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import AssumptionVerifier
 from controller.eviction.writer import Writer
-from controller.evictor._started_pods import reason_to_defer
-from controller.evictor._switchover import RECHECK, Switchover, find_switchover
-from controller.evictor._uncached_check import UncachedCheck
 from controller.evictor.planning import (
     TERMINATION_MARGIN,
     AttemptResult,
@@ -47,11 +44,14 @@ from controller.evictor.planning import (
     responder_status_write,
     status_admission_request,
 )
+from controller.evictor.started_pods import reason_to_defer
+from controller.evictor.switchover import RECHECK, Switchover, find_switchover
+from controller.evictor.uncached_check import UncachedCheck
 from controller.metrics import Metrics
-from rules._drain.disruption.pdb_counts import clarify_counts
-from rules._drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
-from rules._lifecycle.delete_options import requested_annotations, requested_options
-from rules.api import Eviction, EvictionRequest, PodReference
+from drain.disruption.pdb_counts import clarify_counts
+from drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdbs_for_pod
+from rules.model.api import Eviction, EvictionRequest, PodReference
+from rules.model.lifecycle.delete_options import requested_annotations, requested_options
 
 _ROUTINE_PDB_REFUSALS: Final = 5
 """A PDB refuses until a replacement is ready. The backoff leaves that 155 seconds."""

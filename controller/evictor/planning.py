@@ -14,15 +14,16 @@ from msgspec.structs import replace
 
 from cluster.event import Event
 from cluster.key import Key
-from controller.eviction.planning._request_deadlines import requests_to_evict_for
 from controller.eviction.planning.assumptions import PodIsGone
 from controller.eviction.planning.events import eviction_denied_event
 from controller.eviction.planning.progression import active_evictor_status
+from controller.eviction.planning.request_deadlines import requests_to_evict_for
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Write, status_write
-from rules._drain.disruption.pdbs import PdbDenial
-from rules._lifecycle.progress import (
+from drain.disruption.pdbs import PdbDenial
+from rules.model.api import MAX_MESSAGE, Eviction, PodReference, ResponderStatus
+from rules.model.lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,
     BLOCKED_MESSAGE,
     DEFERRED_MESSAGE,
@@ -31,11 +32,10 @@ from rules._lifecycle.progress import (
     EvictionStage,
     classify_eviction,
 )
-from rules._lifecycle.request_metadata import allows_default_evictor, wants_eviction
-from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_SPACING
-from rules._text.times import format_time
-from rules.api import MAX_MESSAGE, Eviction, PodReference, ResponderStatus
-from rules.request import STATUS, Operation, Request
+from rules.model.lifecycle.request_metadata import allows_default_evictor, wants_eviction
+from rules.model.lifecycle.states import CLOCK_SKEW, HEARTBEAT_SPACING
+from rules.model.request import STATUS, Operation, Request
+from rules.text.times import format_time
 
 FIRST_BACKOFF: Final = timedelta(seconds=5)
 LONGEST_BACKOFF: Final = timedelta(minutes=10)

@@ -2,12 +2,12 @@
 
 from typing import Final
 
-from cluster._drain.hold.nodes import NodeReader
 from cluster.client import Cluster
+from cluster.drain.hold.nodes import NodeReader
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import PODS
-from rules.decode import DecodeError
+from rules.model.decode import DecodeError
 
 _NODE_SECONDS: Final = 4.0
 

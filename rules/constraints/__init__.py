@@ -1,7 +1,7 @@
 """Field constraints, such as Required, Immutable and MaxItems.
 
 Models declare them in annotations: ``priority: Annotated[int | None, Maximum(100_000)]``.
-:mod:`rules._model_parts.field_validation` applies them to changed values; :mod:`rules.crd` builds
+:mod:`rules.model.field_validation` applies them to changed values; :mod:`cli.crd` builds
 their schema. Each class is also a rule: ``rule`` is its id, and ``usher explain`` prints its
 docstring.
 
@@ -11,9 +11,7 @@ behind them in apimachinery ``pkg/api/validate``, Kubernetes 1.37.2.
 
 from typing import Final
 
-from rules.constraints._base import Constraint
-from rules.constraints._strings import DnsSubdomain, Format, MaxLength, OneOf, PrefixedKey, Uuid
-from rules.constraints._structure import ExactlyOneMember, Required, Unique, duplicate_indexes
+from rules.constraints.base import Constraint
 from rules.constraints.immutability import Immutable, NeverDecreases, NeverUnset, SetOnce
 from rules.constraints.list_lengths import MaxItems
 from rules.constraints.priority_range import Maximum, Minimum
@@ -24,6 +22,8 @@ from rules.constraints.reserved_band import (
     UnreservedDomain,
     UnreservedPriority,
 )
+from rules.constraints.strings import DnsSubdomain, Format, MaxLength, OneOf, PrefixedKey, Uuid
+from rules.constraints.structure import ExactlyOneMember, Required, Unique, duplicate_indexes
 
 __all__ = [
     "CONSTRAINTS",

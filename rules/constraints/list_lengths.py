@@ -1,10 +1,10 @@
-"""The maximum length of a list. :mod:`rules.api` has each list's limit."""
+"""The maximum length of a list. :mod:`rules.model.api` has each list's limit."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from rules.constraints._base import Constraint
+from rules.constraints.base import Constraint
 from rules.field import (
     FieldError,
     Path,

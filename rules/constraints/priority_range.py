@@ -1,10 +1,10 @@
-"""The range of a priority or another number. :mod:`rules.api` has the limits."""
+"""The range of a priority or another number. :mod:`rules.model.api` has the limits."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from rules.constraints._base import Constraint
+from rules.constraints.base import Constraint
 from rules.field import (
     FieldError,
     Path,

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from rules.constraints._base import Constraint
+from rules.constraints.base import Constraint
 from rules.field import (
     FieldError,
     Path,

@@ -10,8 +10,8 @@ Refused: a message of an Inactive or Completed one
 
 from collections.abc import Iterator
 
-from rules.api import Eviction
 from rules.field import FieldError, invalid
+from rules.model.api import Eviction
 from rules.rule import Context, Rule
 
 

@@ -10,11 +10,11 @@ Refused: expectedCompletionTime an hour ago, or without startTime
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules._text.times import format_time
-from rules.api import Eviction
 from rules.field import FieldError, invalid
+from rules.model.api import Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
+from rules.text.times import format_time
 
 
 def _check(new: Eviction, *, old: Eviction, context: Context) -> Iterator[FieldError]:

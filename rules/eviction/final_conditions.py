@@ -9,9 +9,9 @@ Refused: TargetEvicted True â†’ False; Failed True with reason EvictionInvalid â
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.conditions")

@@ -8,9 +8,9 @@ Refused: [a.io/x, b.io/y] → [a.io/x]; [a.io/x] → [a.io/z]
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.targetResponders")

@@ -10,9 +10,9 @@ Refused: heartbeatTime without startTime, an earlier one, or one of five minutes
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import Eviction
 from rules.field import FieldError, invalid, required
+from rules.model.api import Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
 
 

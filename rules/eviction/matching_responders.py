@@ -8,9 +8,9 @@ Refused: targetResponders [a.io/x, b.io/y], responders [a.io/x]
 
 from collections.abc import Iterator
 
-from rules._lifecycle.reports import responder_lists_match
-from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction
+from rules.model.lifecycle.reports import responder_lists_match
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.responders")

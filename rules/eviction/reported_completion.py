@@ -8,8 +8,8 @@ Refused: state Completed without it
 
 from collections.abc import Iterator
 
-from rules.api import Eviction, ResponderState
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction, ResponderState
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.targetResponders")

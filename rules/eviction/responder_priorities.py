@@ -9,9 +9,9 @@ Refused: {name: db.acme.io/failover, priority: 999}
 
 from collections.abc import Iterator
 
-from rules._lifecycle.priorities import priority_problem
-from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction
+from rules.model.lifecycle.priorities import priority_problem
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.targetResponders")

@@ -13,9 +13,9 @@ Refused: Active, Inactive → Active, Active; Completed, Active → Active, Inac
 
 from collections.abc import Iterator
 
-from rules._lifecycle.states import ONLY_ONE_ACTIVE, sort_responders
-from rules.api import Eviction, ResponderState
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction, ResponderState
+from rules.model.lifecycle.states import ONLY_ONE_ACTIVE, sort_responders
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.targetResponders")

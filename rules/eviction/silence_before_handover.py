@@ -11,11 +11,11 @@ Refused: Active → Interrupted, heartbeatTime 5 minutes ago and no completionTi
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules._text.times import format_time
-from rules.api import Eviction, ResponderState
 from rules.field import FieldError, Path, forbidden
+from rules.model.api import Eviction, ResponderState
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
+from rules.text.times import format_time
 
 _FIELD = Path("status.targetResponders")
 

@@ -8,9 +8,9 @@ Refused: an Active responder without startTime; startTime five minutes ago
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import Eviction
 from rules.field import FieldError, invalid, required
+from rules.model.api import Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
 
 

@@ -8,8 +8,8 @@ Refused: targetResponders [a.io/x] alone
 
 from collections.abc import Iterator
 
-from rules.api import Eviction
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.targetResponders")

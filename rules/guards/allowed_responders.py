@@ -14,23 +14,23 @@ Refused: the same with priority 50000
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
-from rules.api import EvictionResponder, Pod
-from rules.facts import (
+from rules.field import FieldError, Path, invalid
+from rules.model.api import EvictionResponder, Pod
+from rules.model.facts import (
     CLUSTER_POLICIES,
     EVERY_NAME,
     Lookup,
     NamespaceLabels,
     rbac_resource_names,
 )
-from rules.field import FieldError, Path, invalid
-from rules.pod.responder_lists import lists_for_new_pods, own_responder_count
-from rules.policies import (
+from rules.model.policies import (
     SURGE_RESPONDER,
     WAIT_RESPONDER,
     ClusterResponderPolicy,
     ResponderPolicy,
     selector_matches,
 )
+from rules.pod.responder_lists import lists_for_new_pods, own_responder_count
 from rules.rule import Context, Enforcement, PriorityRange, Rule
 
 _Declaring: TypeAlias = Pod | ResponderPolicy

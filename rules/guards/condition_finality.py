@@ -8,9 +8,9 @@ Refused: TargetEvicted True → Unknown with the same reason
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import ConditionStatus, Eviction
 from rules.field import FieldError, Path, invalid
+from rules.model.api import ConditionStatus, Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Rule
 
 _FIELD = Path("status.conditions")

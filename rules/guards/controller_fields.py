@@ -19,11 +19,11 @@ Example:
 from collections.abc import Iterator
 from typing import Final
 
-from rules._rule_parts.callers import only_controllers
-from rules.api import Eviction, EvictionRequest
-from rules.facts import USER_LOOKUP, Lookup
 from rules.field import FieldError, Path, forbidden
+from rules.model.api import Eviction, EvictionRequest
+from rules.model.facts import USER_LOOKUP, Lookup
 from rules.rule import Context, DenialReason, Rule
+from rules.rule_parts.callers import only_controllers
 
 _Object = Eviction | EvictionRequest
 _FIELDS: Final = (

@@ -27,13 +27,13 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._rule_parts.callers import only_controllers
-from rules._rule_parts.ownership import changed_ownership
-from rules.api import Eviction
-from rules.facts import USER_LOOKUP, Lookup
 from rules.field import FieldError, Path, forbidden
-from rules.request import Operation
+from rules.model.api import Eviction
+from rules.model.facts import USER_LOOKUP, Lookup
+from rules.model.request import Operation
 from rules.rule import Context, DenialReason, Rule
+from rules.rule_parts.callers import only_controllers
+from rules.rule_parts.ownership import changed_ownership
 
 _NAME = Path("metadata.name")
 _UPDATE_REMEDIES = {

@@ -32,16 +32,16 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._lifecycle.request_metadata import (
+from rules.field import FieldError, Path, forbidden
+from rules.model.api import EvictionRequest, Intent
+from rules.model.facts import EvictPermissionLookup, Lookup, TargetLookup, evict_permission
+from rules.model.lifecycle.request_metadata import (
     DELETE_OPTIONS_ANNOTATION,
     is_descheduler_request,
     is_queued,
 )
-from rules._rule_parts.callers import describe_user
-from rules.api import EvictionRequest, Intent
-from rules.facts import EvictPermissionLookup, Lookup, TargetLookup, evict_permission
-from rules.field import FieldError, Path, forbidden
 from rules.rule import Context, DenialReason, Rule
+from rules.rule_parts.callers import describe_user
 
 _FIELD = Path("spec.target.pod")
 

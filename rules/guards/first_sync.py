@@ -10,8 +10,8 @@ Refused: responders [{name: a.io/x, startTime: now, completionTime: now}]
 
 from collections.abc import Iterator
 
-from rules.api import Eviction
 from rules.field import FieldError, forbidden
+from rules.model.api import Eviction
 from rules.rule import Context, Rule
 
 _DETAIL = "may not be set in the write that initializes the responders"

@@ -8,9 +8,9 @@ Refused: a heartbeat 5 seconds after the last one
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import Eviction
 from rules.field import FieldError, invalid
+from rules.model.api import Eviction
+from rules.model.lifecycle import states
 from rules.rule import Context, Enforcement, Rule
 
 

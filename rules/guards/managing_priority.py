@@ -10,8 +10,8 @@ Refused: the same with priority 20000
 
 from collections.abc import Iterator
 
-from rules.api import MANAGING_PRIORITY, Pod
 from rules.field import FieldError, invalid
+from rules.model.api import MANAGING_PRIORITY, Pod
 from rules.pod.responder_lists import lists_for_new_pods
 from rules.rule import Context, Enforcement, Rule
 

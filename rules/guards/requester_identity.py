@@ -38,20 +38,20 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._lifecycle.old_hold_format import HOLD_ANNOTATIONS
-from rules._lifecycle.request_metadata import (
+from rules.field import FieldError, Path, forbidden
+from rules.model.api import EvictionRequest
+from rules.model.facts import Lookup, Permission, requester_permission
+from rules.model.lifecycle.old_hold_format import HOLD_ANNOTATIONS
+from rules.model.lifecycle.request_metadata import (
     ANNOTATION_PREFIX,
     is_gate_request,
     node_cordoned_by_command,
 )
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
-from rules._rule_parts.callers import describe_user
-from rules._rule_parts.ownership import changed_ownership
-from rules.api import EvictionRequest
-from rules.facts import Lookup, Permission, requester_permission
-from rules.field import FieldError, Path, forbidden
-from rules.request import Operation
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.model.request import Operation
 from rules.rule import Context, DenialReason, Rule
+from rules.rule_parts.callers import describe_user
+from rules.rule_parts.ownership import changed_ownership
 
 _FIELD = Path("spec.requester")
 _PROTECTED_METADATA = ("metadata.annotations", "metadata.ownerReferences", "metadata.finalizers")

@@ -9,8 +9,8 @@ Refused: a requester removed from a list of three
 
 from collections.abc import Iterator
 
-from rules.api import MAX_REQUESTERS, Eviction, Intent
 from rules.field import FieldError, Path, forbidden
+from rules.model.api import MAX_REQUESTERS, Eviction, Intent
 from rules.rule import Context, Enforcement, Rule
 
 _FIELD = Path("status.requesters")

@@ -35,12 +35,12 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from rules._lifecycle.reports import ResponderReport
-from rules._rule_parts.callers import describe_user
-from rules.api import EVICTOR, Eviction
-from rules.facts import Lookup, responder_permission
 from rules.field import FieldError, forbidden
+from rules.model.api import EVICTOR, Eviction
+from rules.model.facts import Lookup, responder_permission
+from rules.model.lifecycle.reports import ResponderReport
 from rules.rule import Context, DenialReason, Rule
+from rules.rule_parts.callers import describe_user
 
 
 def _lookups(new: Eviction, *, old: Eviction, context: Context) -> Iterator[Lookup]:

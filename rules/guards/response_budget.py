@@ -11,9 +11,9 @@ Refused: one more
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import Pod
 from rules.field import FieldError, forbidden
+from rules.model.api import Pod
+from rules.model.lifecycle import states
 from rules.pod.responder_lists import lists_for_new_pods
 from rules.rule import Context, Enforcement, Rule
 

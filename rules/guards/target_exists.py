@@ -25,9 +25,9 @@ Example:
 
 from collections.abc import Iterator
 
-from rules.api import EvictionRequest
-from rules.facts import LivePod, Lookup, target_lookup
 from rules.field import FieldError, Path, invalid
+from rules.model.api import EvictionRequest
+from rules.model.facts import LivePod, Lookup, target_lookup
 from rules.rule import Context, Enforcement, Rule
 
 _NAME = Path("spec.target.pod.name")

@@ -26,9 +26,9 @@ Example:
 
 from collections.abc import Iterator
 
-from rules.api import Eviction, EvictionRequest
-from rules.facts import Lookup, target_lookup
 from rules.field import FieldError, Path, invalid
+from rules.model.api import Eviction, EvictionRequest
+from rules.model.facts import Lookup, target_lookup
 from rules.rule import Context, Rule
 
 _FIELD = Path("spec.target.pod")

@@ -21,10 +21,10 @@ Example:
 
 from collections.abc import Iterator
 
-from rules._lifecycle import states
-from rules.api import ConditionType, Eviction, EvictionRequest, PodReference
-from rules.facts import Lookup, TargetLookup
 from rules.field import FieldError, Path, forbidden
+from rules.model.api import ConditionType, Eviction, EvictionRequest, PodReference
+from rules.model.facts import Lookup, TargetLookup
+from rules.model.lifecycle import states
 from rules.rule import Context, DenialReason, Rule
 
 _Object = Eviction | EvictionRequest

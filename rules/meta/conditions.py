@@ -11,12 +11,12 @@ Refused: {type: TargetEvicted, status: "false", reason: "awaiting eviction"}
 from collections.abc import Iterator
 from typing import Final
 
-from rules._text import formats
-from rules._text.times import ZERO
-from rules.api import Condition, ConditionStatus, Eviction, EvictionRequest
 from rules.constraints import duplicate_indexes
 from rules.field import FieldError, Path, duplicate, invalid, not_supported, required, too_long
+from rules.model.api import Condition, ConditionStatus, Eviction, EvictionRequest
 from rules.rule import Context, Rule
+from rules.text import formats
+from rules.text.times import ZERO
 
 _FIELD = Path("status.conditions")
 _STATUSES: Final = tuple(status.value for status in ConditionStatus)

@@ -9,11 +9,11 @@ Refused: usher.dev/deadline: 30m
 from collections.abc import Iterator
 from typing import Final
 
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
-from rules._text.times import parse_time
-from rules.api import EvictionRequest
 from rules.field import FieldError, Path, invalid
+from rules.model.api import EvictionRequest
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
 from rules.rule import Context, Rule
+from rules.text.times import parse_time
 
 _ANNOTATIONS: Final = Path("metadata.annotations")
 

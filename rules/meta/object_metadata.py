@@ -9,11 +9,11 @@ Refused: {name: Drain_Web_0, labels: {acme.io/team: "web team"}}
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
-from rules._text import formats
-from rules.api import Eviction, EvictionRequest, ObjectMeta, OwnerReference
 from rules.field import FieldError, Path, forbidden, invalid, required, too_long
-from rules.policies import AnyPolicy
+from rules.model.api import Eviction, EvictionRequest, ObjectMeta, OwnerReference
+from rules.model.policies import AnyPolicy
 from rules.rule import Context, Rule
+from rules.text import formats
 
 _Object: TypeAlias = Eviction | EvictionRequest | AnyPolicy
 _FIELD = Path("metadata")

@@ -16,13 +16,13 @@ After: {target: {pod: {name: web-0, uid: 9b0a7a5e-5f0c-4b52-9f0c-6f2a1f0e7d11}}}
 from collections.abc import Iterator
 from typing import Final
 
-from rules._lifecycle.request_metadata import FILLED_UID_ANNOTATION
-from rules._rule_parts.mutation import FieldChange, Mutation, MutationContext
-from rules._rule_parts.patch import Document
-from rules._text import formats
-from rules.api import EvictionRequest
-from rules.facts import LivePod, Lookup, PodLookup
-from rules.request import Operation
+from rules.model.api import EvictionRequest
+from rules.model.facts import LivePod, Lookup, PodLookup
+from rules.model.lifecycle.request_metadata import FILLED_UID_ANNOTATION
+from rules.model.request import Operation
+from rules.rule_parts.mutation import FieldChange, Mutation, MutationContext
+from rules.rule_parts.patch import Document
+from rules.text import formats
 
 _PATH: Final = ("spec", "target", "pod", "uid")
 

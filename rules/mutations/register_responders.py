@@ -16,15 +16,21 @@ from typing import Any, Final
 
 from msgspec import to_builtins
 
-from rules._rule_parts.mutation import ApiMode, FieldChange, Mutation, MutationContext
-from rules._rule_parts.patch import Document, compact_json
-from rules.api import MAX_POD_RESPONDERS, MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Pod
-from rules.decode import load
-from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS, Lookup, NamespaceLabels, PoliciesLookup
 from rules.field import Path
+from rules.model.api import MAX_POD_RESPONDERS, MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Pod
+from rules.model.decode import load
+from rules.model.facts import (
+    CLUSTER_POLICIES,
+    NATIVE_RESPONDERS,
+    Lookup,
+    NamespaceLabels,
+    PoliciesLookup,
+)
+from rules.model.policies import policy_selects_pod, registered_responders
+from rules.model.request import Operation
 from rules.pod.responder_lists import responder_lists
-from rules.policies import policy_selects_pod, registered_responders
-from rules.request import Operation
+from rules.rule_parts.mutation import ApiMode, FieldChange, Mutation, MutationContext
+from rules.rule_parts.patch import Document, compact_json
 
 _FIELD: Final = ("spec", "evictionResponders")
 _ANNOTATION: Final = ("metadata", "annotations", RESPONDERS_ANNOTATION)

@@ -10,10 +10,10 @@ After: 100 requesters, the later one of the 2 among them
 
 from typing import Final
 
-from rules._rule_parts.mutation import FieldChange, Mutation, MutationContext
-from rules._rule_parts.patch import Document
-from rules.api import MAX_REQUESTERS, Eviction, Intent
-from rules.request import STATUS, Operation
+from rules.model.api import MAX_REQUESTERS, Eviction, Intent
+from rules.model.request import STATUS, Operation
+from rules.rule_parts.mutation import FieldChange, Mutation, MutationContext
+from rules.rule_parts.patch import Document
 
 _PATH: Final = ("status", "requesters")
 

@@ -13,8 +13,8 @@ Refused: a responder added to a pod that exists
 from collections.abc import Iterator
 from typing import Final
 
-from rules.api import Pod
 from rules.field import FieldError, invalid
+from rules.model.api import Pod
 from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 

@@ -8,8 +8,8 @@ Refused: both
 
 from collections.abc import Iterator
 
-from rules.api import Pod
 from rules.field import FieldError, Path, forbidden
+from rules.model.api import Pod
 from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 

@@ -8,8 +8,8 @@ Refused: usher.dev/eviction-responders: 'db.acme.io/failover'
 
 from collections.abc import Iterator
 
-from rules.api import RESPONDERS_ANNOTATION, Pod
 from rules.field import FieldError, invalid
+from rules.model.api import RESPONDERS_ANNOTATION, Pod
 from rules.pod.responder_lists import responder_lists
 from rules.rule import Context, Rule
 

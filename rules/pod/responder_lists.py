@@ -1,15 +1,15 @@
 """Reads a pod's responders from its spec field and from its annotation.
 
-The annotation :data:`rules.api.RESPONDERS_ANNOTATION` holds the same list as JSON, for clusters
-without ``spec.evictionResponders``. The pod rules validate both alike.
+The annotation :data:`rules.model.api.RESPONDERS_ANNOTATION` holds the same list as JSON, for
+clusters without ``spec.evictionResponders``. The pod rules validate both alike.
 """
 
 from dataclasses import dataclass
 from typing import Final
 
-from rules.api import MAX_POD_RESPONDERS, RESPONDERS_ANNOTATION, EvictionResponder, Pod
-from rules.decode import DecodeError, decode_responders
 from rules.field import Path
+from rules.model.api import MAX_POD_RESPONDERS, RESPONDERS_ANNOTATION, EvictionResponder, Pod
+from rules.model.decode import DecodeError, decode_responders
 
 OWN_RESPONDERS: Final = "usher.dev/own-responders"
 """The annotation with the length of a pod's list before policies extended it."""

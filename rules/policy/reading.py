@@ -8,10 +8,10 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
-from rules.decode import DecodeError
-from rules.policies import AnyPolicy
-from rules.policy._stored import decode_policy
-from rules.policy._validation import is_invalid_policy
+from rules.model.decode import DecodeError
+from rules.model.policies import AnyPolicy
+from rules.policy.stored import decode_policy
+from rules.policy.validation import is_invalid_policy
 
 
 def read_policies(model: type[AnyPolicy], documents: Iterable[Any]) -> tuple[AnyPolicy, ...]:

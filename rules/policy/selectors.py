@@ -11,10 +11,10 @@ Refused: {matchExpressions: [{key: tier, operator: In}]}
 from collections.abc import Iterator
 
 from rules.field import FieldError
-from rules.policies import (
+from rules.model.policies import (
     AnyPolicy,
 )
-from rules.policy._validation import selectors_of, validate_selector
+from rules.policy.validation import selectors_of, validate_selector
 from rules.rule import Context, Rule
 
 

@@ -12,10 +12,10 @@ Refused: {atMost: 4 hours}
 from collections.abc import Iterator
 from typing import Final
 
-from rules._drain.wait.table import conditions_of, validate_duration
 from rules.field import FieldError, Path
-from rules.policies import AnyPolicy, WaitSpec
-from rules.policy._stored import UnreadableWait
+from rules.model.policies import AnyPolicy, WaitSpec
+from rules.policy.conditions.table import conditions_of, validate_duration
+from rules.policy.stored import UnreadableWait
 from rules.rule import Context, Rule
 
 WAIT_FIELD: Final = Path("spec.wait")

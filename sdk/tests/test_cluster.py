@@ -13,7 +13,7 @@ from unittest.mock import AsyncMock, MagicMock
 import aiohttp
 import pytest
 from kubernetes_asyncio import client
-from usher_responder import Turn, follower, respond, responder, turn
+from usher_responder import Turn, _follower, _turn, respond, responder
 from usher_responder._client import ClusterEvictions
 from usher_responder._interface import ServerTime
 from usher_responder.evictions import ClusterError, MissingError
@@ -25,7 +25,7 @@ NAME = "db.acme.io/failover"
 
 @responder(NAME)
 async def work(turn: Turn) -> None:
-    await turn.report("failed over")
+    await _turn.report("failed over")
 
 
 @pytest.fixture(autouse=True)
@@ -35,8 +35,8 @@ def no_retry_delay(monkeypatch: pytest.MonkeyPatch) -> None:
     def pauses() -> Iterator[float]:
         return repeat(0.0)
 
-    monkeypatch.setattr(turn, "backoff_delays", pauses)
-    monkeypatch.setattr(follower, "backoff_delays", pauses)
+    monkeypatch.setattr(_turn, "backoff_delays", pauses)
+    monkeypatch.setattr(_follower, "backoff_delays", pauses)
 
 
 def failure(status: HTTPStatus) -> Exception:

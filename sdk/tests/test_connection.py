@@ -16,10 +16,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from kubernetes_asyncio import client, config
 from kubernetes_asyncio.config import incluster_config
-from usher_responder import _client, connect, connection, election
+from usher_responder import _client, _connection, _election, connect
 from usher_responder._client import ClusterEvictions
+from usher_responder._election import LeaseElection, LeaseLostError
 from usher_responder._interface import UndecidedForbiddenError
-from usher_responder.election import LeaseElection, LeaseLostError
 from usher_responder.evictions import ClusterError, ForbiddenError, MissingError
 from usher_responder.protocol import Pod
 
@@ -128,7 +128,7 @@ async def test_uses_and_reloads_the_service_account(server, monkeypatch):
 
 @pytest.mark.parametrize("source", ["tokenFile", "exec"])
 async def test_reloads_kubeconfig_tokens_and_survives_a_failed_reload(server, monkeypatch, source):
-    monkeypatch.setattr(connection, "_TOKEN_RELOAD_SECONDS", 0)
+    monkeypatch.setattr(_connection, "_TOKEN_RELOAD_SECONDS", 0)
     version, file = "client.authentication.k8s.io/v1", server.folder / "token"
     script = (
         f"import json; print(json.dumps(dict(apiVersion='{version}', kind='ExecCredential', "
@@ -262,8 +262,8 @@ async def test_permission_is_missing_if_never_granted_and_refused_for_seconds(
 
 @pytest.mark.parametrize("cause", ["taken over", "API server hangs"])
 async def test_takes_an_expired_lease_and_stops_when_it_is_lost(server, monkeypatch, cause):
-    monkeypatch.setattr(election, "_RETRY_SECONDS", 0.05)
-    monkeypatch.setattr(election, "_RENEW_DEADLINE_SECONDS", 600 if cause == "taken over" else 0.5)
+    monkeypatch.setattr(_election, "_RETRY_SECONDS", 0.05)
+    monkeypatch.setattr(_election, "_RENEW_DEADLINE_SECONDS", 600 if cause == "taken over" else 0.5)
     server.lease["spec"] = {"holderIdentity": "crashed", "leaseDurationSeconds": 1}
     stopped = asyncio.Event()
 

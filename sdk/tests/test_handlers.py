@@ -10,10 +10,10 @@ from itertools import repeat
 from unittest.mock import AsyncMock
 
 import pytest
-from usher_responder import GiveUp, PodDetails, Responder, follower, respond
-from usher_responder import turn as turn_module
+from usher_responder import GiveUp, PodDetails, Responder, _follower, respond
+from usher_responder import _turn as turn_module
+from usher_responder._metrics import REGISTRY
 from usher_responder.evictions import ForbiddenError, RejectedError
-from usher_responder.metrics import REGISTRY
 from usher_responder.protocol import format_time, pod_of
 from usher_responder.testing import FakeEvictions
 
@@ -22,7 +22,7 @@ NAME = "db.acme.io/failover"
 
 @pytest.fixture(autouse=True)
 def no_delays(monkeypatch):
-    for module in (turn_module, follower):
+    for module in (turn_module, _follower):
         monkeypatch.setattr(module, "backoff_delays", lambda: repeat(0))
     for name in ("FIRST_REPORT", "REPORT_SPACING"):
         monkeypatch.setattr(turn_module, name, 0)

@@ -100,9 +100,9 @@ def test_every_report_is_admitted_without_a_warning(
 
 def _violations(stored: Document, report: Document, now: datetime) -> Any:
     """Return the rules' violations for the write that applies ``report``."""
-    from rules.api import Eviction  # noqa: PLC0415 - see importorskip
-    from rules.decode import decode_model  # noqa: PLC0415
-    from rules.request import STATUS, Operation, Request  # noqa: PLC0415
+    from rules.model.api import Eviction  # noqa: PLC0415 - see importorskip
+    from rules.model.decode import decode_model  # noqa: PLC0415
+    from rules.model.request import STATUS, Operation, Request  # noqa: PLC0415
 
     ours, others = stored["status"]["responders"]
     applied = {"startTime": ours["startTime"], **report}

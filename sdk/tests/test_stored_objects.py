@@ -14,17 +14,17 @@ from aiohttp import web
 from kubernetes_asyncio import client
 from usher_responder import (
     Turn,
+    _election,
+    _follower,
     _lease_thread,
     _pages,
     connect,
-    election,
-    follower,
     respond,
     responder,
 )
 from usher_responder._client import ClusterEvictions
+from usher_responder._election import LeaseLostError
 from usher_responder._replica import Replica
-from usher_responder.election import LeaseLostError
 from usher_responder.evictions import ClusterError
 from usher_responder.protocol import (
     Progress,
@@ -110,8 +110,8 @@ def server(tmp_path, monkeypatch):
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
     monkeypatch.setattr(client.Configuration, "_default", None)
-    monkeypatch.setattr(follower, "backoff_delays", lambda: repeat(0))
-    monkeypatch.setattr(election, "_RETRY_SECONDS", 0.01)
+    monkeypatch.setattr(_follower, "backoff_delays", lambda: repeat(0))
+    monkeypatch.setattr(_election, "_RETRY_SECONDS", 0.01)
     fake, app, loop = ApiServer(), web.Application(), asyncio.new_event_loop()
     app.router.add_route("*", "/{path:.*}", fake.handle)
     runner = web.AppRunner(app, handler_cancellation=True, access_log=None)
@@ -264,7 +264,7 @@ async def test_unreadable_eviction_is_logged_once_and_does_not_count_as_deleted(
 async def test_ended_evictions_leave_no_turn_and_evicted_pods_leave_nothing():
     journal, evictions = [], FakeEvictions()
     work = recording(journal)
-    runner = follower.ResponderRunner(work, evictions)
+    runner = _follower.ResponderRunner(work, evictions)
     withdrawn, evicted = evictions.add(work, pod="stays"), evictions.add(work, pod="goes")
     async with running(runner.run()):
         await settle()

@@ -221,7 +221,7 @@ def test_a_name_without_a_domain_is_refused() -> None:
 async def test_missed_end_causes_a_list_only_if_a_watch_was_open(
     monkeypatch: pytest.MonkeyPatch, *, is_open: bool
 ) -> None:
-    monkeypatch.setattr("usher_responder.follower._WATCH_LAG_SECONDS", 0)
+    monkeypatch.setattr("usher_responder._follower._WATCH_LAG_SECONDS", 0)
     evictions, cancelled = FakeEvictions(), asyncio.Event()
     follow = Mock(side_effect=evictions.follow)
     monkeypatch.setattr(evictions, "follow", follow)

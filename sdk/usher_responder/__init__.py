@@ -18,10 +18,10 @@ checkpoint. A complete responder::
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from usher_responder._responder import Responder, responder
+from usher_responder._runner import respond, run
+from usher_responder._turn import GiveUp, Turn
 from usher_responder.protocol import Pod, PodDetails
-from usher_responder.responder import Responder, responder
-from usher_responder.runner import respond, run
-from usher_responder.turn import GiveUp, Turn
 
 __all__ = [
     "GiveUp",
@@ -36,11 +36,11 @@ __all__ = [
 ]
 
 if TYPE_CHECKING:
-    from usher_responder.connection import connect
+    from usher_responder._connection import connect
 else:
 
     def __getattr__(name: str) -> object:
         """Import the names that need kubernetes-asyncio on first use."""
         if name == "connect":
-            return import_module("usher_responder.connection").connect
+            return import_module("usher_responder._connection").connect
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

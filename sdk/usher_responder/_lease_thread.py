@@ -15,8 +15,8 @@ from typing import Any, Final, TypeAlias
 
 from kubernetes_asyncio import client
 
-from usher_responder.connection import connect
-from usher_responder.election import LeaseElection
+from usher_responder._connection import connect
+from usher_responder._election import LeaseElection
 
 _Work: TypeAlias = Callable[[], Coroutine[Any, Any, None]]
 

@@ -7,11 +7,11 @@ from pathlib import Path
 from kubernetes_asyncio import client
 
 from usher_responder._client import ClusterEvictions
+from usher_responder._election import LeaseElection
+from usher_responder._follower import ResponderRunner
 from usher_responder._lease_thread import run_as_leader
-from usher_responder.election import LeaseElection
-from usher_responder.follower import ResponderRunner
-from usher_responder.permissions import PermissionCheck, responder_permissions
-from usher_responder.responder import Responder
+from usher_responder._permissions import PermissionCheck, responder_permissions
+from usher_responder._responder import Responder
 
 
 class Replica:

@@ -23,6 +23,8 @@ from uuid import uuid4
 
 from usher_responder._apply import encode_apply
 from usher_responder._interface import ConflictError
+from usher_responder._responder import Responder
+from usher_responder._turn import Turn
 from usher_responder.evictions import ClusterError, Event, Listing, MissingError, RejectedError
 from usher_responder.protocol import (
     GROUP,
@@ -34,14 +36,12 @@ from usher_responder.protocol import (
     pod_of,
     responder_status,
 )
-from usher_responder.responder import Responder
-from usher_responder.turn import Turn
 
 try:
-    from rules.api import Eviction as _Eviction
-    from rules.decode import decode_model
     from rules.evaluate import evaluate
-    from rules.request import STATUS, Operation, Request
+    from rules.model.api import Eviction as _Eviction
+    from rules.model.decode import decode_model
+    from rules.model.request import STATUS, Operation, Request
 except ImportError:  # Usher is not installed: reports are not validated
     evaluate = None  # type: ignore[assignment]
 

@@ -6,9 +6,9 @@ from functools import partial, wraps
 
 import pytest
 
-from cluster._process.work_queue import WorkQueue
 from controller import app
 from controller.metrics import Metrics
+from controller.work_queue import WorkQueue
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import DISABLED, OWNER, NodeLink
 from tests.fakes.stateful_set_cluster import Replica

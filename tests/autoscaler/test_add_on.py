@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules._rule_parts.installation import Installation
+from rules.rule_parts.installation import Installation
 from tests.autoscaler.pool import CANDIDATE, PAUSED
 from tests.autoscaler.simulated import JOB, MARKS, RUNNER, in_virtual_time, marks, usher
 from tests.builders.served_objects import NAMESPACE

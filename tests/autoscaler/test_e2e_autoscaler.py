@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules._text.times import parse_time
+from rules.text.times import parse_time
 from tests.autoscaler.pool import BUSY, CANDIDATE, DISABLED, OWNER, PAUSED, TO_BE_DELETED, Pool
 from tests.compat.recorded_holds import RECORDED, hold_document
 from tests.controller.rights import CONTROLLER

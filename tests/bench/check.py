@@ -15,13 +15,13 @@ from pathlib import Path
 
 from rich.console import Console
 
-from cli._forecast.reading.client import CheckClient
-from cli._forecast.report.building import build_report
-from cli._forecast.report.text import render
-from cluster._connection.kubeconfig import find_kubeconfig
+from cli.forecast.reading.client import CheckClient
+from cli.forecast.report.building import build_report
+from cli.forecast.report.text import render
 from cluster.client import _NODE_PAGE_SIZE, PAGE_SIZE
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.key import Key
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.times import ago
 from tools.controlplane import Mode

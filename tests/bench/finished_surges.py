@@ -20,10 +20,10 @@ import msgspec
 from aiohttp import web
 
 from controller.eviction.ownership import MANAGER
-from rules._lifecycle.request_metadata import GATE_REQUESTER
-from rules._text.times import format_time
-from rules.api import API_VERSION, EVICTOR
-from rules.policies import SURGE_RESPONDER
+from rules.model.api import API_VERSION, EVICTOR
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.times import format_time
 from tests.cluster.authority import HOST, Signed, server_context
 from tests.controller import memory
 from tests.patience import PATIENCE
@@ -34,7 +34,7 @@ LIMIT_MIB = 256
 _WAIT_RESPONDER = "wait.usher.dev/policy"
 _PROGRAM = """
 import pathlib, kube_usher
-from cluster._connection import kubeconfig
+from cluster.connection import kubeconfig
 kubeconfig.SERVICE_ACCOUNT = pathlib.Path(__file__).parent
 kube_usher.main()
 """

@@ -27,7 +27,7 @@ import aiohttp
 from rich.console import Console
 from rich.table import Table
 
-from rules.policies import POLICY_API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.bench.contenders import processor_seconds
 from tests.bench.gate import Drain
 from tests.chart.registration import grant

@@ -16,7 +16,7 @@ from cluster.client import Page
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS
-from controller._add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from tests.controller import memory

@@ -3,14 +3,14 @@
 import uuid
 from pathlib import Path
 
-from cluster._caches.store import MAX_DELETED, Store
-from cluster._responses.decoding import RequestAttributes
-from cluster._responses.missing_permissions import PermissionHistory
+from cluster.caches.store import MAX_DELETED, Store
 from cluster.event import Event, EventLevel
 from cluster.key import Key
 from cluster.recorder import EventRecorder
 from cluster.resources import PODS
-from controller._add_ons.keep_available import ties
+from cluster.responses.decoding import RequestAttributes
+from cluster.responses.missing_permissions import PermissionHistory
+from controller.add_ons.keep_available import ties
 
 _ENTRIES = 30_000
 """More than any of these caches keeps."""

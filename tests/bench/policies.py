@@ -14,7 +14,7 @@ from contextlib import ExitStack, chdir, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-from rules.policies import POLICY_API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.controller.program import Users
 from tests.e2e.cluster import Cluster, running_cluster
 from tests.e2e.usher import Usher, running_usher
@@ -77,7 +77,7 @@ def _create_pods(users: Users) -> None:
 @contextmanager
 def _gate(cluster: Cluster, users: Users, checkout: Path) -> Iterator[None]:
     """Run the gate of ``checkout`` for one namespace, of the kind that its chart registers."""
-    is_mutating = (checkout / "webhook/gate/_admitted.py").exists()
+    is_mutating = (checkout / "webhook/gate/admitted.py").exists()
     flags = ["--kubeconfig", str(cluster.plane.kubeconfig())] + ["--gate-mutating"] * is_mutating
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
-from rules.policies import POLICY_API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.bench.contenders import peak_megabytes, processor_seconds
 from tests.chart.registration import registered, request_for
 from tests.controller.program import Users, running

@@ -2,7 +2,7 @@
 
 import json
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tools.nodes.images import RESPONDER
 
 PROBE = {"httpGet": {"port": "admin"}, "periodSeconds": 2, "timeoutSeconds": 10}

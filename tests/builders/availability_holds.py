@@ -1,10 +1,10 @@
 """EvictionHolds under ``keepAvailable``, and the leader's answers to them."""
 
-from rules._drain.hold.phases import Attempt, Step, record_attempt
-from rules._drain.hold.record import Protection
-from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer
-from rules.decode import decode_model
-from rules.policies import ResponderPolicy
+from drain.hold.phases import Attempt, Step, record_attempt
+from drain.hold.workload_answer import WorkloadAnswer, record_answer
+from rules.model.decode import decode_model
+from rules.model.hold_record import Protection
+from rules.model.policies import ResponderPolicy
 from tests.builders.holds import NEW, at, inputs, stored
 
 KEEP = decode_model(

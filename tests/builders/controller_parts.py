@@ -5,20 +5,20 @@ from datetime import datetime
 from functools import partial
 from typing import Any
 
-from cluster._leases.controller_lease import UnelectedLeader
+from cluster.leases.controller_lease import UnelectedLeader
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
-from controller._add_ons.hold_records.checker import WaitSettings
-from controller.add_on import AddOnContext
+from controller.add_on_base import AddOnContext
 from controller.eviction.caches import InformerCaches
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.reconciler import Reconciler
 from controller.eviction.verification import AssumptionVerifier
 from controller.eviction.writer import Writer
-from controller.evictor._uncached_check import UncachedCheck
 from controller.evictor.evictor import Evictor
 from controller.evictor.termination import termination_cause
+from controller.evictor.uncached_check import UncachedCheck
+from controller.holds.checker import WaitSettings
 from controller.metrics import Metrics
-from rules._rule_parts.mutation import ApiMode
+from rules.rule_parts.mutation import ApiMode
 
 
 def ignore(*_: object) -> None:

@@ -2,8 +2,8 @@
 
 from types import SimpleNamespace
 
-from cli._forecast.objects.pods import DrainedPod
-from rules.decode import decode_model
+from cli.forecast.objects.pods import DrainedPod
+from rules.model.decode import decode_model
 
 
 def pod(name, **metadata):

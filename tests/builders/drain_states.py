@@ -3,15 +3,15 @@
 from datetime import datetime
 from typing import Final
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.preflight.results import check_pod
 from cli.drain.planning import DrainHistory, DrainState, plan_drain
 from cli.drain.spec import DrainSpec
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.results import check_pod
 from cli.status.overview import PodEviction
 from cluster.key import Key
-from rules._text.times import ZERO
-from rules.api import EvictionRequest
+from rules.model.api import EvictionRequest
+from rules.text.times import ZERO
 from tests.builders.drained_pods import NOW
 
 DRAIN_SPEC: Final = DrainSpec(("node-1",))

@@ -4,10 +4,10 @@ import json
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from cli._forecast.objects.pods import DrainedPod
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import decode_model
+from cli.forecast.objects.pods import DrainedPod
+from drain.disruption.pdbs import DisruptionBudget
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.decode import decode_model
 
 NOW: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 FAILOVER: Final = "db.acme.io/failover"

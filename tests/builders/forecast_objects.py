@@ -2,11 +2,11 @@
 
 from msgspec import structs
 
-from cli._forecast.objects.storage import PersistentVolume
-from cluster._installation.registration.webhooks import Webhook
-from controller._add_ons.surge.deployments import DeploymentObject
-from rules.api import Condition
-from rules.decode import decode_model
+from cli.forecast.objects.storage import PersistentVolume
+from cluster.installation.registration.webhooks import Webhook
+from controller.add_ons.surge.deployments import DeploymentObject
+from rules.model.api import Condition
+from rules.model.decode import decode_model
 from tools.generate.check_scene import node
 
 OPERATOR = {"apiVersion": "acme.io/v1", "kind": "App", "name": "web", "controller": True}

@@ -4,16 +4,16 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from rules._drain.hold.node import NodeState
-from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
-from rules._drain.hold.probes import ProbeResult, record_probe
-from rules._drain.hold.record import RELEASE_ANNOTATION, new_hold
-from rules._drain.hold.review import Observation, OpenRequests, review_hold
-from rules._drain.node import NodeDrainState
-from rules._drain.wait.condition import WaitingPod
-from rules.api import PodReference
-from rules.decode import decode_model
-from rules.policies import ResponderPolicy
+from drain.hold.node import NodeState
+from drain.hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
+from drain.hold.probes import ProbeResult, record_probe
+from drain.hold.review import Observation, OpenRequests, review_hold
+from drain.node import NodeDrainState
+from rules.model.api import PodReference
+from rules.model.decode import decode_model
+from rules.model.hold_record import RELEASE_ANNOTATION, new_hold
+from rules.model.policies import ResponderPolicy
+from rules.policy.conditions.condition import WaitingPod
 from tests.builders.wait_policies import MINUTE, START
 
 SECOND = timedelta(seconds=1)

@@ -5,17 +5,17 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
 from cluster.key import Key
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     NodeHealthPlan,
     NodeHealthSnapshot,
     request_key,
 )
-from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
-from controller._add_ons.node_health.planning.token_bucket import CAPACITY, ZoneBucket
-from controller._add_ons.node_health.planning.zones import EVICTION_RATE, Health, Node, Zone
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
+from controller.add_ons.node_health.planning.token_bucket import CAPACITY, ZoneBucket
+from controller.add_ons.node_health.planning.zones import EVICTION_RATE, Health, Node, Zone
 from controller.eviction.planning.writes import Write, request_write
-from rules.api import Intent, PodReference
+from rules.model.api import Intent, PodReference
 
 START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 A, B, C = (Zone("eu-1", name) for name in "abc")

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import yaml
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 
 FAILOVER = {"name": "db.acme.io/failover", "priority": 10000}
 BACKUP = {"name": "db.acme.io/backup", "priority": 9000}

@@ -4,8 +4,8 @@ from hashlib import sha256
 
 from msgspec import structs
 
-from cluster._installation.registration.webhooks import Webhook, WebhookRule
-from rules.api import OwnerReference
+from cluster.installation.registration.webhooks import Webhook, WebhookRule
+from rules.model.api import OwnerReference
 from tools.generate.check_scene import WEBHOOKS, ZONE, cluster, node, pdb, pod, policy, volume
 from tools.generate.status_scene import FAILOVER
 

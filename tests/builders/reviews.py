@@ -3,7 +3,7 @@
 import json
 from typing import Any, Final
 
-from rules._text.times import parse_time
+from rules.text.times import parse_time
 from webhook.review import resource_plural
 
 NOW: Final = parse_time("2026-07-01T12:00:00Z")

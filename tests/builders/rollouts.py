@@ -2,7 +2,7 @@
 
 import copy
 
-from rules.decode import KIND_SCHEMAS
+from rules.model.decode import KIND_SCHEMAS
 from tests.builders.policy_manifests import FAILOVER
 
 RESERVED = [FAILOVER | {"priority": 500}]

@@ -1,9 +1,9 @@
 """Pods and PDBs as the slot table sees them."""
 
-from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
-from rules._drain.disruption.slots import EvictionCandidate
-from rules.decode import decode_model
+from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
+from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.slots import EvictionCandidate
+from rules.model.decode import decode_model
 
 DB = "db.acme.io/failover"
 

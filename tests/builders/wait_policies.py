@@ -2,9 +2,9 @@
 
 from datetime import timedelta
 
-from rules._text.times import parse_time
-from rules.decode import decode_model
-from rules.policies import ResponderPolicy
+from rules.model.decode import decode_model
+from rules.model.policies import ResponderPolicy
+from rules.text.times import parse_time
 
 START = parse_time("2026-07-01T12:00:00Z")
 MINUTE = timedelta(minutes=1)

@@ -1,9 +1,9 @@
 """Builds the webhook's handlers with the product's wiring, but without a server."""
 
 from cluster.clock import now
-from webhook._wiring import wire
 from webhook.limits import ConnectionLimiter
 from webhook.metrics import WebhookMetrics
+from webhook.wiring import wire
 
 
 def wire_webhook(settings, policy, cluster, clock=now):

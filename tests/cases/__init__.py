@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import yaml
 
-from rules.facts import (
+from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     LivePod,
@@ -22,7 +22,7 @@ from rules.facts import (
     TargetLookup,
     evict_permission,
 )
-from rules.request import User
+from rules.model.request import User
 
 FOLDER: Final = Path(__file__).parent
 NOW: Final = "2026-07-01T12:00:00Z"

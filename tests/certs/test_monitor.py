@@ -7,13 +7,13 @@ from unittest.mock import Mock, patch
 import pytest
 from structlog.testing import capture_logs
 
-from certs._monitor import RegistrationMonitor
 from certs.injection import CaBundleClient, ConfigurationRef
-from cluster._installation.registration.faults import NO_ANSWER
-from cluster._installation.registration.probe import GateAnswer, Probe
-from cluster._installation.registration.webhooks import KINDS, START_WEBHOOK
+from certs.monitor import RegistrationMonitor
 from cluster.client import Page
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
+from cluster.installation.registration.faults import NO_ANSWER
+from cluster.installation.registration.probe import GateAnswer, Probe
+from cluster.installation.registration.webhooks import KINDS, START_WEBHOOK
 
 TARGET = ConfigurationRef(next(iter(KINDS)), "usher-gate")
 

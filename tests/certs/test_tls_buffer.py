@@ -4,7 +4,7 @@ import asyncio
 import ssl
 from asyncio.sslproto import SSLProtocol
 
-from cli.certs._agent import AgentProcess
+from cli.certs.agent import AgentProcess
 
 DEFAULT_SIZE = SSLProtocol.max_size
 """Read at import, because an earlier test may run an agent in this process."""

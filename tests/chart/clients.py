@@ -6,7 +6,7 @@ from contextlib import ExitStack, contextmanager
 from itertools import count
 from typing import Final, NamedTuple
 
-from rules.policies import POLICY_API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.chart.cluster import Cluster
 from tests.chart.holds import Pods
 from tests.chart.registration import request_for

@@ -2,7 +2,7 @@
 
 from itertools import count
 
-from rules.api import API_VERSION
+from rules.model.api import API_VERSION
 from tests.chart.holds import Pods
 from tests.e2e.waiting import eventually, repeatedly
 

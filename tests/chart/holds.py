@@ -3,8 +3,8 @@
 import json
 from typing import Any, Final
 
-from rules.api import API_VERSION, RESPONDERS_ANNOTATION
-from rules.policies import POLICY_API_VERSION
+from rules.model.api import API_VERSION, RESPONDERS_ANNOTATION
+from rules.model.policies import POLICY_API_VERSION
 from tests.chart.cluster import Cluster
 from tests.chart.release import MERGE_PATCH
 from tests.chart.scene import RESPONDER

@@ -24,7 +24,7 @@ from typing import Any, Final
 import aiohttp
 import yaml
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.chart.pods import Pod
 from tests.chart.proxy import Proxy
 from tests.chart.sandbox import Network

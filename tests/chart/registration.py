@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.controller.program import Users
 from tests.controller.rights import CONTROLLER, ONCALL
 from tests.e2e.api import Object

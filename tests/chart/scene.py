@@ -3,7 +3,7 @@
 import json
 from typing import Any, Final
 
-from rules.api import API_VERSION, RESPONDERS_ANNOTATION
+from rules.model.api import API_VERSION, RESPONDERS_ANNOTATION
 from tests.chart.cluster import Cluster
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually

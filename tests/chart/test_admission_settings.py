@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from cli._forecast.reading.admission_settings import published_admission
-from cli._servers.webhook_settings import ServeOptions
 from cli.audit.run import AuditOptions
-from cluster._installation.registration.webhooks import ADMISSION_SETTINGS, WebhookConfiguration
-from rules._admission.prediction import describe_pod_admission
-from rules.decode import decode_model
+from cli.forecast.reading.admission_settings import published_admission
+from cli.servers.webhook_settings import ServeOptions
+from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, WebhookConfiguration
+from rules.admission.prediction import describe_pod_admission
+from rules.model.decode import decode_model
 from tests.chart.parameters import parsed
 from tools.generate.rendering import containers, render
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 import yaml
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.builders.policy_manifests import WAIT, cluster_policy, labeled, policy, workload
 from tests.chart.registration import grant, registered
 from tests.controller.rights import CONTROLLER

@@ -8,12 +8,12 @@ from urllib.request import ProxyHandler, build_opener
 import pytest
 from structlog.testing import capture_logs
 
-from certs._monitor import _CONFIRMATIONS, RegistrationMonitor
 from certs.injection import CaBundleClient, ConfigurationRef
 from certs.metrics import AgentMetrics
-from cluster._connection.kubeconfig import Impersonation, find_kubeconfig
-from cluster._installation.registration.client import RegistrationClient
-from cluster._installation.registration.faults import Cause
+from certs.monitor import _CONFIRMATIONS, RegistrationMonitor
+from cluster.connection.kubeconfig import Impersonation, find_kubeconfig
+from cluster.installation.registration.client import RegistrationClient
+from cluster.installation.registration.faults import Cause
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 from tests.chart.cluster import NAMESPACE, running_cluster
 from tests.chart.drain import Drain

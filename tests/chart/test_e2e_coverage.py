@@ -5,10 +5,10 @@ import shlex
 
 import pytest
 
-from cli._forecast.prediction.coverage import is_covered_by_policy
-from cli._forecast.preflight.check import PreflightContext
-from rules.decode import decode_model
-from rules.policies import POLICY_API_VERSION, ClusterResponderPolicy
+from cli.forecast.prediction.coverage import is_covered_by_policy
+from cli.forecast.preflight.check import PreflightContext
+from rules.model.decode import decode_model
+from rules.model.policies import POLICY_API_VERSION, ClusterResponderPolicy
 from tests.chart.cluster import Cluster
 from tests.chart.holds import NO_DIALING, STILL_HELD, Pods
 from tests.chart.release import RELEASE, Release, flags

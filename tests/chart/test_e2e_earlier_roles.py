@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from cluster._responses.missing_permissions import _MOMENT_SECONDS
+from cluster.responses.missing_permissions import _MOMENT_SECONDS
 from tests.chart.release import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, gated

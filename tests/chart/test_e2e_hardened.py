@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules.api import API_VERSION
+from rules.model.api import API_VERSION
 from tests.chart.cluster import running_cluster
 from tests.chart.holds import Pods
 from tests.chart.registration import request_for

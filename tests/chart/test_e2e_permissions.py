@@ -10,8 +10,8 @@ from typing import Any, Final, NamedTuple
 
 import pytest
 
-from rules._lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
-from rules.policies import POLICY_API_VERSION
+from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
+from rules.model.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running_cluster
 from tests.chart.holds import Pods
 from tests.chart.release import QUICK, Release

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from rules.policies import POLICY_API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, RELEASE, running_cluster
 from tests.chart.holds import Pods
 from tests.chart.release import MERGE_PATCH, QUICK, Release

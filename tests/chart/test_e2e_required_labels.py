@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster._own_objects import REMEDY
-from rules.policies import POLICY_API_VERSION
+from cluster.own_objects import REMEDY
+from rules.model.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, running_cluster
 from tests.chart.holds import NO_DIALING, Pods
 from tests.chart.release import MERGE_PATCH, QUICK, SECRET, Release

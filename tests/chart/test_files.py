@@ -10,7 +10,7 @@ import click
 import jsonschema_rs
 import pytest
 
-from cli._command_line.durations import Duration, parse_duration
+from cli.command_line.durations import Duration, parse_duration
 from rules.catalog import GUARDS, RULES
 from rules.mutate import MUTATIONS
 from tests.chart.matrix import MATRIX

@@ -2,12 +2,12 @@
 
 import pytest
 
-from cluster._connection.transport import HttpRequest
-from cluster._own_objects import writes_own_object
-from cluster._responses.decoding import RequestAttributes
+from cluster.connection.transport import HttpRequest
+from cluster.own_objects import writes_own_object
 from cluster.resources import Resource
-from rules.decode import decode
-from rules.policies import LabelSelector, selector_matches
+from cluster.responses.decoding import RequestAttributes
+from rules.model.decode import decode
+from rules.model.policies import LabelSelector, selector_matches
 from tests.chart.parameters import parsed
 from tools.generate.rendering import RELEASE, render
 

@@ -10,11 +10,11 @@ from typing import Any, Final
 
 import pytest
 
-from rules._rule_parts.callers import COLLECTORS
-from rules.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, Pod
-from rules.crd import definitions
-from rules.decode import KIND_SCHEMAS
+from cli.crd import definitions
 from rules.evaluate import validates_deletion
+from rules.model.api import RESPONDERS_ANNOTATION, Eviction, EvictionRequest, Pod
+from rules.model.decode import KIND_SCHEMAS
+from rules.rule_parts.callers import COLLECTORS
 from tests.chart.matrix import MATRIX
 from tests.chart.parameters import parsed
 from tests.chart.queries import problems
@@ -35,7 +35,7 @@ from tools.generate.rendering import (
     render,
     with_gate_secret,
 )
-from webhook.gate._lookup_queue import lookup_seconds
+from webhook.gate.lookup_queue import lookup_seconds
 from webhook.review import resource_plural
 
 pytestmark = pytest.mark.e2e

@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from cli._command_line.policy_options import PolicyOptions
+from cli.command_line.policy_options import PolicyOptions
 from rules.catalog import GUARDS
 from tests.chart.promtool import STALE, WEBHOOK, Metrics, becomes, target
 from tests.docs.rollout import FILES, PAGE, TENANTS

@@ -2,12 +2,12 @@
 
 import pytest
 
-from cli._cluster.clients import explain_failure
-from cli._cluster.running_controller.pause import explain_slow_write
-from cli._terminal.exits import ClusterError
-from cluster._responses.decoding import RequestAttributes, failure_from_status
+from cli.connection.clients import explain_failure
+from cli.connection.running_controller.pause import explain_slow_write
+from cli.terminal.exits import ClusterError
 from cluster.failures import Unreachable
 from cluster.resources import EVICTIONS
+from cluster.responses.decoding import RequestAttributes, failure_from_status
 
 DENIED = 'admission webhook "rules.acme.io" denied the request: not today'
 

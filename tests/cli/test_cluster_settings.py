@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster._installation.registration.webhooks import ADMISSION_SETTINGS
+from cluster.installation.registration.webhooks import ADMISSION_SETTINGS
 from tests.builders.policy_manifests import FAILOVER, labeled, policy, workload, write
 from tests.examples.shell import ROOT
 

@@ -10,7 +10,7 @@ from typing import Final
 import pytest
 import yaml
 
-from cli._command_line import completion
+from cli.command_line import completion
 from tests.cli.conftest import Usher
 from tests.fakes.programs.scripts import write_launcher
 from tests.needs import needs_bash

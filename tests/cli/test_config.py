@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cli._command_line.options import common_options
+from cli.command_line.options import common_options
 from tests.cli.conftest import Usher
 
 CLEAN = "{apiVersion: v1, kind: Pod}"

@@ -1,11 +1,11 @@
-"""``usher crds``: what comes out is what ``rules.crd`` defines, for every reader."""
+"""``usher crds``: what comes out is what ``cli.crd`` defines, for every reader."""
 
 import json
 
 import yaml
 
+from cli.crd import definitions, policy_definitions
 from cluster.files.documents import Document, read_documents
-from rules.crd import definitions, policy_definitions
 from tests.cli.conftest import Usher
 
 

@@ -14,7 +14,7 @@ import pytest
 import xmlschema
 import yaml
 
-from cli._command_line.group import usher as group
+from cli.command_line.group import usher as group
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, REQUEST
 from tests.cli.conftest import Usher
 from tests.fakes.programs.scripts import write_launcher

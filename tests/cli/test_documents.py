@@ -15,7 +15,7 @@ from cluster.files.documents import (
     read_documents,
 )
 from cluster.files.positions import SourcePosition, locate_field_path
-from rules.decode import load
+from rules.model.decode import load
 
 
 def _read(text: str | bytes, name: str = "file.yaml") -> list[Document | UnreadableDocument]:

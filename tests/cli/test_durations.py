@@ -5,7 +5,7 @@ from datetime import timedelta
 import click
 import pytest
 
-from cli._command_line.durations import Duration, parse_duration
+from cli.command_line.durations import Duration, parse_duration
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from cli.validation._patching.manifest import schema_of
-from cli.validation._patching.server_side_apply import apply
+from cli.validation.objects.patching.manifest import schema_of
+from cli.validation.objects.patching.server_side_apply import apply
 from tests.chart.registration import request_for
 from tests.e2e.cluster import path_of, running_cluster
 from tools.controlplane import Mode

@@ -8,13 +8,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cli._cluster.controller_settings import read_controller_settings
-from cli._cluster.running_controller import pause
-from cluster._leases.controller_lease import PAUSED
-from cluster._leases.leader_election import format_micro_time
+from cli.connection.controller_settings import read_controller_settings
+from cli.connection.running_controller import pause
 from cluster.key import Key
+from cluster.leases.controller_lease import PAUSED
+from cluster.leases.leader_election import format_micro_time
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.controller.program import running
 from tests.e2e import rbac
 from tests.e2e.api import MERGE_PATCH

@@ -15,7 +15,7 @@ import yaml
 from click.testing import CliRunner
 
 from cli.main import main
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.cli.conftest import Run
 from tests.controller.program import (
     Program,

@@ -14,7 +14,7 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.cli.conftest import Run, Usher
 from tests.controller.program import (
     NODE,

@@ -8,9 +8,9 @@ from typing import Final
 import pytest
 import yaml
 
-from cli._explain.reference import rule_docs
-from cli._forecast.preflight.catalog import REASONS
-from cli.validation.checks import CHECKS
+from cli.explain.reference import rule_docs
+from cli.forecast.preflight.catalog import REASONS
+from cli.validation.report.checks import CHECKS
 from rules import FAMILIES
 from rules.catalog import GUARDS, RULES
 from rules.mutate import MUTATIONS

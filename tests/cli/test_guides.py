@@ -10,8 +10,8 @@ import click
 import pytest
 import yaml
 
-from cli._command_line.group import usher as group
-from cli._explain.reference import rule_docs
+from cli.command_line.group import usher as group
+from cli.explain.reference import rule_docs
 from rules.catalog import GUARDS, RULES
 from tests.examples.shell import ROOT, blocks, page, run_shell
 from tests.needs import needs_program

@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 import yaml
 
-from cli._explain.reference import rule_docs
-from cli.validation.skipped_guards import NEEDS
-from rules._text.times import parse_time
+from cli.explain.reference import rule_docs
+from cli.validation.report.skipped_guards import NEEDS
 from rules.catalog import GUARDS
-from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Policy, Validation
-from rules.facts import Facts, LivePod, Lookup, LookupResult
-from rules.request import Operation, Request, User
+from rules.model.decode import KIND_SCHEMAS, decode_object
+from rules.model.facts import Facts, LivePod, Lookup, LookupResult
+from rules.model.request import Operation, Request, User
+from rules.text.times import parse_time
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, REQUEST
 from tests.cases import fact_about
 from tests.cli.conftest import NOW, Run, Usher

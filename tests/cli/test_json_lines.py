@@ -5,8 +5,8 @@ from itertools import islice
 
 import pytest
 
-from cli.manifests._json_lines import MAX_LINE, read_lines
-from rules.decode import DecodeError
+from cli.manifests.json_lines import MAX_LINE, read_lines
+from rules.model.decode import DecodeError
 
 
 class Endless(RawIOBase):

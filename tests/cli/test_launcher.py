@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-PACKAGES = ("rules", "cluster", "webhook", "controller", "certs", "cli")
+PACKAGES = ("rules", "drain", "cluster", "webhook", "controller", "certs", "cli")
 
 
 def launch(*path):

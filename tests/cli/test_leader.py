@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._cluster.running_controller.leader import wait_for_leader
+from cli.connection.running_controller.leader import wait_for_leader
 from cluster.failures import NotFound
 from cluster.key import Key
 from tests.fakes.virtual_time import VirtualLoop

@@ -6,16 +6,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._cluster.running_controller.choice import (
+from cli.connection.running_controller.choice import (
     FoundLeases,
     is_controller_lease,
     registered_lease,
 )
-from cli._cluster.running_controller.search import refresh_leases, search_leases
-from cluster._leases.controller_lease import PAUSED
+from cli.connection.running_controller.search import refresh_leases, search_leases
 from cluster.client import Page
 from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
+from cluster.leases.controller_lease import PAUSED
 
 NOW = datetime(2026, 7, 1, tzinfo=UTC)
 DEFAULTS = (Key("usher-system", "usher-controller"), Key("kube-system", "usher-controller"))

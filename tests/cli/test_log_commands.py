@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from cli._forecast.report.building import build_report
-from cli._terminal.log_lines import inert_lines
+from cli.forecast.report.building import build_report
+from cli.terminal.log_lines import inert_lines
 from tests.cli.check.printing import printed
 from tests.cli.conftest import NOW
 from tools.bench.large_inputs import dump

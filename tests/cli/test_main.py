@@ -11,9 +11,9 @@ from typing import Any, Final
 import click
 import pytest
 
-from cli._command_line.group import usher as group
+from cli.command_line.group import usher as group
 from cli.validation import validate
-from rules.api import API_VERSION, UPSTREAM_VERSION
+from rules.model.api import API_VERSION, UPSTREAM_VERSION
 from tests.cli.conftest import Usher
 from tests.needs import needs_program
 
@@ -59,7 +59,7 @@ def test_overview_matches_each_commands_short_help(name: str) -> None:
 
 def test_validate_avoids_heavy_imports(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("apiVersion: v1\nkind: Pod\n", encoding="utf-8")
-    heavy = ("aiohttp", "structlog", "rich", "ssl", "subprocess", "rules._drain.hold.phases")
+    heavy = ("aiohttp", "structlog", "rich", "ssl", "subprocess", "drain.hold.phases")
     program = (
         "import sys; from cli.main import main\n"
         f"try: main(['validate', {str(tmp_path)!r}])\nfinally: "

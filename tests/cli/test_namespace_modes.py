@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from cli._command_line.configuration import configurable_options
-from cli._command_line.group import usher as program
+from cli.command_line.configuration import configurable_options
+from cli.command_line.group import usher as program
 from tests.builders.reviews import review
 
 STRICTER = ("--response-budget=0", "--enforce-in=team-a/response-budget=deny")

@@ -3,7 +3,7 @@
 import click
 import pytest
 
-from cli._command_line.group import usher as group
+from cli.command_line.group import usher as group
 
 ARGUMENTS = {
     "audit": [],

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cli.validation.skipped_guards import NEEDS
+from cli.validation.report.skipped_guards import NEEDS
 from rules.catalog import GUARDS, RULES
-from rules.request import User
+from rules.model.request import User
 from tests.builders.case_reviews import review
 from tests.builders.policy_manifests import write
 from tests.cases import NOW, Case, change, load_cases
@@ -55,7 +55,7 @@ def ask_server(tmp_path_factory):
     cluster = CaseCluster()
     with pytest.MonkeyPatch.context() as patch:
         for memory in ("ALLOWED_SECONDS", "DENIED_SECONDS", "POD_SECONDS"):
-            patch.setattr(f"cluster._admission.facts.{memory}", 0)
+            patch.setattr(f"cluster.admission.facts.{memory}", 0)
         with running(tmp_path_factory.mktemp("site"), cluster=cluster) as site:
 
             def ask(case):

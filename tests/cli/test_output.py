@@ -13,7 +13,7 @@ import jsonschema_rs
 import pytest
 import xmlschema
 
-from cli._explain.reference import rule_docs
+from cli.explain.reference import rule_docs
 from tests.builders.repositories import INVALID_DEPLOYMENT
 from tests.cli.conftest import NOW, Usher
 from tests.cli.gitops.runs import write

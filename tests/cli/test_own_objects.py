@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from rules._lifecycle import request_metadata
-from rules.api import API_VERSION
+from rules.model.api import API_VERSION
+from rules.model.lifecycle import request_metadata
 from tools import ROOT
 from webhook.gate.progress import call_time_annotation
 

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cli.validation._patching import PatchError
-from cli.validation._patching.json_patch import apply_json_patch, merge
-from cli.validation._patching.manifest import schema_of
-from cli.validation._patching.server_side_apply import apply
+from cli.validation.objects.patching import PatchError
+from cli.validation.objects.patching.json_patch import apply_json_patch, merge
+from cli.validation.objects.patching.manifest import schema_of
+from cli.validation.objects.patching.server_side_apply import apply
 from tests.cli.conftest import Run, Usher
 from tests.cli.protocol_page import PAGE, STORED
 

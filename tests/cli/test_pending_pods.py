@@ -4,12 +4,12 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.waits import predict_wait
-from cli._forecast.report.building import build_report
-from cluster._admission.lookups import LookupClient
-from rules._drain.hold.pod_view import is_at_work
-from rules.decode import decode_model
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.waits import predict_wait
+from cli.forecast.report.building import build_report
+from cluster.admission.lookups import LookupClient
+from drain.hold.pod_view import is_at_work
+from rules.model.decode import decode_model
 from tools.generate.check_scene import cluster, policy
 
 

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from cli.validation._rbac.authorizer import Authorizer, with_implied_groups
-from cli.validation._rbac.models import (
+from cli.validation.objects.rbac.authorizer import Authorizer, with_implied_groups
+from cli.validation.objects.rbac.models import (
     KINDS,
     ClusterRole,
     ClusterRoleBinding,
@@ -18,10 +18,15 @@ from cli.validation._rbac.models import (
     Role,
     RoleBinding,
 )
-from cli.validation._rbac.validation import validation_errors
-from rules.decode import decode_model
-from rules.facts import PodLookup, evict_permission, requester_permission, responder_permission
-from rules.request import User
+from cli.validation.objects.rbac.validation import validation_errors
+from rules.model.decode import decode_model
+from rules.model.facts import (
+    PodLookup,
+    evict_permission,
+    requester_permission,
+    responder_permission,
+)
+from rules.model.request import User
 
 RESPOND = responder_permission("db.acme.io/failover", "db")
 EVICT = evict_permission("db-0", "db")

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import pytest
 
-from cli.manifests._json_lines import MAX_LINE
+from cli.manifests.json_lines import MAX_LINE
 from tests.cli.conftest import NOW, Run, Usher, measured
 from tests.needs import needs_linux
 from tests.vectors import admission_vectors

@@ -11,9 +11,9 @@ from typing import Any, Final
 import click
 import pytest
 
-from cli._command_line.group import usher as group
+from cli.command_line.group import usher as group
 from controller.eviction.planning.restoration import decode_backup_object, plan_restoration
-from rules.decode import DecodeError
+from rules.model.decode import DecodeError
 from tests.builders.exported_objects import API_VERSION, TIMESTAMP, eviction, request
 from tests.cli.conftest import Usher, usher
 from tests.fakes.restore_api_server import api

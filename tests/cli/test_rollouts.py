@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.builders.policy_manifests import FAILOVER, kustomization, workload, write
 from tests.builders.rollouts import DENIED_PODS, RESERVED, template_of, with_new_image
 

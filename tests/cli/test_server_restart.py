@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from cli._command_line.group import usher
-from cli._servers import process as _server
+from cli.command_line.group import usher
+from cli.servers import process as _server
 from tests.needs import needs_linux
 
 pytestmark = needs_linux("/proc")
@@ -81,7 +81,7 @@ def test_servers_import_no_command_line_library(monkeypatch, tmp_path, arguments
         raise SystemExit(pickle.dumps(server))
 
     monkeypatch.setattr(_server, "_replace_process", capture)
-    monkeypatch.setattr("cli._terminal.logs.configure", lambda *_: None)
+    monkeypatch.setattr("cli.terminal.logs.configure", lambda *_: None)
     monkeypatch.setattr(sys, "argv", [USHER])
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     monkeypatch.setenv("HOME", str(tmp_path))

@@ -9,21 +9,21 @@ import pytest
 from msgspec import structs
 from rich.console import Console
 
-from cli._cluster.leadership import read_leader_status
+from cli.connection.leadership import read_leader_status
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import Overview, Phase, PodFilter, pod_evictions
 from cli.status.table import render
-from cluster._leases.controller_lease import PAUSED, PAUSED_TIME
 from cluster.key import Key
-from rules._lifecycle.progress import (
+from cluster.leases.controller_lease import PAUSED, PAUSED_TIME
+from rules.model.api import EVICTOR, Condition, EvictionStatus
+from rules.model.lifecycle.progress import (
     AWAITING_RETRY_MESSAGE,
     DEFERRED_MESSAGE,
     RETRY_BLOCKED_PREFIX,
     STUCK_TERMINATING_PREFIX,
 )
-from rules.api import EVICTOR, Condition, EvictionStatus
 from tests.cli.status_screen import drawn
 from tools.generate.status_scene import (
     EVICTIONS,

@@ -6,30 +6,35 @@ from datetime import timedelta
 import pytest
 from msgspec import structs, to_builtins
 
-from cli._cluster.controller_settings import ControllerSettings
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.preflight.closed_pdbs import with_sibling_pods
-from cli.status._remaining import remaining_pods
-from cli.status._summary import with_unlisted
+from cli.connection.controller_settings import ControllerSettings
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.closed_pdbs import with_sibling_pods
 from cli.status.as_json import change_json, overview_json
 from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.overview import pod_evictions
+from cli.status.remaining import remaining_pods
 from cli.status.showing import show
-from rules._drain.hold.phases import Attempt, HoldInputs, Source, Step, record_attempt
-from rules._drain.hold.record import EvictionHold, new_hold
-from rules._drain.wait.condition import WaitingPod
-from rules._lifecycle.old_hold_format import (
+from cli.status.summary import with_unlisted
+from drain.hold.phases import Attempt, HoldInputs, Source, Step, record_attempt
+from rules.model.api import API_VERSION, EVICTOR, PodReference
+from rules.model.decode import decode_model
+from rules.model.hold_record import EvictionHold, new_hold
+from rules.model.lifecycle.old_hold_format import (
     HELD_LABEL,
     WAIT_LIMIT_ANNOTATION,
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
-from rules._lifecycle.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
-from rules._lifecycle.request_metadata import GATE_REQUESTER
-from rules.api import API_VERSION, EVICTOR, PodReference
-from rules.decode import decode_model
-from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER, ResponderPolicy
+from rules.model.lifecycle.progress import BLOCKED_MESSAGE, DEFERRED_MESSAGE
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER
+from rules.model.policies import (
+    POLICY_API_VERSION,
+    SURGE_RESPONDER,
+    WAIT_RESPONDER,
+    ResponderPolicy,
+)
+from rules.policy.conditions.condition import WaitingPod
 from tests.cli.status_screen import drawn
 from tools.generate import check_scene
 from tools.generate.status_scene import (

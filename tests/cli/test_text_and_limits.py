@@ -10,7 +10,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from cluster.files.documents import read_document
-from rules._drain.disruption import pdbs
+from drain.disruption import pdbs
 from tests.builders.exported_objects import eviction, request
 from tests.builders.node_dump import NOW, dump, node, pods
 from tests.fakes.restore_api_server import api

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from cluster.files.content import MAX_BYTES
-from rules.api import Pod as PodShape
-from rules.decode import KIND_SCHEMAS
+from rules.model.api import Pod as PodShape
+from rules.model.decode import KIND_SCHEMAS
 from tests.builders.yaml_manifests import EVICTION, HEARTBEAT, POD, REQUEST
 from tests.cli.conftest import NOW, Run, Usher
 from tests.needs import needs_non_utf8_file_names

@@ -7,9 +7,9 @@ from textwrap import indent
 
 import pytest
 
-from rules._admission.status import validate_stored_status
+from rules.admission.status import validate_stored_status
 from rules.evaluate import evaluate
-from rules.request import STATUS, Operation
+from rules.model.request import STATUS, Operation
 from tests.builders.yaml_manifests import EVICTION, POD, REQUEST, ROLE
 from tests.cli.conftest import NOW, Run, Usher
 from tests.vectors import BUILT_IN_ONLY, admission_vectors, as_request

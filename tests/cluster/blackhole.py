@@ -17,8 +17,8 @@ from unittest.mock import patch
 
 from usher_responder import _connector
 
-from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import Cluster
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.failures import ClusterFailure
 from cluster.resources import PODS
 

@@ -16,13 +16,13 @@ import pytest
 from aiohttp import web
 from kubernetes_asyncio import client, config
 from kubernetes_asyncio.config import incluster_config
-from usher_responder import connect, connection
+from usher_responder import _connection, connect
 from usher_responder._client import ClusterEvictions
 from usher_responder.evictions import ClusterError
 
-from cluster._connection import configuration
-from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.client import Cluster
+from cluster.connection import configuration
+from cluster.connection.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.failures import ClusterFailure, UntrustedCertificate
 from cluster.key import Key
 from cluster.resources import EVICTIONS
@@ -379,7 +379,7 @@ async def test_rejects_a_wrong_certificate(network, connected, ca, host):
 @pytest.mark.parametrize("configure", [Network.use_service_account, Network.use_kubeconfig])
 async def test_reloads_a_rotated_token(network, connected, configure, monkeypatch):
     monkeypatch.setattr(configuration, "_RELOAD_SECONDS", 0)
-    monkeypatch.setattr(connection, "_TOKEN_RELOAD_SECONDS", 0)
+    monkeypatch.setattr(_connection, "_TOKEN_RELOAD_SECONDS", 0)
     monkeypatch.setattr(incluster_config, "TOKEN_REFRESH_PERIOD", timedelta())
     configure(network)
     async with connected() as get:

@@ -12,13 +12,12 @@ import pytest
 import yaml
 from aiohttp import web
 
-from cli._cluster.clients import connect
+from cli.connection.clients import connect
 from cluster import clock
-from cluster._caches.store import decode_metadata
-from cluster._connection import transport
-from cluster._connection.kubeconfig import find_kubeconfig
-from cluster._responses import watch as watch_module
+from cluster.caches.store import decode_metadata
 from cluster.client import Cluster
+from cluster.connection import transport
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.failures import (
     ClusterFailure,
     Forbidden,
@@ -29,6 +28,7 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
+from cluster.responses import watch as watch_module
 from tests.cluster.authority import HOST, Signed, server_context, serving
 
 KEY: Final = Key("default", "pod-1-web")

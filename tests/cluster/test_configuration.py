@@ -15,11 +15,11 @@ import pytest
 from aiohttp import web
 from cryptography import x509
 
-from cluster._connection import configuration as module
-from cluster._connection.configuration import Configuration
-from cluster._connection.credential_failure import CredentialsUnavailable
-from cluster._connection.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.client import Cluster
+from cluster.connection import configuration as module
+from cluster.connection.configuration import Configuration
+from cluster.connection.credential_failure import CredentialsUnavailable
+from cluster.connection.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
 from cluster.failures import Unauthenticated, Unreachable, UntrustedCertificate
 from cluster.key import Key
 from cluster.resources import PODS
@@ -345,7 +345,7 @@ async def test_failed_plugin_runs_again_only_after_a_pause(
     server: Server, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     now = 0.0
-    monkeypatch.setattr("cluster._connection.configuration.monotonic", lambda: now)
+    monkeypatch.setattr("cluster.connection.configuration.monotonic", lambda: now)
     trusts(client, server.authority)
     use_token_plugin(client, "secret")
     async with Cluster(client.kubeconfig, "usher-test") as cluster:
@@ -545,7 +545,7 @@ async def test_unusable_proxy_url_is_rejected_without_its_password(
 
 def test_servers_do_not_import_kubernetes_asyncio_or_the_socks_library() -> None:
     """The models of kubernetes-asyncio take 35 MiB in each process."""
-    program = "import sys, cli.main, controller.app, cluster._admission.lookups, certs.agent\n"
+    program = "import sys, cli.main, controller.app, cluster.admission.lookups, certs.agent\n"
     program += "assert not any(name.startswith('kubernetes_asyncio') for name in sys.modules)\n"
     program += "assert 'python_socks' not in sys.modules"
     subprocess.run([sys.executable, "-c", program], check=True)

@@ -16,7 +16,7 @@ import aiohttp
 import pytest
 from aiohttp import web
 
-from cluster._connection.tls import TlsSettings, make_connector, tls_context
+from cluster.connection.tls import TlsSettings, make_connector, tls_context
 from tests.cluster.authority import HOST, Signed, server_context, serving
 from tests.controlplane.availability import skip_or_fail
 from tests.needs import needs_linux

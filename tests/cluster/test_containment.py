@@ -6,15 +6,15 @@ import pytest
 from prometheus_client import Gauge
 from structlog.testing import capture_logs
 
-from cluster._caches.informer import Informer
-from cluster._caches.store import Index, Store
-from cluster._process.containment import ContainedRegistry, restart_on_error
-from cluster._responses.watch import WatchEvent
+from cluster.caches.informer import Informer
+from cluster.caches.store import Index, Store
 from cluster.client import Page
 from cluster.key import Key
+from cluster.process.containment import ContainedRegistry, restart_on_error
 from cluster.resources import PODS
+from cluster.responses.watch import WatchEvent
 from controller.metrics import Metrics
-from rules.decode import DecodeError
+from rules.model.decode import DecodeError
 from tests.fakes import virtual_time
 from tests.fakes.steady_connection import SteadyConnection
 

@@ -13,11 +13,11 @@ from string import Template
 import pytest
 import yaml
 
-from cli._cluster.clients import ClusterOptions, connect
-from cli._command_line.model import typed_command
-from cli._terminal.exits import InputError
-from cluster._caches.store import decode_metadata
-from cluster._connection.kubeconfig import ConfigurationError, find_kubeconfig
+from cli.command_line.model import typed_command
+from cli.connection.clients import ClusterOptions, connect
+from cli.terminal.exits import InputError
+from cluster.caches.store import decode_metadata
+from cluster.connection.kubeconfig import ConfigurationError, find_kubeconfig
 from cluster.failures import ClusterFailure
 from cluster.resources import NAMESPACES, Resource
 from tests.cluster.authority import Signed

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 from structlog.testing import capture_logs
 
-from cluster._caches.informer import Informer
-from cluster._caches.store import Store
+from cluster.caches.informer import Informer
+from cluster.caches.store import Store
 from cluster.failures import Forbidden, NotFound, TooManyRequests, Unreachable
 from cluster.resources import PODS
 from controller.metrics import Metrics

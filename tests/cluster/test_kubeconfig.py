@@ -7,7 +7,7 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from cluster._connection.kubeconfig import (
+from cluster.connection.kubeconfig import (
     ConfigurationError,
     Kubeconfig,
     context_settings,

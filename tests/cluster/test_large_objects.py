@@ -9,17 +9,17 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from cluster._caches.store import decode_metadata
-from cluster._connection import pool
-from cluster._connection.kubeconfig import find_kubeconfig
-from cluster._leases.leader_election import ElectionTimings, LeaderElector
-from cluster._responses import paging, watch
-from cluster._responses.nesting import without_deep_values
+from cluster.caches.store import decode_metadata
 from cluster.client import PAGE_SIZE, Cluster
+from cluster.connection import pool
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.failures import ServerFailure
 from cluster.key import Key
+from cluster.leases.leader_election import ElectionTimings, LeaderElector
 from cluster.resources import PODS
-from rules.decode import load
+from cluster.responses import paging, watch
+from cluster.responses.nesting import without_deep_values
+from rules.model.decode import load
 from tests.patience import PATIENCE
 
 PAGE_BYTES = 100_000

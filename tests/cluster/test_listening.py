@@ -2,7 +2,7 @@
 
 import socket
 
-from cluster._process import listening
+from cluster.process import listening
 from tests.needs import needs_linux
 
 

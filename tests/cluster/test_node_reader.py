@@ -8,10 +8,10 @@ from unittest.mock import AsyncMock
 import pytest
 from structlog.testing import capture_logs
 
-from cluster._drain.hold.nodes import LABEL_SECONDS, NodeReader
+from cluster.drain.hold.nodes import LABEL_SECONDS, NodeReader
 from cluster.failures import Forbidden, ServerFailure
-from rules._drain.node import NodeDrainState
-from rules._text.times import format_time
+from drain.node import NodeDrainState
+from rules.text.times import format_time
 from tests.builders.reviews import NOW
 from tests.fakes import virtual_time
 

@@ -9,13 +9,13 @@ from unittest.mock import Mock
 import pytest
 import yaml
 
-from cluster._connection.credentials.oidc import _save_tokens
+from cluster.connection.credentials.oidc import _save_tokens
 
 KUBECONFIG = "id-token: expired-token\ncurrent-context: production\n"
 
 SAVE_WITHOUT_SPACE = """
 import pathlib, resource, sys
-from cluster._connection.credentials.oidc import _save_tokens
+from cluster.connection.credentials.oidc import _save_tokens
 
 file = pathlib.Path(sys.argv[1])
 resource.setrlimit(resource.RLIMIT_FSIZE, (file.stat().st_size + 10,) * 2)

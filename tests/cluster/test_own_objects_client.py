@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from cluster._connection.transport import Transport
-from cluster._own_objects import REMEDY, OwnObjectsClient
+from cluster.connection.transport import Transport
 from cluster.failures import Rejected
 from cluster.key import Key
+from cluster.own_objects import REMEDY, OwnObjectsClient
 from cluster.resources import DEPLOYMENTS, EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
 
 KEY = Key("shop", "web")

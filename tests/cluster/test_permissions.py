@@ -5,15 +5,15 @@ from contextlib import suppress
 
 import pytest
 
-from cluster._responses.decoding import RequestAttributes, failure_from_status
-from cluster._responses.missing_permissions import (
+from cluster.failures import ClusterFailure, Forbidden, ServerFailure
+from cluster.resources import POLICIES
+from cluster.responses.decoding import RequestAttributes, failure_from_status
+from cluster.responses.missing_permissions import (
     PermissionHistory,
     is_permission_missing,
     is_refusal_final,
     retry_until_decided,
 )
-from cluster.failures import ClusterFailure, Forbidden, ServerFailure
-from cluster.resources import POLICIES
 from tests.fakes import virtual_time
 
 STATUS = {"message": 'responderpolicies is forbidden: User "usher" cannot list resource'}

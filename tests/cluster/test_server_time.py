@@ -7,7 +7,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from cluster import clock
-from cluster._connection.server_time import SETTLING, ServerTime
+from cluster.connection.server_time import SETTLING, ServerTime
 
 START = datetime(2026, 7, 1, 12, tzinfo=UTC)
 SECOND = timedelta(seconds=1)

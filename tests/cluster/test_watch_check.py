@@ -11,12 +11,12 @@ from aiohttp import web
 from structlog.testing import capture_logs
 
 from cli.status.live import StatusCache
-from cluster._caches import informer
-from cluster._caches.store import Store
-from cluster._caches.watch_check import check_watch
-from cluster._connection import transport
-from cluster._connection.kubeconfig import find_kubeconfig
+from cluster.caches import informer
+from cluster.caches.store import Store
+from cluster.caches.watch_check import check_watch
 from cluster.client import PROBE, Cluster
+from cluster.connection import transport
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.key import Key
 from cluster.resources import NODES, PODS
 from controller.metrics import Metrics

@@ -6,7 +6,7 @@ import random
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from rules._text.times import parse_time
+from rules.text.times import parse_time
 from tests.builders.served_objects import NAMESPACE
 from tests.compat import RELEASED
 from tests.fakes.api_store import START

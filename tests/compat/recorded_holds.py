@@ -1,6 +1,6 @@
 """The EvictionHolds and nodes that 472f305a stored."""
 
-from rules._text.times import parse_time
+from rules.text.times import parse_time
 from tests.compat.recorded_objects import lines
 
 RECORDED = parse_time("2026-12-26T08:49:19Z")

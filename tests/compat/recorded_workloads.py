@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from cluster.resources import CONFIG_MAPS
-from rules._text.times import parse_time
+from rules.text.times import parse_time
 from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
 

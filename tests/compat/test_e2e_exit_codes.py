@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Workload, started, without_usher
 from tests.compat.exit_codes import (

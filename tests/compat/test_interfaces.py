@@ -3,7 +3,7 @@
 import click
 import pytest
 
-from cli._command_line.configuration import configurable_options
+from cli.command_line.configuration import configurable_options
 from cli.main import usher
 from tests.compat import LAST_RELEASE, RELEASED
 from tests.compat.changelog import upgrade_steps

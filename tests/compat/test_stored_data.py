@@ -28,41 +28,41 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from certs import _gate_secret, contents
+from certs import contents, gate_secret
 from certs.store import SecretStore
-from cli._cluster.controller_settings import read_controller_settings
-from cli._cluster.leadership import read_leader_status
-from cli.drain import _client
-from cluster._admission.lookups import LookupClient
-from cluster._installation.upstream import UpstreamState
-from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation
+from cli.connection.controller_settings import read_controller_settings
+from cli.connection.leadership import read_leader_status
+from cli.crd import definitions
+from cli.drain import client
+from cluster.admission.lookups import LookupClient
+from cluster.installation.upstream import UpstreamState
 from cluster.key import Key
+from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation
 from cluster.resources import CONFIG_MAPS
-from controller._add_ons.gate_requests.planning import (
+from controller.add_ons.gate_requests.planning import (
     IDLE_TIMEOUT,
     WithdrawalCause,
     plan_gate_request,
 )
-from controller._add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
-from controller._add_ons.surge.store import SurgeStore
-from controller._upstream_probe import UpstreamProbe
+from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
+from controller.add_ons.surge.store import SurgeStore
 from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.planning.restoration import decode_backup_object, plan_restoration
 from controller.evictor.planning import AttemptResult, recover_attempts
-from rules._drain.hold.limits import decide_wait
-from rules._drain.hold.phases import HoldInputs, decide_hold
-from rules._drain.hold.pod_view import waiting_pod
-from rules._drain.hold.record import HOLD_KIND, Clocks, EvictionHold
-from rules._drain.hold.requests import first_hold
-from rules._drain.wait.condition import WaitingPod
-from rules._lifecycle.delete_options import requested_options
-from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION
-from rules._lifecycle.states import condition_of
-from rules._text.times import parse_time
-from rules.api import Eviction, EvictionRequest
-from rules.crd import definitions
-from rules.decode import KIND_SCHEMAS, decode_model, decode_object
-from rules.policies import ClusterResponderPolicy, ResponderPolicy, selector_matches
+from controller.upstream.probe import UpstreamProbe
+from drain.hold.limits import decide_wait
+from drain.hold.phases import HoldInputs, decide_hold
+from drain.hold.pod_view import waiting_pod
+from drain.hold.requests import first_hold
+from rules.model.api import Eviction, EvictionRequest
+from rules.model.decode import KIND_SCHEMAS, decode_model, decode_object
+from rules.model.hold_record import HOLD_KIND, Clocks, EvictionHold
+from rules.model.lifecycle.delete_options import requested_options
+from rules.model.lifecycle.request_metadata import AUTOSCALER_ANNOTATION
+from rules.model.lifecycle.states import condition_of
+from rules.model.policies import ClusterResponderPolicy, ResponderPolicy, selector_matches
+from rules.policy.conditions.condition import WaitingPod
+from rules.text.times import parse_time
 from tests.compat import LAST_RELEASE, RELEASED, RELEASES, every_release
 from tests.compat.recorded_objects import assert_nothing_lost, lines, stored
 from tests.fakes.keda_cluster import KedaWorld
@@ -236,8 +236,8 @@ def test_stored_lease_keeps_its_mode(release):
 async def test_drain_reads_the_common_labels_from_the_stored_lease(release, monkeypatch):
     (lease,) = stored(release, "Lease")
     key = Key(lease["metadata"]["namespace"], lease["metadata"]["name"])
-    monkeypatch.setattr(_client, "find_lease", AsyncMock(return_value=(key, lease)))
-    labels = await _client.DrainClient(None, [key])._read_labels()
+    monkeypatch.setattr(client, "find_lease", AsyncMock(return_value=(key, lease)))
+    labels = await client.DrainClient(None, [key])._read_labels()
     assert labels == lease["metadata"]["labels"] == {"cost-center": "platform"}
 
 
@@ -325,7 +325,7 @@ async def test_agent_keeps_the_generated_gate_secret(release):
     (secret,) = stored(release, "Secret")
     store = SecretStore(AsyncMock(get=AsyncMock(return_value=secret)), Key("two", "usher-tls"))
     files = (await store.read()).files
-    assert _gate_secret.stored(files) == base64.b64decode(secret["data"]["gate-secret"]).decode()
+    assert gate_secret.stored(files) == base64.b64decode(secret["data"]["gate-secret"]).decode()
 
 
 @pytest.mark.parametrize(

@@ -26,11 +26,11 @@ from functools import partial
 
 import pytest
 
-from controller._add_ons.hold_records.checker import WaitSettings
-from controller._add_ons.wait_responder import _http_probe
-from rules._drain.hold.record import EvictionHold, Phase
-from rules._text.times import format_time, parse_time
-from rules.decode import decode_model
+from controller.add_ons.wait_responder import http_probe
+from controller.holds.checker import WaitSettings
+from rules.model.decode import decode_model
+from rules.model.hold_record import EvictionHold, Phase
+from rules.text.times import format_time, parse_time
 from tests.autoscaler import simulated
 from tests.autoscaler.pool import PAUSED
 from tests.autoscaler.simulated import MARKS, in_virtual_time, marks, usher
@@ -107,10 +107,10 @@ async def taken_over(snapshot, pod, probe_problem="it answered 503"):
 
     takeover = Takeover(snapshot, pod)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_http_probe, "probe_session", nullcontext)
-        patch.setattr(_http_probe, "ask", ask)
+        patch.setattr(http_probe, "probe_session", nullcontext)
+        patch.setattr(http_probe, "ask", ask)
         # The pod recorded with 773fa55d and later has a loopback address.
-        patch.setattr(_http_probe, "_pod_address", lambda _: "pod")
+        patch.setattr(http_probe, "_pod_address", lambda _: "pod")
         patch.setattr(simulated, "Replica", partial(Replica, wait_probes=True))
         async with usher(takeover.world, wait=WaitSettings(probes=True)) as takeover.gate:
             yield takeover

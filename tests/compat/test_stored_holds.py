@@ -19,10 +19,10 @@ The last four are ``deferred``. Their nodes are annotated, so the autoscaler has
 
 import pytest
 
-from rules._drain.hold.autoscaler import OWNER_ANNOTATION, SCALE_DOWN_DISABLED, is_set_by_others
-from rules._drain.hold.record import EvictionHold, Phase
-from rules.api import ObjectMeta
-from rules.decode import decode_model
+from drain.hold.autoscaler import OWNER_ANNOTATION, SCALE_DOWN_DISABLED, is_set_by_others
+from rules.model.api import ObjectMeta
+from rules.model.decode import decode_model
+from rules.model.hold_record import EvictionHold, Phase
 from tests.compat.recorded_holds import documents, hold_document
 from tests.compat.recorded_objects import assert_nothing_lost
 

@@ -6,9 +6,9 @@ import pytest
 
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, PODS
-from controller._add_ons.surge._field_owners import FieldOwner, field_owners
-from controller._add_ons.surge.store import SurgeStore
-from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
+from controller.add_ons.surge.field_owners import FieldOwner, field_owners
+from controller.add_ons.surge.store import SurgeStore
+from rules.policy.conditions.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
 from tests.compat import RELEASES
 from tests.compat.recorded_objects import stored
 from tests.compat.recorded_workloads import (

@@ -13,8 +13,8 @@ from datetime import timedelta
 
 import pytest
 
-from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
-from rules._text.times import parse_time
+from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules.text.times import parse_time
 from tests.autoscaler.simulated import in_virtual_time, usher
 from tests.compat.recorded_cluster import Snapshot, pod_of
 from tests.compat.recorded_workloads import FORMAT_8, RETRY_SECONDS, Drain

@@ -54,14 +54,14 @@ from datetime import timedelta
 import pytest
 
 from cluster.key import Key
-from controller._add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.eviction.planning.writes import status_write
-from rules._lifecycle.controller_failure import FAILURE_CONDITION, controller_failure
-from rules._lifecycle.request_metadata import THEN_EVICT_CALL_ANNOTATION
-from rules._text.times import parse_time
-from rules.api import EvictionRequest
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.controller_failure import FAILURE_CONDITION, controller_failure
+from rules.model.lifecycle.request_metadata import THEN_EVICT_CALL_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.times import parse_time
 from tests.autoscaler.simulated import in_virtual_time, usher
 from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import Snapshot

@@ -11,7 +11,16 @@ from pathlib import Path
 
 import pytest
 
-PACKAGES = ("certs", "cli", "cluster", "controller", "rules", "webhook", "sdk/usher_responder")
+PACKAGES = (
+    "certs",
+    "cli",
+    "cluster",
+    "controller",
+    "drain",
+    "rules",
+    "webhook",
+    "sdk/usher_responder",
+)
 ROOT = Path(__file__).parents[2]
 FILES = sorted(file for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
 OWN_OBJECT = {"self", "cls", "super()"}
@@ -95,13 +104,13 @@ def test_product_does_not_silence_ruff_about_private_members():
 @pytest.mark.parametrize(
     ("source", "found"),
     [
-        ("from rules._text.times import _PATTERN", ["rules._text.times:_PATTERN"]),
+        ("from rules.text.times import _PATTERN", ["rules.text.times:_PATTERN"]),
         (
-            "def f():\n    from rules._text.times import _PATTERN as P",
-            ["rules._text.times:_PATTERN"],
+            "def f():\n    from rules.text.times import _PATTERN as P",
+            ["rules.text.times:_PATTERN"],
         ),
-        ("from rules._drain.hold.clock import LONGEST_SILENCE", []),
-        ("from rules import _text", []),
+        ("from drain.hold.clock import LONGEST_SILENCE", []),
+        ("from usher_responder import _turn", []),
     ],
 )
 def test_private_module_may_be_imported_but_no_private_name(source, found):

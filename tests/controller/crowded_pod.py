@@ -8,17 +8,17 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from cluster._process.work_queue import WorkQueue
 from cluster.client import Page, WatchEvent
 from cluster.event import EventLevel
 from cluster.failures import NotFound
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, NODES, PODS, POLICIES
 from controller import app
 from controller.metrics import Metrics
-from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION, QUEUED_ANNOTATION
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
-from rules._lifecycle.states import CANCELED, EVICTION_INVALID
-from rules._text.times import format_time
+from controller.work_queue import WorkQueue
+from rules.model.lifecycle.request_metadata import CALL_TIME_ANNOTATION, QUEUED_ANNOTATION
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.model.lifecycle.states import CANCELED, EVICTION_INVALID
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes import virtual_time

@@ -12,10 +12,10 @@ from controller.evictor.planning import (
     responder_status_write,
     status_admission_request,
 )
-from rules._text.times import format_time
-from rules.api import EVICTOR, Intent, ResponderStatus
-from rules.decode import decode_model
 from rules.evaluate import evaluate
+from rules.model.api import EVICTOR, Intent, ResponderStatus
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START

@@ -5,8 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from cluster._caches.store import build_cache_entry
-from cluster._process.work_queue import WorkQueue
+from cluster.caches.store import build_cache_entry
 from cluster.event import Event, ObjectReference
 from controller.eviction.caches import InformerCaches, read_eviction, read_pod, read_request
 from controller.eviction.loop import Handler, WorkerLoop
@@ -16,6 +15,7 @@ from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.eviction.verification import AssumptionVerifier
 from controller.metrics import Metrics
+from controller.work_queue import WorkQueue
 from tests.builders.controller_parts import add_on_context, build_evictor, build_reconciler, ignore
 from tests.fakes.failing_api_server import Model
 from tests.patience import PATIENCE

@@ -17,14 +17,14 @@ from typing import Any, Final
 import msgspec
 from msgspec import Raw
 
-from cluster._connection.server_time import ServerTime
 from cluster.client import PAGE_SIZE, Page
+from cluster.connection.server_time import ServerTime
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
-from controller._add_ons.node_health.reconciler import NodeHealthSettings
+from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from rules.api import API_VERSION, EVICTOR
+from rules.model.api import API_VERSION, EVICTOR
 from tests.builders.served_objects import Document
 from tests.fakes.steady_connection import SteadyConnection
 

@@ -17,22 +17,22 @@ import pytest
 from structlog.testing import capture_logs
 
 from cluster import backoff
-from cluster._caches import informer
-from cluster._leases.leader_election import ElectionTimings
-from cluster._process.work_queue import WorkQueue
+from cluster.caches import informer
 from cluster.event import EventLevel
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
+from cluster.leases.leader_election import ElectionTimings
 from controller import app
-from controller._add_ons import policy_status as policies
-from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller.add_ons import policy_status as policies
+from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
 from controller.app import Controller, Settings
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from controller.metrics import Metrics
-from rules._lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
-from rules._text.times import format_time
-from rules.api import ResponderState
+from controller.work_queue import WorkQueue
+from rules.model.api import ResponderState
+from rules.model.lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
+from rules.text.times import format_time
 from tests.builders.served_objects import Document, target_of
 from tests.fakes import virtual_time
 from tests.fakes.api_server import CALL_SECONDS, PODS, Link, World

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
-from controller._add_ons.gate_requests._absent import AbsentResponderAddOn
+from cluster.caches.store import build_cache_entry
+from controller.add_ons.gate_requests.absent import AbsentResponderAddOn
 from controller.eviction.caches import InformerCaches, read_eviction
-from rules._lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
+from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from tests.builders.reviews import NOW, eviction
 
 DENIAL = json.dumps({"responder": "db.acme.io/failover", "rule": "responder-identity"})

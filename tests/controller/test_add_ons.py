@@ -7,17 +7,17 @@ from functools import partial
 
 import pytest
 
-from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
 from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import CLUSTER_ROLES, EVICTION_REQUESTS
 from controller import app
-from controller._upstream_probe import MANAGER, NAME
-from controller.add_on import AddOn
+from controller.add_on_base import AddOn
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
-from rules._text.times import format_time
+from controller.upstream.probe import MANAGER, NAME
+from controller.work_queue import WorkQueue
+from rules.text.times import format_time
 from tests.builders.served_objects import target_of
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World

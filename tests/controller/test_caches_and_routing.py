@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from cluster._caches.store import Change, Entry, build_cache_entry
+from cluster.caches.store import Change, Entry, build_cache_entry
 from cluster.key import Key
 from controller.eviction.caches import (
     InformerCaches,
@@ -20,11 +20,11 @@ from controller.eviction.plan import EVICTOR, ReconcileKind, plan
 from controller.eviction.planning.deferral import INTERIM_DELAY, defer_interim_status
 from controller.eviction.planning.snapshot import Snapshot, TargetPod
 from controller.eviction.routing import ChangeRouter, WorkItem
-from rules._rule_parts.mutation import ApiMode
-from rules._text.times import format_time
-from rules.api import EVICTOR as EVICTOR_NAME
-from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import decode_model
+from rules.model.api import EVICTOR as EVICTOR_NAME
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.decode import decode_model
+from rules.rule_parts.mutation import ApiMode
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.client import Page
 from cluster.failures import NotFound
 from cluster.key import Key
@@ -13,7 +13,7 @@ from cluster.resources import EVICTION_REQUESTS, PODS
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.assumptions import RequestIsInactive
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError
-from rules.api import PodReference
+from rules.model.api import PodReference
 from tests.builders.served_objects import NAMESPACE, pod, request, target_of
 from tests.e2e.api import Object
 

@@ -8,21 +8,21 @@ from typing import Any
 import pytest
 
 from cluster import clock
-from cluster._connection.server_time import ServerTime
-from cluster._leases import leader_election as lease_module
-from cluster._leases.controller_lease import ControllerElector
-from cluster._leases.leader_election import ElectionTimings
-from cluster._process.work_queue import WorkQueue
+from cluster.connection.server_time import ServerTime
 from cluster.failures import Rejected
 from cluster.key import Key
+from cluster.leases import leader_election as lease_module
+from cluster.leases.controller_lease import ControllerElector
+from cluster.leases.leader_election import ElectionTimings
 from cluster.resources import Resource
 from controller.eviction.loop import LONGEST_WAIT
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.deferral import defer_interim_status
 from controller.eviction.routing import WorkItem
 from controller.evictor.planning import FIRST_BACKOFF, AttemptResult, EvictionAttempts
-from rules._text.times import format_time
-from rules.api import EVICTOR
+from controller.work_queue import WorkQueue
+from rules.model.api import EVICTOR
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import Document, target_of
 from tests.controller.fast_loop import TICK, Controller, FastQueue, run_until

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from cli.commands import controller
-from cluster._process.listening import AddressError
+from cluster.process.listening import AddressError
 from tests.cli.conftest import Usher
 
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from controller.eviction.caches import InformerCaches, eviction_cache_entry, read_request
-from rules._lifecycle.current_eviction import new_eviction_name, relevant_eviction
-from rules._lifecycle.request_metadata import QUEUED_ANNOTATION
+from rules.model.lifecycle.current_eviction import new_eviction_name, relevant_eviction
+from rules.model.lifecycle.request_metadata import QUEUED_ANNOTATION
 from tests.builders.served_objects import NAMESPACE
 from tests.controller.crowded_pod import (
     CROWDS,

@@ -9,9 +9,9 @@ from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.evictor.planning import plan_evictor
-from rules._lifecycle.request_metadata import GATE_REQUESTER, THEN_EVICT_CALL_ANNOTATION
-from rules._text.times import format_time
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER, THEN_EVICT_CALL_ANNOTATION
+from rules.text.times import format_time
 from tests.builders.served_objects import NAMESPACE, target_of
 from tests.controller.program import reasons, states
 from tests.fakes.api_store import Store

@@ -12,20 +12,20 @@ import pytest
 from usher_responder.evictions import ClusterError
 
 from cluster import client as client_module
-from cluster._caches.informer import Informer
-from cluster._caches.store import Change, Store
-from cluster._caches.watch_check import WatchOutdated, check_watch
-from cluster._connection.kubeconfig import find_kubeconfig
-from cluster._responses import watch as watch_module
+from cluster.caches.informer import Informer
+from cluster.caches.store import Change, Store
+from cluster.caches.watch_check import WatchOutdated, check_watch
 from cluster.client import Cluster as Client
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NAMESPACES, PODS, Resource
-from controller._add_ons.surge.responder import SdkEvictionClient
+from cluster.responses import watch as watch_module
+from controller.add_ons.surge.responder import SdkEvictionClient
 from controller.app import AGENT
 from controller.eviction.caches import PodCacheEntry, read_pod
 from controller.metrics import Metrics
-from rules.api import EVICTOR
-from rules.policies import SURGE_RESPONDER
+from rules.model.api import EVICTOR
+from rules.model.policies import SURGE_RESPONDER
 from tests.controller.program import (
     Program,
     Users,

@@ -6,9 +6,9 @@ from typing import Final
 
 import pytest
 
-from rules._lifecycle.states import HEARTBEAT_DEADLINE
-from rules._text.times import parse_time
-from rules.api import API_VERSION, EVICTOR
+from rules.model.api import API_VERSION, EVICTOR
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
+from rules.text.times import parse_time
 from tests.controller.chart_cluster import cluster, proxy, users
 from tests.controller.program import Program, Users, now_timestamp, reasons, running, states
 from tests.controller.rights import CONTROLLER, DELETE

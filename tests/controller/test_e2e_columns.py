@@ -7,8 +7,8 @@ from typing import Final
 import pytest
 
 from cluster.clock import now
-from rules._text.times import format_time
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.text.times import format_time
 from tests.controller.program import (
     Users,
     cluster,

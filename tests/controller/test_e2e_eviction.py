@@ -2,8 +2,8 @@
 
 import pytest
 
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
 from tests.controller.program import (
     NODE,
     Program,

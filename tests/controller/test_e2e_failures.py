@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from rules.api import API_VERSION, EVICTOR
+from rules.model.api import API_VERSION, EVICTOR
 from tests.controller.program import (
     Program,
     Users,

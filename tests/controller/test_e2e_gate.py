@@ -4,14 +4,14 @@ from typing import Final
 
 import pytest
 
-from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
-from rules.api import PodReference
+from rules.model.api import PodReference
+from rules.model.lifecycle.request_metadata import BACKGROUND_ANNOTATION, CALL_TIME_ANNOTATION
 from tests.controller.program import Program, Users, cluster, controller, states, users
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import Object
 from tests.e2e.times import ago, now
 from tests.e2e.waiting import eventually
-from webhook.gate._recording.request_plan import request_document
+from webhook.gate.writes.request_plan import request_document
 
 __all__ = ["cluster", "controller", "users"]
 pytestmark = pytest.mark.e2e

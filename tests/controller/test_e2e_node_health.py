@@ -8,9 +8,9 @@ from uuid import UUID
 
 import pytest
 
-from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION
-from controller._add_ons.node_health.planning.zones import Health
-from rules.api import API_VERSION
+from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION
+from controller.add_ons.node_health.planning.zones import Health
+from rules.model.api import API_VERSION
 from tests.controller.node_bed import SILENT_RESPONDER, Bed, running_bed
 from tests.controller.program import Program, running
 from tests.controller.rights import (

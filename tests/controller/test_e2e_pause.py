@@ -5,8 +5,8 @@ from typing import Final
 
 import pytest
 
-from cluster._leases.controller_lease import PAUSED
-from rules.api import EVICTOR
+from cluster.leases.controller_lease import PAUSED
+from rules.model.api import EVICTOR
 from tests.controller.program import LEASE, Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import Cluster

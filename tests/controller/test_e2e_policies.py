@@ -5,8 +5,8 @@ from typing import Final
 
 import pytest
 
-from cluster._leases.controller_lease import PAUSED
-from rules.policies import POLICY_API_VERSION
+from cluster.leases.controller_lease import PAUSED
+from rules.model.policies import POLICY_API_VERSION
 from tests.controller.program import LEASE, Users, cluster, running
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster, path_of

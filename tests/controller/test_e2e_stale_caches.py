@@ -10,8 +10,8 @@ from typing import Any, Final
 
 import pytest
 
-from controller.upstream_controller import ROLE
-from rules.api import API_VERSION, EVICTOR
+from controller.upstream.detector import ROLE
+from rules.model.api import API_VERSION, EVICTOR
 from tests.controller.chart_cluster import cluster, proxy, users
 from tests.controller.program import Users, now_timestamp, reasons, running, states
 from tests.controller.rights import CONTROLLER

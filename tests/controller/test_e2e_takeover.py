@@ -6,8 +6,8 @@ from typing import Final
 
 import pytest
 
-from cluster._leases.leader_election import ElectionTimings
-from rules.api import EVICTOR
+from cluster.leases.leader_election import ElectionTimings
+from rules.model.api import EVICTOR
 from tests.controller.program import LEASE, Program, Users, cluster, now_timestamp, running, states
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually

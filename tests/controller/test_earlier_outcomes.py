@@ -10,8 +10,8 @@ from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.deferral import defer_interim_status
 from controller.eviction.planning.extensions import PlanningOptions
-from rules._lifecycle.states import HEARTBEAT_DEADLINE
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 from tests.builders.served_objects import NAMESPACE, target_of
 from tests.controller.program import reasons
 from tests.fakes.api_store import Store

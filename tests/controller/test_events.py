@@ -10,9 +10,9 @@ from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.events import status_change_events
 from controller.eviction.planning.extensions import PlanningOptions
-from rules._text.times import format_time
-from rules.api import EVICTOR, Eviction
-from rules.policies import SURGE_RESPONDER
+from rules.model.api import EVICTOR, Eviction
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.times import format_time
 from tests.builders.served_objects import target_of
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended

@@ -11,9 +11,9 @@ from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
-from rules._text.times import format_time
-from rules.api import EVICTOR, RESPONDERS_ANNOTATION
-from rules.decode import decode_model
+from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import Document
 from tests.fakes.api_store import START

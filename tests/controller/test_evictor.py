@@ -14,10 +14,10 @@ from controller.evictor.planning import (
     EvictorPlan,
     recover_attempts,
 )
-from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
-from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
-from rules._text.times import format_time
-from rules.api import MAX_MESSAGE
+from rules.model.api import MAX_MESSAGE
+from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules.model.lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.controller.evictor_scene import Scene
 from tests.fakes.api_store import START

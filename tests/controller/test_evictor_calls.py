@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 from structlog.testing import capture_logs
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.event import Event, ObjectReference
 from cluster.failures import (
     ClusterFailure,
@@ -38,14 +38,14 @@ from controller.eviction.plan import EVICTOR
 from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
-from rules._lifecycle.request_metadata import (
+from rules.model.api import EVICTOR as EVICTOR_NAME
+from rules.model.api import Condition
+from rules.model.lifecycle.request_metadata import (
     DELETE_OPTIONS_ANNOTATION,
     GATE_REQUESTER,
     SKIP_REPLACEMENT_CHECK,
 )
-from rules._text.times import format_time
-from rules.api import EVICTOR as EVICTOR_NAME
-from rules.api import Condition
+from rules.text.times import format_time
 from tests.builders.controller_parts import add_on_context, build_evictor
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.controller.evictor_scene import KEY, Scene

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.failures import (
     Conflict,
     Forbidden,
@@ -17,16 +17,16 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
-from controller import _failure_reports
-from controller._failure_reports import FailureReporter
+from controller import failure_reports
 from controller.eviction.caches import InformerCaches, read_pod, request_cache_entry
 from controller.eviction.routing import WorkItem
-from rules._lifecycle.controller_failure import controller_failure
-from rules.api import PodReference
+from controller.failure_reports import FailureReporter
+from rules.model.api import PodReference
+from rules.model.lifecycle.controller_failure import controller_failure
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import START
-from webhook.gate._recording.request_plan import request_document
+from webhook.gate.writes.request_plan import request_document
 
 POD = served_objects.pod("web", 1)
 UID = POD["metadata"]["uid"]
@@ -80,7 +80,7 @@ class Scene:
 @pytest.fixture
 def scene(monkeypatch):
     scene = Scene()
-    monkeypatch.setattr(_failure_reports, "monotonic", lambda: scene.seconds)
+    monkeypatch.setattr(failure_reports, "monotonic", lambda: scene.seconds)
     return scene
 
 

@@ -8,11 +8,9 @@ import pytest
 import structlog
 from prometheus_client import CollectorRegistry, Counter
 
-from cluster._caches import informer as informer_module
-from cluster._caches.informer import Informer
-from cluster._caches.store import Change, Store
-from cluster._process.work_queue import WorkQueue
-from cluster._responses.decoding import RequestAttributes, failure_from_status
+from cluster.caches import informer as informer_module
+from cluster.caches.informer import Informer
+from cluster.caches.store import Change, Store
 from cluster.client import Page, WatchEvent
 from cluster.failures import (
     ClusterFailure,
@@ -30,6 +28,7 @@ from cluster.failures import (
 )
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
+from cluster.responses.decoding import RequestAttributes, failure_from_status
 from controller.eviction.loop import (
     PERMISSION_SECONDS,
     REJECTED_RETRY_SECONDS,
@@ -40,7 +39,8 @@ from controller.eviction.plan import EVICTOR
 from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
-from rules.decode import DecodeError
+from controller.work_queue import WorkQueue
+from rules.model.decode import DecodeError
 from tests.builders.controller_parts import ignore
 from tests.fakes.steady_connection import SteadyConnection
 from tests.patience import PATIENCE

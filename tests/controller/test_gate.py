@@ -9,38 +9,38 @@ from typing import Any, Final
 import pytest
 from msgspec.structs import replace
 
-from cluster._caches.store import build_cache_entry
-from cluster._drain.hold.events import withdrawn_event
+from cluster.caches.store import build_cache_entry
+from cluster.drain.hold.events import withdrawn_event
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, Resource
-from controller._add_ons.gate_requests.planning import (
+from controller.add_ons.gate_requests.planning import (
     IDLE_TIMEOUT,
     NODE_CHECK_INTERVAL,
     GateRequestPlan,
     WithdrawalCause,
     plan_gate_request,
 )
-from controller._add_ons.gate_requests.reconciler import GateReconciler
+from controller.add_ons.gate_requests.reconciler import GateReconciler
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
-from rules._drain.hold.drain import describe_withdrawal
-from rules._drain.node import NodeDrainState
-from rules._lifecycle.request_metadata import (
+from drain.hold.drain import describe_withdrawal
+from drain.node import NodeDrainState
+from rules.model.api import EvictionRequest, PodReference
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,
     CORDONED_NODE_ANNOTATION,
     DRAIN_REQUESTER,
 )
-from rules._text.times import format_time
-from rules.api import EvictionRequest, PodReference
-from rules.decode import decode_model
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.controller_parts import add_on_context
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START
-from webhook.gate._recording.request_plan import request_document
+from webhook.gate.writes.request_plan import request_document
 
 SECOND: Final = timedelta(seconds=1)
 NODE: Final = "node-1"

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from cluster._caches.store import Store
+from cluster.caches.store import Store
 from cluster.failures import NotFound
 from cluster.key import Key
-from controller._add_ons.hold_records.pod_cache import HeldPodCache
+from controller.holds.pod_cache import HeldPodCache
 
 KEY, UID = Key("shop", "web"), "uid-1"
 

@@ -5,12 +5,12 @@ import json
 import msgspec
 import pytest
 
-from controller.eviction._large_values import short_responders
 from controller.eviction.caches import decode_pdb, read_eviction, read_pod, read_request
-from rules._admission.responders import responder_list_error
-from rules._lifecycle.request_metadata import CACHED_ANNOTATIONS
-from rules.api import RESPONDERS_ANNOTATION, ObjectMeta, Pod
-from rules.decode import decode_responders
+from controller.eviction.large_values import short_responders
+from rules.admission.responders import responder_list_error
+from rules.model.api import RESPONDERS_ANNOTATION, ObjectMeta, Pod
+from rules.model.decode import decode_responders
+from rules.model.lifecycle.request_metadata import CACHED_ANNOTATIONS
 from tests.builders.reviews import NOW
 
 LARGE = "x" * 250_000

@@ -7,16 +7,18 @@ from typing import Any
 
 import pytest
 
-from cluster._connection.server_time import ServerTime
-from cluster._leases import leader_election as lease_module
-from cluster._leases.controller_lease import (
+from cluster.connection.server_time import ServerTime
+from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
+from cluster.key import Key
+from cluster.leases import leader_election as lease_module
+from cluster.leases.controller_lease import (
     PAUSED,
     RATE_LIMITS_ANNOTATION,
     ControllerElector,
     Pause,
     with_annotation,
 )
-from cluster._leases.leader_election import (
+from cluster.leases.leader_election import (
     ElectionTimings,
     LeaseObservation,
     can_acquire,
@@ -24,8 +26,6 @@ from cluster._leases.leader_election import (
     format_micro_time,
     observe_lease,
 )
-from cluster.failures import ClusterFailure, Conflict, NotFound, Unreachable
-from cluster.key import Key
 from tests.fakes.virtual_time import patch_sleep
 from tests.patience import PATIENCE
 

@@ -21,7 +21,7 @@ from cluster.failures import (
     Unreachable,
 )
 from controller.eviction.plan import ReconcileKind
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.builders.served_objects import target_of
 from tests.controller.fast_loop import Controller, run_until
 from tests.controller.program import reasons, states

@@ -8,8 +8,7 @@ from typing import Any, Final
 import msgspec
 
 from cli.plan.index import DumpIndex
-from cluster._caches.store import Change, build_cache_entry
-from cluster._process.work_queue import WorkQueue
+from cluster.caches.store import Change, build_cache_entry
 from cluster.key import Key
 from controller.eviction.caches import (
     MAX_REQUESTS,
@@ -29,9 +28,10 @@ from controller.eviction.planning.owners import (
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.routing import ChangeRouter, WorkItem
 from controller.metrics import Metrics
-from rules import api
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
-from rules._text.times import format_time
+from controller.work_queue import WorkQueue
+from rules.model import api
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.controller_parts import ignore
 from tests.builders.served_objects import NAMESPACE, Document

@@ -10,7 +10,7 @@ from typing import Any, Final
 import msgspec
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from controller.eviction.caches import (
     InformerCaches,
     eviction_cache_entry,
@@ -19,7 +19,7 @@ from controller.eviction.caches import (
     request_cache_entry,
 )
 from controller.eviction.compression import CompressedObject, metrics_summary
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.builders.served_objects import Document
 from tests.controller.memory import eviction, request
 from tests.needs import needs_linux

@@ -8,9 +8,8 @@ from typing import Any, Final
 import pytest
 from prometheus_client import CollectorRegistry
 
-from cluster._caches.store import build_cache_entry
-from cluster._connection.transport import NO_ANSWER
-from cluster._process.work_queue import WorkQueue
+from cluster.caches.store import build_cache_entry
+from cluster.connection.transport import NO_ANSWER
 from cluster.failures import Forbidden
 from cluster.key import Key
 from controller.eviction.caches import (
@@ -27,10 +26,11 @@ from controller.eviction.planning.measurements import REASONS, WaitReasonLabel, 
 from controller.eviction.routing import WorkItem as RoutedItem
 from controller.metrics import Metrics
 from controller.state_metrics import MAX_OLDEST, StateCollector
-from rules._drain.hold.record import Clocks, EvictionHold, HoldStatus
-from rules._text.times import format_time
-from rules.api import EVICTOR, Eviction
-from rules.policies import WAIT_RESPONDER
+from controller.work_queue import WorkQueue
+from rules.model.api import EVICTOR, Eviction
+from rules.model.hold_record import Clocks, EvictionHold, HoldStatus
+from rules.model.policies import WAIT_RESPONDER
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.controller_parts import ignore
 from tests.builders.served_objects import Document, target_of

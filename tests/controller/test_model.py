@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.target import ResolvedTarget
-from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.request_metadata import deadline_of, wants_eviction
-from rules._lifecycle.states import PROCESSED
-from rules._text.times import format_time
-from rules.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
+from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION, ResponderState
+from rules.model.lifecycle.current_eviction import has_ended
+from rules.model.lifecycle.request_metadata import deadline_of, wants_eviction
+from rules.model.lifecycle.states import PROCESSED
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import Store

@@ -6,14 +6,14 @@ from typing import Final, TypeVar
 
 import pytest
 
-from controller._add_ons.node_health.planning.plan import TIMING, plan_node_health
-from controller._add_ons.node_health.planning.pods import NodePod, PodObject
-from controller._add_ons.node_health.planning.simulation import (
+from controller.add_ons.node_health.planning.plan import TIMING, plan_node_health
+from controller.add_ons.node_health.planning.pods import NodePod, PodObject
+from controller.add_ons.node_health.planning.simulation import (
     NodeChange,
     SimulationResult,
     simulate,
 )
-from controller._add_ons.node_health.planning.zones import (
+from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     Health,
     Node,
@@ -24,8 +24,8 @@ from controller._add_ons.node_health.planning.zones import (
     assess_zones,
 )
 from controller.eviction.planning.writes import EVICTION_REQUESTS
-from rules._text.times import format_time
-from rules.decode import decode_model
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, snapshot, writes
 
 TestT = TypeVar("TestT", bound=Callable[..., object])

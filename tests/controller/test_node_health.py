@@ -7,20 +7,20 @@ from typing import Any, Final
 import pytest
 
 from cluster.key import Key
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     TIMING,
     NodeHealthPlan,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
-from controller._add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
-from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Node
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
+from controller.add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
+from controller.add_ons.node_health.planning.zones import DEFAULTS, Health, Node
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
-from rules.api import EvictionRequest
-from rules.decode import decode_model
 from rules.evaluate import evaluate
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
 from tests.builders import served_objects
 from tests.builders.node_health import (
     AT_ONCE,

@@ -7,23 +7,23 @@ import pytest
 from msgspec import structs
 from prometheus_client import CollectorRegistry, generate_latest
 
-from cluster._caches.store import Change, Entry
+from cluster.caches.store import Change, Entry
 from cluster.key import Key
-from controller._add_ons.node_health.index import (
+from controller.add_ons.node_health.index import (
     NodeHealthIndex,
     read_node,
     with_node_and_tolerations,
 )
-from controller._add_ons.node_health.metrics import ZoneCollector
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.metrics import ZoneCollector
+from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     TIMING,
     plan_node_health,
     request_name,
 )
-from controller._add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node, Zone
+from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node, Zone
 from controller.eviction.caches import PodCacheEntry, read_pod, read_request, unpack_pod
-from rules._rule_parts.mutation import ApiMode
+from rules.rule_parts.mutation import ApiMode
 from tests.builders import served_objects
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, snapshot
 from tests.builders.served_objects import NAMESPACE, Document, uid

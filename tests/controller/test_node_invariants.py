@@ -11,15 +11,15 @@ import pytest
 from hypothesis import Phase, find, given, settings
 from hypothesis import strategies as st
 
-from controller._add_ons.node_health.planning.outage import Outage
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.outage import Outage
+from controller.add_ons.node_health.planning.plan import (
     TIMING,
     NodeHealthPlan,
     NodeHealthSnapshot,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.pods import NodeHealthRequest, PodIndex
-from controller._add_ons.node_health.planning.token_bucket import (
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, PodIndex
+from controller.add_ons.node_health.planning.token_bucket import (
     CAPACITY,
     CLOCK_ERROR,
     StoredBuckets,
@@ -29,14 +29,14 @@ from controller._add_ons.node_health.planning.token_bucket import (
     lease_state_json,
     to_lease_state,
 )
-from controller._add_ons.node_health.planning.zones import (
+from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     Health,
     Node,
     Zone,
     ZoneRateLimits,
 )
-from rules.decode import decode_model
+from rules.model.decode import decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 
 pytestmark = pytest.mark.slow

@@ -21,15 +21,15 @@ from cluster.failures import (
     TooManyRequests,
     Unreachable,
 )
-from controller._add_ons.node_health.planning.zones import (
+from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     EVICTION_RATE,
     Health,
     ZoneRateLimits,
     assess_zones,
 )
-from controller._add_ons.node_health.reconciler import TICK, NodeHealthSettings
-from controller._add_ons.node_health.requests import REFUSED_SECONDS
+from controller.add_ons.node_health.reconciler import TICK, NodeHealthSettings
+from controller.add_ons.node_health.requests import REFUSED_SECONDS
 from controller.eviction.routing import NODE_REQUEST, PLANNING
 from controller.eviction.writer import NotLeadingError
 from tests.builders import served_objects

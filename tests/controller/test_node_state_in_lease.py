@@ -8,13 +8,13 @@ from functools import partial
 
 import pytest
 
-from cluster._leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation, with_annotation
-from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
 from cluster.key import Key
+from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation, with_annotation
 from controller import app
-from controller._add_ons.node_health.reconciler import NodeHealthSettings
+from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.metrics import Metrics
+from controller.work_queue import WorkQueue
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World
 

@@ -9,12 +9,12 @@ import pytest
 
 from cluster.failures import TooManyRequests
 from cluster.key import Key
-from controller._add_ons.node_health.planning.plan import TIMING, NodeHealthPlan, plan_node_health
-from controller._add_ons.node_health.planning.pods import CompactToleration, NodePod, PodObject
-from controller._add_ons.node_health.planning.simulation import NodeChange, simulate
-from controller._add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
-from controller._add_ons.node_health.reconciler import NodeHealthSettings
-from rules.decode import decode_model
+from controller.add_ons.node_health.planning.plan import TIMING, NodeHealthPlan, plan_node_health
+from controller.add_ons.node_health.planning.pods import CompactToleration, NodePod, PodObject
+from controller.add_ons.node_health.planning.simulation import NodeChange, simulate
+from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
+from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from rules.model.decode import decode_model
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import NODES, PODS_OF_A_NODE, Leader, World, virtual_clocks
 

@@ -4,23 +4,23 @@ from itertools import count
 
 import pytest
 
-from cluster._caches.store import Entry, Store
+from cluster.caches.store import Entry, Store
 from cluster.key import Key
-from controller._add_ons.node_health.index import (
+from controller.add_ons.node_health.index import (
     NodeHealthIndex,
     read_node,
     with_node_and_tolerations,
 )
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.plan import (
     REQUESTER,
     EvictionTiming,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.simulation import with_full_token_buckets
-from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Zone
+from controller.add_ons.node_health.planning.simulation import with_full_token_buckets
+from controller.add_ons.node_health.planning.zones import DEFAULTS, Health, Zone
 from controller.eviction.caches import read_pod
-from rules._rule_parts.mutation import ApiMode
-from rules._text.times import format_time
+from rules.rule_parts.mutation import ApiMode
+from rules.text.times import format_time
 from tests.builders.node_health import AT_ONCE, SECOND, START, nodes
 
 NOT_READY, UNREACHABLE = Health.NOT_READY.taint, Health.UNREACHABLE.taint

@@ -8,17 +8,17 @@ from typing import Any, Final
 import pytest
 
 from cluster.failures import Forbidden, Unreachable
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.plan import (
     EvictionTiming,
     NodeHealthPlan,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
-from controller._add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
-from controller._add_ons.node_health.reconciler import NodeHealthSettings
-from rules._rule_parts.mutation import ApiMode
-from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import decode_model
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
+from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
+from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.decode import decode_model
+from rules.rule_parts.mutation import ApiMode
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import PODS_OF_A_NODE, Leader, World, virtual_clocks
 

@@ -9,8 +9,8 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from cli.manifests._json_lines import MAX_LINE
-from rules.api import EVICTOR
+from cli.manifests.json_lines import MAX_LINE
+from rules.model.api import EVICTOR
 from tests.builders import served_objects
 from tests.cli.conftest import NOW, Run, Usher
 from tests.vectors.plans import PLANS, as_want, plan_of, plan_vectors

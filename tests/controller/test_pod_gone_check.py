@@ -4,14 +4,14 @@ from typing import Any, Final
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
 from cluster.resources import PODS
 from controller.eviction.caches import InformerCaches, read_pod
 from controller.eviction.planning.assumptions import PodIsGone
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError
-from rules.api import PodReference
+from rules.model.api import PodReference
 from tests.builders.served_objects import NAMESPACE, Document, pod, uid
 from tests.cases import change
 

@@ -10,15 +10,15 @@ import structlog
 from prometheus_client import Counter
 from structlog.testing import capture_logs
 
-from cluster._caches.policy_cache import PolicyCache
-from cluster._caches.store import Store, build_cache_entry
+from cluster.caches.policy_cache import PolicyCache
+from cluster.caches.store import Store, build_cache_entry
 from cluster.client import Page
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
-from controller._add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
+from controller.add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
 from controller.eviction.caches import read_pod
-from rules._rule_parts.installation import Installation
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.rule_parts.installation import Installation
 from tests.fakes import virtual_time
 
 FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]

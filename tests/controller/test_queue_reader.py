@@ -4,12 +4,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from controller._add_ons.gate_requests._queue_reader import QueueReader
-from rules._drain.hold.limits import NOT_HELD, WaitDecision
-from rules._lifecycle.request_metadata import BLOCKER_ANNOTATION, QUEUED_ANNOTATION
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
-from rules.api import EvictionRequest
-from rules.decode import decode_model
+from controller.add_ons.gate_requests.queue_reader import QueueReader
+from drain.hold.limits import NOT_HELD, WaitDecision
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import BLOCKER_ANNOTATION, QUEUED_ANNOTATION
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
 from tests.fakes.api_store import START
 
 DECISIONS = {"shop": WaitDecision("a policy holds the pod", START), "copy": NOT_HELD}

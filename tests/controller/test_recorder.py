@@ -12,8 +12,8 @@ from cluster.event import Event, EventLevel, involved_objects
 from cluster.failures import ClusterFailure, Forbidden, Unreachable
 from cluster.recorder import MAX_MESSAGE, MAX_WAITING, REPEAT_SECONDS, EventRecorder
 from cluster.resources import EVENTS, Resource
-from rules.api import Eviction
-from rules.decode import decode_model
+from rules.model.api import Eviction
+from rules.model.decode import decode_model
 from tests.builders import served_objects
 from tests.builders.served_objects import Document
 from tests.fakes.api_store import START

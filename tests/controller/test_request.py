@@ -11,16 +11,16 @@ from controller.eviction.planning.metadata import with_labels_and_owners
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan
-from rules._lifecycle.current_eviction import new_eviction_name
-from rules._text.times import format_time
-from rules.api import (
+from rules.model.api import (
     EVICTOR,
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
     EvictionRequest,
     Requester,
 )
-from rules.decode import decode_model
+from rules.model.decode import decode_model
+from rules.model.lifecycle.current_eviction import new_eviction_name
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import Document
 from tests.fakes.api_store import START, Store

@@ -15,8 +15,8 @@ from controller.eviction.planning.extensions import (
     check_ttl,
 )
 from controller.eviction.planning.snapshot import Snapshot
-from rules._text.times import format_time
-from rules.decode import decode_model
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START

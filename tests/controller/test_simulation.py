@@ -8,13 +8,13 @@ from typing import Any, Final
 import pytest
 
 from cluster.key import Key
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.plan import (
     TIMING,
     NodeHealthSnapshot,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.pods import CompactToleration, NodePod, PodIndex
-from controller._add_ons.node_health.planning.simulation import (
+from controller.add_ons.node_health.planning.pods import CompactToleration, NodePod, PodIndex
+from controller.add_ons.node_health.planning.simulation import (
     NodeChange,
     SimulationResult,
     Timeline,
@@ -24,14 +24,14 @@ from controller._add_ons.node_health.planning.simulation import (
     simulate,
     with_full_token_buckets,
 )
-from controller._add_ons.node_health.planning.zones import (
+from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     CustomTaint,
     Health,
     Node,
     ZoneState,
 )
-from rules.decode import DecodeError, decode_model
+from rules.model.decode import DecodeError, decode_model
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request, snapshot
 from tests.counted_calls import count_calls
 

@@ -5,20 +5,20 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
-from controller._add_ons.gate_requests._surge_line import MAX_OFFERS, NO_LINE, SurgeLine
-from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
-from controller._add_ons.gate_requests.queue_planning import (
+from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller.add_ons.gate_requests.queue_planning import (
     GatedPod,
     QueueSnapshot,
     plan_queue_updates,
 )
-from rules._drain.hold.limits import WaitDecision
-from rules._drain.node import NodeDrainState
-from rules._lifecycle.request_metadata import GATE_REQUESTER
-from rules._text.times import format_time
-from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
-from rules.policies import SURGE_RESPONDER
+from controller.add_ons.gate_requests.surge_limiter import SurgeLimiter
+from controller.add_ons.gate_requests.surge_line import MAX_OFFERS, NO_LINE, SurgeLine
+from drain.hold.limits import WaitDecision
+from drain.node import NodeDrainState
+from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.times import format_time
 from tests.builders.slot_candidates import DB, budget, pod
 from tests.fakes.api_store import START
 

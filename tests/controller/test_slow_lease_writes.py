@@ -12,13 +12,13 @@ from math import inf
 import pytest
 from kubernetes_asyncio.client import ApiException
 from structlog.testing import capture_logs
-from usher_responder.election import LeaseElection, LeaseLostError
+from usher_responder._election import LeaseElection, LeaseLostError
 
-from cluster._connection.server_time import ServerTime
-from cluster._leases.controller_lease import PAUSED, ControllerElector, with_annotation
-from cluster._leases.leader_election import ElectionTimings
+from cluster.connection.server_time import ServerTime
 from cluster.failures import Conflict, Unreachable
 from cluster.key import Key
+from cluster.leases.controller_lease import PAUSED, ControllerElector, with_annotation
+from cluster.leases.leader_election import ElectionTimings
 from tests.fakes import virtual_time
 
 EPOCH = datetime(2026, 7, 1, tzinfo=UTC)

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.key import Key
 from controller.eviction.caches import (
     InformerCaches,
@@ -14,8 +14,8 @@ from controller.eviction.caches import (
     read_eviction,
     read_pod,
 )
-from controller.evictor._started_pods import reason_to_defer
-from rules.api import EVICTOR, Eviction
+from controller.evictor.started_pods import reason_to_defer
+from rules.model.api import EVICTOR, Eviction
 from tests.builders.served_objects import NAMESPACE, eviction, pod, target_of
 from tests.cases import NOW, change
 

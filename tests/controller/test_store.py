@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from cluster._caches.store import (
+from cluster.caches.store import (
     Change,
     Entry,
     Index,
@@ -114,7 +114,7 @@ def test_large_index_stays_sorted() -> None:
 
 
 def test_recently_deleted_uids_are_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("cluster._caches.store.MAX_DELETED", 2)
+    monkeypatch.setattr("cluster.caches.store.MAX_DELETED", 2)
     known = store(entry(1, uid="1"), entry(2, uid="2", name="b"), entry(3, uid="3", name="c"))
     assert not known.was_deleted("1")
     known.delete(Key("n", "a"), "1", 4)  # by an event

@@ -8,15 +8,15 @@ from datetime import timedelta
 import pytest
 from structlog.testing import capture_logs
 
-from cluster._connection.server_time import ServerTime
-from cluster._responses.watch import WatchEvent
 from cluster.client import Page
+from cluster.connection.server_time import ServerTime
 from cluster.failures import NotFound, Unreachable
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, LEASES, PODS, POLICIES
+from cluster.responses.watch import WatchEvent
 from controller import app
-from controller.add_on import AddOn
-from controller.eviction._pod_labels import MAX_LABELS
+from controller.add_on_base import AddOn
+from controller.eviction.pod_labels import MAX_LABELS
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from tests.fakes import virtual_time

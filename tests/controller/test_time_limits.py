@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.progression import COMPLETION_GRACE
-from rules._lifecycle.states import HEARTBEAT_DEADLINE
-from rules._text.times import format_time, parse_time
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
+from rules.text.times import format_time, parse_time
 from tests.builders import served_objects
 from tests.builders.served_objects import Document
 from tests.controller.program import reasons

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from controller._add_ons.node_health.planning.token_bucket import (
+from controller.add_ons.node_health.planning.token_bucket import (
     CAPACITY,
     CLOCK_ERROR,
     StoredBuckets,
@@ -18,8 +18,8 @@ from controller._add_ons.node_health.planning.token_bucket import (
     lease_state_json,
     to_lease_state,
 )
-from controller._add_ons.node_health.planning.zones import EVICTION_RATE
-from rules.decode import DecodeError, decode_model
+from controller.add_ons.node_health.planning.zones import EVICTION_RATE
+from rules.model.decode import DecodeError, decode_model
 from tests.builders.node_health import SECOND, START, A, B
 
 RATES = st.sampled_from([0.0, 0.01, 0.1, 0.1, 3.0])

@@ -3,7 +3,7 @@
 import asyncio
 from typing import NamedTuple
 
-from cluster._process.work_queue import FIRST_BACKOFF, LONGEST_BACKOFF, QueueState, WorkQueue
+from controller.work_queue import FIRST_BACKOFF, LONGEST_BACKOFF, QueueState, WorkQueue
 from tests.patience import PATIENCE
 
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 import pytest
 from structlog.testing import capture_logs
 
-from cluster._connection.server_time import ServerTime
+from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound, Rejected
 from cluster.key import Key
 from controller.eviction.planning.writes import (
@@ -19,9 +19,9 @@ from controller.eviction.planning.writes import (
 from controller.eviction.verification import CacheUpdater
 from controller.eviction.writer import InvalidWriteError, Writer
 from controller.metrics import Metrics
-from rules.api import EVICTOR, Eviction, EvictionRequest
-from rules.decode import decode_model
-from rules.request import Operation, Request
+from rules.model.api import EVICTOR, Eviction, EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.request import Operation, Request
 from tests.builders import served_objects
 
 _KEY: Final = Key("db", "pod-1-web-0")

@@ -5,10 +5,10 @@ from typing import Final
 
 import pytest
 
-from controller._add_ons.node_health import rate_limiter
-from controller._add_ons.node_health.planning.outage import Outage
-from controller._add_ons.node_health.planning.token_bucket import CAPACITY, CLOCK_ERROR, ZoneBucket
-from controller._add_ons.node_health.rate_limiter import ZoneRateLimiter
+from controller.add_ons.node_health import rate_limiter
+from controller.add_ons.node_health.planning.outage import Outage
+from controller.add_ons.node_health.planning.token_bucket import CAPACITY, CLOCK_ERROR, ZoneBucket
+from controller.add_ons.node_health.rate_limiter import ZoneRateLimiter
 from tests.builders.node_health import SECOND, START, A, B
 
 MARGIN: Final = 10 * SECOND

@@ -6,13 +6,13 @@ from typing import Final
 
 import pytest
 
-from controller._add_ons.node_health.planning.plan import (
+from controller.add_ons.node_health.planning.plan import (
     TIMING,
     NodeHealthSnapshot,
     plan_node_health,
 )
-from controller._add_ons.node_health.planning.pods import PodIndex
-from controller._add_ons.node_health.planning.zones import DEFAULTS, Health, Node, Zone
+from controller.add_ons.node_health.planning.pods import PodIndex
+from controller.add_ons.node_health.planning.zones import DEFAULTS, Health, Node, Zone
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, request
 
 LONG_AGO: Final = START - 3600 * SECOND

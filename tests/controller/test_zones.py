@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pytest
 
-from controller._add_ons.node_health.planning.zones import (
+from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     EXCLUDED_LABEL,
     CustomTaint,
@@ -18,8 +18,8 @@ from controller._add_ons.node_health.planning.zones import (
     ZoneState,
     assess_zones,
 )
-from rules._text.times import format_time
-from rules.decode import decode_model
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 from tests.builders.node_health import START, A, B, C, nodes
 
 REGION: Final = "topology.kubernetes.io/region"

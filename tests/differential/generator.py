@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 
 Object = dict[str, Any]
 Case = dict[str, Any]

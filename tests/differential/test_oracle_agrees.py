@@ -10,11 +10,11 @@ from typing import Any, Final
 
 import pytest
 
-from rules._text.times import parse_time
-from rules.api import GROUP, VERSION
-from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import evaluate
-from rules.request import Operation, Request
+from rules.model.api import GROUP, VERSION
+from rules.model.decode import KIND_SCHEMAS, decode_object, load
+from rules.model.request import Operation, Request
+from rules.text.times import parse_time
 from tests.differential.generator import Case, Generator
 from tests.fewer import count
 from tests.oracle import Oracle

@@ -11,7 +11,7 @@ from io import StringIO
 from rich.console import Console
 from rich.text import Text
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.bench.drain import deploy
 from tests.cli.drain.terminal import Terminal
 from tests.controller.program import now_timestamp

@@ -4,7 +4,7 @@ import re
 
 from click.testing import CliRunner
 
-from cli._command_line.group import usher
+from cli.command_line.group import usher
 from tests.docs.webhook_guide import transcript
 
 

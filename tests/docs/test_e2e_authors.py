@@ -6,7 +6,7 @@ from tempfile import mkdtemp
 
 import pytest
 
-from rules._lifecycle.request_metadata import GATE_REQUESTER
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER
 from tests.controller.program import reasons
 from tests.controller.rights import CONTROLLER, DRAINER, ONCALL
 from tests.docs.answer import Answer

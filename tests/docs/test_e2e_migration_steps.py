@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from rules.api import API_VERSION, RESPONDERS_ANNOTATION
+from rules.model.api import API_VERSION, RESPONDERS_ANNOTATION
 from tests.chart.cluster import running_cluster
 from tests.chart.release import MERGE_PATCH, Release
 from tests.chart.shared_release import SMALL

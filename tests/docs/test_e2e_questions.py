@@ -9,9 +9,9 @@ from urllib.request import ProxyHandler, build_opener
 
 import pytest
 
-from rules._text.times import format_time, parse_time
-from rules.api import API_VERSION
-from rules.policies import POLICY_API_VERSION
+from rules.model.api import API_VERSION
+from rules.model.policies import POLICY_API_VERSION
+from rules.text.times import format_time, parse_time
 from tests.chart.cluster import running_cluster
 from tests.chart.holds import Pods
 from tests.chart.release import MERGE_PATCH, Release

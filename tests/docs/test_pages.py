@@ -9,10 +9,10 @@ import click
 import pytest
 import yaml
 
-from cli._command_line.group import usher
-from cli._explain.reference import rule_docs
-from rules._drain.hold.record import Phase
+from cli.command_line.group import usher
+from cli.explain.reference import rule_docs
 from rules.catalog import GUARDS, RULES
+from rules.model.hold_record import Phase
 from rules.rule import Enforcement
 from tests.examples.shell import ROOT, page
 
@@ -84,7 +84,7 @@ def test_documented_usher_flags_exist() -> None:
 
 def test_source_files_and_link_targets_exist() -> None:
     """Links must also work in the repository, where the site's generated pages are missing."""
-    packages = "rules|cluster|webhook|controller|certs|cli|sdk|tests|tools"
+    packages = "rules|drain|cluster|webhook|controller|certs|cli|sdk|tests|tools"
     named: set[Path] = set()
     for path in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")]:
         text = _text(path)
@@ -208,7 +208,7 @@ def _quoted() -> Iterator[str]:
 
 
 def _sources() -> Iterator[str]:
-    for package in ("rules", "webhook", "controller", "certs", "cluster", "cli"):
+    for package in ("rules", "drain", "webhook", "controller", "certs", "cluster", "cli"):
         for path in (ROOT / package).rglob("*.py"):
             # Texts may go on in the next line.
             yield re.sub(r'"\s*\n\s*f?"', "", path.read_text(encoding="utf-8"))

@@ -9,10 +9,10 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from cli._command_line.group import usher
+from cli.command_line.group import usher
 from rules import FAMILIES
-from rules._lifecycle.reports import pair_responder_reports, responder_lists_match
-from rules._lifecycle.states import allowed_responder_states
+from rules.model.lifecycle.reports import pair_responder_reports, responder_lists_match
+from rules.model.lifecycle.states import allowed_responder_states
 from tests.examples.shell import ROOT, blocks, page
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")

@@ -8,7 +8,7 @@ from typing import Final
 from controller.eviction.planning import conditions, request, target
 from controller.eviction.planning.conditions import Outcome
 from controller.eviction.planning.metadata import ParticipantRole
-from rules.api import ConditionStatus
+from rules.model.api import ConditionStatus
 from tests.examples.shell import page
 
 PAGE: Final = page("requesters.md")

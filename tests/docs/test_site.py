@@ -15,7 +15,7 @@ import pytest
 import yaml
 from markdown import markdown
 
-from cli._command_line.group import usher
+from cli.command_line.group import usher
 from tests.examples.shell import ROOT
 
 pytestmark = pytest.mark.slow

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator
 from datetime import timedelta
 from typing import Final
 
-from rules._text.times import format_time, parse_time
 from rules.catalog import GUARDS
+from rules.text.times import format_time, parse_time
 from tests.cases import NOW, Case, Wanted
 from tests.e2e.api import Answer, Cause, Object
 from tests.e2e.cluster import Cluster, is_namespaced, path_of, resource_of

@@ -8,9 +8,9 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
-from rules.api import API_VERSION
-from rules.crd import definitions, policy_definitions
-from rules.policies import POLICY_API_VERSION
+from cli.crd import definitions, policy_definitions
+from rules.model.api import API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.e2e.api import Answer, Api, Object
 from tests.e2e.etcd import Etcd
 from tests.e2e.waiting import eventually

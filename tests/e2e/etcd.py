@@ -9,8 +9,8 @@ import http.client
 import json
 from typing import Any, Final
 
-from rules.api import GROUP
-from rules.policies import POLICY_GROUP
+from rules.model.api import GROUP
+from rules.model.policies import POLICY_GROUP
 from tests.e2e.pool import Pool
 from tests.patience import PATIENCE
 from tools.controlplane import ControlPlane

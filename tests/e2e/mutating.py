@@ -3,7 +3,7 @@
 import base64
 from typing import Final
 
-from rules.policies import POLICY_API_VERSION, POLICY_GROUP
+from rules.model.policies import POLICY_API_VERSION, POLICY_GROUP
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.usher import Usher

@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from rules.api import API_VERSION, EVICTOR, EVICTOR_PRIORITY, RESPONDERS_ANNOTATION
+from rules.model.api import API_VERSION, EVICTOR, EVICTOR_PRIORITY, RESPONDERS_ANNOTATION
 from tests.e2e.api import Object
 from tests.e2e.times import ago
 

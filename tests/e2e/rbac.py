@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final
 
-from rules._lifecycle.request_metadata import GATE_REQUESTER
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually

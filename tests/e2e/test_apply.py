@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from cli.validation._patching import server_side_apply
-from cli.validation._patching.manifest import schema_of
-from rules.api import API_VERSION
+from cli.validation.objects.patching import server_side_apply
+from cli.validation.objects.patching.manifest import schema_of
+from rules.model.api import API_VERSION
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.objects import FIRST, SECOND, eviction, initial_status, pod

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from rules._lifecycle.states import CLOCK_SKEW
+from rules.model.lifecycle.states import CLOCK_SKEW
 from tests.e2e import rbac
 from tests.e2e.cluster import Cluster
 from tests.e2e.identity_scene import KEEP, RESPONDER, WEBHOOK_USER, Change, Scene, first_report

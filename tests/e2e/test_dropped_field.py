@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e import rbac
 from tests.e2e.cluster import running_cluster
 from tests.e2e.mutating import ASK, LABEL, WEBHOOK_USER, add_policy, configuration

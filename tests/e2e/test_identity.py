@@ -9,7 +9,7 @@ from typing import Final
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e import rbac
 from tests.e2e.api import (
     Answer,

@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.e2e import rbac
 from tests.e2e.api import Answer, Object
 from tests.e2e.cluster import Cluster, path_of, resource_of

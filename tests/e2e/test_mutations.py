@@ -10,13 +10,13 @@ from typing import Final
 
 import pytest
 
-from cli.cases._inputs import SharedInputs
+from cli.cases.inputs import SharedInputs
 from cli.cases.running import run_cases
 from cli.cases.schema import CaseTable
 from cli.manifests.sources import Source
-from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
-from rules.policies import POLICY_API_VERSION
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.policies import POLICY_API_VERSION
 from tests.cli.policies.drawing import draw_labels, draw_pod, draw_policies
 from tests.e2e import rbac
 from tests.e2e.api import APPLY, Object

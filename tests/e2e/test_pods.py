@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.api import EVICTOR, RESPONDERS_ANNOTATION
+from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, path_of
 from tests.e2e.objects import FIRST, SECOND, pod

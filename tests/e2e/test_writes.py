@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.e2e.api import JSON_PATCH, MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster, path_of, resource_of
 from tests.e2e.objects import FIRST, condition, eviction, finished_at_once, initial_status, request

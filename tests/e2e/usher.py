@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from certs.issue import Authority, issue_authority, issue_serving
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.forked import UsherProcess

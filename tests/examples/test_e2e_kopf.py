@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
 from tests.controller.program import NODE, now_timestamp, states
 from tests.docs.answer import Answer
 from tests.e2e.api import MERGE_PATCH

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.controller.program import reasons, states
 from tests.e2e.api import APPLY, Object
 from tests.e2e.times import ago

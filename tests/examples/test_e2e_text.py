@@ -8,7 +8,7 @@ from kubernetes_asyncio import client
 from usher_responder import connect
 
 from examples import kopf_responder
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.controller.program import states
 from tests.e2e.waiting import eventually
 from tests.examples.responding import NAME, responding

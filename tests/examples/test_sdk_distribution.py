@@ -17,7 +17,7 @@ README = (ROOT / "sdk/README.md").read_text(encoding="utf-8")
 @pytest.mark.slow
 def test_wheel_contains_the_sdk_and_never_requires_it_by_name(tmp_path):
     with zipfile.ZipFile(next(WheelBuilder(str(ROOT)).build(directory=str(tmp_path)))) as wheel:
-        assert "usher_responder/runner.py" in wheel.namelist()
+        assert "usher_responder/_runner.py" in wheel.namelist()
         (metadata,) = (name for name in wheel.namelist() if name.endswith("/METADATA"))
         assert b"Requires-Dist: usher" not in wheel.read(metadata)
 

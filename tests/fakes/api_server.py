@@ -19,9 +19,8 @@ from typing import Any, Final, NamedTuple, TypeVar
 import msgspec
 from msgspec import Raw
 
-from cluster._connection.server_time import ServerTime
-from cluster._leases.controller_lease import PAUSED
 from cluster.client import Page, WatchEvent
+from cluster.connection.server_time import ServerTime
 from cluster.failures import (
     Conflict,
     NotFound,
@@ -32,6 +31,7 @@ from cluster.failures import (
     WatchStalled,
 )
 from cluster.key import Key
+from cluster.leases.controller_lease import PAUSED
 from cluster.resources import LEASES, Resource
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write

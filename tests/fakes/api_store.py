@@ -9,13 +9,11 @@ from typing import Any, Final
 from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION, GATE_REQUESTER
-from rules._text.times import format_time
-from rules.api import Eviction, EvictionRequest, PodReference
 from rules.catalog import GUARDS
-from rules.decode import decode_model
 from rules.evaluate import Policy, Validation, Verdict
-from rules.facts import (
+from rules.model.api import Eviction, EvictionRequest, PodReference
+from rules.model.decode import decode_model
+from rules.model.facts import (
     Facts,
     LivePod,
     Lookup,
@@ -24,12 +22,14 @@ from rules.facts import (
     TargetLookup,
     requester_permission,
 )
-from rules.request import STATUS, Operation, Request, User
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION, GATE_REQUESTER
+from rules.model.request import STATUS, Operation, Request, User
 from rules.rule import Enforcement
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.served_objects import Document, target_of
 from tests.cases import fact_about
-from webhook.gate._recording.request_plan import request_document
+from webhook.gate.writes.request_plan import request_document
 
 START: Final = datetime.fromisoformat("2026-07-01T12:00:00+00:00")
 _KEYS: Final = {

@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from rules.facts import LivePod, Permission, PodLookup
-from rules.request import User
+from rules.model.facts import LivePod, Permission, PodLookup
+from rules.model.request import User
 from tests.cases import Case
 from tests.webhook.running import TimeSource
 

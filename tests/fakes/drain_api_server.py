@@ -11,12 +11,12 @@ from math import inf
 from types import SimpleNamespace
 from typing import NamedTuple
 
-from cli._forecast.reading.targets import Targets
 from cli.drain.options import DrainOptions
 from cli.drain.running import DrainRun
+from cli.forecast.reading.targets import Targets
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.fakes import virtual_time
 from tests.fakes.api_store import START
 

@@ -5,14 +5,14 @@ import json
 from collections.abc import AsyncGenerator, Callable, Mapping
 from typing import Any
 
-from cluster._connection.server_time import ServerTime
 from cluster.client import Page
+from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import PODS as PODS_RESOURCE
 from cluster.resources import Resource
 from controller.eviction.planning.writes import Write
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.builders.served_objects import Document
 from tests.fakes.api_store import Store
 

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from msgspec import Raw
 
-from cluster._admission.lookups import LookupClient
-from cluster._drain.hold.store import HOLDS
+from cluster.admission.lookups import LookupClient
 from cluster.client import Page, WatchEvent
+from cluster.drain.hold.store import HOLDS
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected, Unreachable
 from cluster.key import Key
 from cluster.resources import (
@@ -24,8 +24,8 @@ from cluster.resources import (
     POLICIES,
     Resource,
 )
-from rules._lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.builders.reviews import NOW, POD_UID, Json, eviction, review
 from tests.fakes.steady_connection import SteadyConnection
 from tests.webhook.running import Answer, Running, running

@@ -4,8 +4,8 @@ import asyncio
 import threading
 from collections.abc import Mapping
 
-from rules.facts import LivePod, Permission, PodLookup
-from rules.request import User
+from rules.model.facts import LivePod, Permission, PodLookup
+from rules.model.request import User
 from tests.webhook.running import TimeSource
 
 

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from cluster.failures import Conflict
 from cluster.resources import NODES
-from rules._text.times import format_time, parse_time
+from rules.text.times import format_time, parse_time
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_server import PODS
 from tests.fakes.api_store import START

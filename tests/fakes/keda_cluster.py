@@ -3,7 +3,7 @@
 from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.resources import AUTOSCALERS, DEPLOYMENTS
-from controller._add_ons.surge._keda import SCALED_OBJECTS
+from controller.add_ons.surge.keda import SCALED_OBJECTS
 from tests.fakes.programs import keda
 from tests.fakes.surge_cluster import NAMESPACE, World
 

@@ -8,9 +8,9 @@ from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS, Plan
-from rules.api import ApiType, Eviction
-from rules.decode import decode_model
 from rules.evaluate import ADMITTED
+from rules.model.api import ApiType, Eviction
+from rules.model.decode import decode_model
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import Store
 

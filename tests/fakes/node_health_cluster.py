@@ -16,24 +16,24 @@ from typing import Any, Final, NamedTuple
 import pytest
 
 from cluster import clock
-from cluster._caches.store import Change, Entry, build_cache_entry
-from cluster._process.work_queue import FIRST_BACKOFF
+from cluster.caches.store import Change, Entry, build_cache_entry
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.resources import Resource
-from controller._add_ons.node_health import rate_limiter
-from controller._add_ons.node_health import reconciler as node_reconciler
-from controller._add_ons.node_health import requests as node_requests
-from controller._add_ons.node_health.planning.plan import REQUESTER
-from controller._add_ons.node_health.planning.pods import NodePod
-from controller._add_ons.node_health.planning.zones import Health, Node, Zone
-from controller._add_ons.node_health.reconciler import NodeHealthSettings, NodeReconciler
+from controller.add_ons.node_health import rate_limiter
+from controller.add_ons.node_health import reconciler as node_reconciler
+from controller.add_ons.node_health import requests as node_requests
+from controller.add_ons.node_health.planning.plan import REQUESTER
+from controller.add_ons.node_health.planning.pods import NodePod
+from controller.add_ons.node_health.planning.zones import Health, Node, Zone
+from controller.add_ons.node_health.reconciler import NodeHealthSettings, NodeReconciler
 from controller.eviction.caches import InformerCaches, PodCacheEntry, read_request
 from controller.eviction.loop import retry_policy_for
 from controller.eviction.routing import WorkItem
 from controller.eviction.writer import NotLeadingError, Writer
 from controller.metrics import Metrics
-from rules._text.times import format_time
+from controller.work_queue import FIRST_BACKOFF
+from rules.text.times import format_time
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, B
 from tests.builders.served_objects import Document, uid
 

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._admission.lookups import LookupClient
+from cluster.admission.lookups import LookupClient
 from cluster.key import Key
 from cluster.resources import NODES, PODS, POLICIES
-from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.builders.reviews import NOW, review
 from tests.builders.webhook import wire_webhook
 from tests.fakes import gate_cluster as instant

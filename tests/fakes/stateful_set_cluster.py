@@ -6,13 +6,13 @@ from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
 
-from cluster._admission.lookups import LookupClient
+from cluster.admission.lookups import LookupClient
 from cluster.client import Page
 from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.resources import EVENTS, LEASES
-from rules._text.times import format_time
 from rules.evaluate import Policy
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.reviews import review
 from tests.builders.served_objects import NAMESPACE

@@ -21,12 +21,12 @@ from cluster.resources import (
     REPLICA_SETS,
     Resource,
 )
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.surge.deployments import DELETION_COST
-from controller._add_ons.surge.model import ReplacementProblem
-from controller._add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
+from controller.add_ons.surge.deployments import DELETION_COST
+from controller.add_ons.surge.model import ReplacementProblem
+from controller.add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.eviction.caches import decode_pdb
 from controller.eviction.routing import WorkItem
+from controller.prompts.prompter import Prompts
 from tests.builders.controller_parts import add_on_context
 from tests.fakes.steady_connection import SteadyConnection
 

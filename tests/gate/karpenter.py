@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from rules._drain.hold.annotations import KARPENTER_MARK
+from rules.policy.conditions.annotations import KARPENTER_MARK
 from tests.controller.program import Users
 from tests.e2e.waiting import eventually
 from tools.controlplane import binary_path

@@ -2,7 +2,7 @@
 
 import json
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.controller.program import Users, now_timestamp, states
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster

@@ -7,7 +7,7 @@ import os
 import re
 from collections import Counter
 
-from rules._lifecycle.request_metadata import BLOCKER_ANNOTATION
+from rules.model.lifecycle.request_metadata import BLOCKER_ANNOTATION
 from tests.gate.model.slot_model import LONGEST, Schedule
 
 SCHEDULES = int(os.environ.get("USHER_TEST_GATE_SCHEDULES", "400"))

@@ -6,8 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from cluster._drain.then_evict import THEN_EVICT_ANNOTATION
-from rules._lifecycle.request_metadata import DRAIN_REQUESTER
+from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
+from rules.model.lifecycle.request_metadata import DRAIN_REQUESTER
 from tests.autoscaler.simulated import in_virtual_time, usher
 from tests.builders.served_objects import target_of
 from tests.controller.program import states

@@ -9,9 +9,9 @@ from functools import partial
 
 import pytest
 
-from controller._add_ons.surge.registration import NAME as SURGE
-from rules._drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from rules._lifecycle.progress import DEFERRED_MESSAGE
+from controller.add_ons.surge.registration import NAME as SURGE
+from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
+from rules.model.lifecycle.progress import DEFERRED_MESSAGE
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain, usher

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.cli.check.bed import installed, ranked, without_usher
 from tests.cli.check.pools import Pool
 from tests.cli.drain.terminal import Terminal

@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from rules._lifecycle.denied_reports import DENIED_REPORT_ANNOTATION, DENIED_REPORT_EVENT
+from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION, DENIED_REPORT_EVENT
 from tests.builders.reviews import encoded, heartbeat
 from tests.controller.program import now_timestamp
 from tests.controller.rights import RESPONDERS

@@ -10,9 +10,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
-from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules.model.lifecycle.request_metadata import AUTOSCALER_ANNOTATION
 from tests.controller.program import now_timestamp, reasons
 from tests.e2e.waiting import eventually, repeatedly
 from tests.gate.scene import CONFIGURATIONS, FIRST, cluster, controller, gated, webhook

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.controller.rights import CONTROLLER
 from tests.e2e.times import now
 from tests.e2e.waiting import eventually

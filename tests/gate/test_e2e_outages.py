@@ -8,7 +8,7 @@ from uuid import uuid4
 
 import pytest
 
-from rules._lifecycle.controller_failure import FAILURE_CONDITION
+from rules.model.lifecycle.controller_failure import FAILURE_CONDITION
 from tests.controller.program import Program, now_timestamp, reasons, states
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.objects import pod
 from tests.gate.scene import FIRST, Node, gated
 from tools.controlplane import Mode

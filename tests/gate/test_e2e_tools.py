@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND, Node, bed, cluster, controller, node
 from tests.gate.tools import ClusterAutoscaler, Karpenter

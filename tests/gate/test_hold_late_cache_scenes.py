@@ -3,7 +3,7 @@
 import pytest
 
 from cluster.failures import ServerFailure
-from controller._add_ons.keep_available import add_on as availability_add_on
+from controller.add_ons.keep_available import add_on as availability_add_on
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, GATE, Lag
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, GateLink

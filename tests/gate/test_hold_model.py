@@ -14,28 +14,28 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from cluster._drain.hold import pdbs as uncached_pdbs
-from controller._add_ons.gate_requests._surge_limiter import SurgeLimiter
-from controller._add_ons.gate_requests._surge_line import NO_LINE
-from controller._add_ons.keep_available import add_on as availability_add_on
-from controller._add_ons.keep_available import plan as availability_plan
-from controller._add_ons.keep_available import ties, workload_pass
-from controller._add_ons.keep_available.owner_sizes import OwnerSizes
-from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
-from controller._add_ons.keep_available.sizes import Sizes
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.surge import _rollouts as surge_rollouts
-from controller._add_ons.surge import plan as surge_plan
-from controller._add_ons.surge._karpenter import marker
-from controller._add_ons.surge._pod_states import PodStates
-from controller._add_ons.surge._removal import RemovalChecker
-from controller._add_ons.surge.model import Deployment
-from controller._add_ons.surge.reconciler import SurgeReconciler
-from rules._drain.hold import clock as product_clock
-from rules._drain.hold import phases, pod_view
-from rules._drain.hold import workload_answer as product_availability
-from rules._drain.hold.conditions import PolicyWait
-from rules._drain.hold.node import NodeState
+from cluster.drain.hold import pdbs as uncached_pdbs
+from controller.add_ons.gate_requests.surge_limiter import SurgeLimiter
+from controller.add_ons.gate_requests.surge_line import NO_LINE
+from controller.add_ons.keep_available import add_on as availability_add_on
+from controller.add_ons.keep_available import plan as availability_plan
+from controller.add_ons.keep_available import ties, workload_pass
+from controller.add_ons.keep_available.owner_sizes import OwnerSizes
+from controller.add_ons.keep_available.shared_pdbs import SharedPdbs
+from controller.add_ons.surge import plan as surge_plan
+from controller.add_ons.surge import rollouts as surge_rollouts
+from controller.add_ons.surge.karpenter import marker
+from controller.add_ons.surge.model import Deployment
+from controller.add_ons.surge.pod_states import PodStates
+from controller.add_ons.surge.reconciler import SurgeReconciler
+from controller.add_ons.surge.removal import RemovalChecker
+from controller.prompts.prompter import Prompts
+from drain.hold import clock as product_clock
+from drain.hold import phases, pod_view
+from drain.hold import workload_answer as product_availability
+from drain.hold.conditions import PolicyWait
+from drain.hold.node import NodeState
+from drain.sizes import Sizes
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, Lag
 from tests.gate.model import (
@@ -70,7 +70,7 @@ from tests.gate.model.availability_schedules import (
     Scene,
     WorkloadSpec,
 )
-from webhook.gate import _gathering
+from webhook.gate import gathering
 
 pytestmark = pytest.mark.slow
 
@@ -292,7 +292,7 @@ def test_model_check_fails_if_a_turn_rests_on_the_pod_cache(monkeypatch):
 
 
 def test_model_check_fails_if_the_gate_leaves_a_pod_to_a_deleted_pdb(monkeypatch):
-    monkeypatch.setattr(_gathering, "rests_on_pdb", lambda *_: False)
+    monkeypatch.setattr(gathering, "rests_on_pdb", lambda *_: False)
     assert availability_model_reports(availability_judges.EARLY, "pdbs", (5, 6, 8))
 
 

@@ -10,7 +10,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from cluster.failures import Forbidden, NotFound, ServerFailure
-from controller._add_ons.hold_records.causes import ReplacementCauses
+from controller.workloads.causes import ReplacementCauses
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, Lag
 from tests.fakes.stateful_set_cluster import HOLDS

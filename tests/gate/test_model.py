@@ -10,7 +10,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules._lifecycle.request_metadata import QUEUED_ANNOTATION
+from rules.model.lifecycle.request_metadata import QUEUED_ANNOTATION
 from tests.gate.model.responder_model import DRAIN_SECONDS, WATCH_DELAY, play
 
 pytestmark = pytest.mark.slow

@@ -12,7 +12,7 @@ from cli.status import lines, table
 from cli.status.from_dump import overview_of_dump
 from cluster.client import Page
 from cluster.resources import EVENTS
-from controller._add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.surge.reconciler import SurgeSettings
 from tests.fakes.hold_cluster import instant
 from tests.fakes.stateful_set_cluster import HOLDS
 from tests.gate.model import availability_model, usher

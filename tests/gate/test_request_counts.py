@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 import pytest
 
-from cluster._drain.hold.nodes import NodeReader
-from controller._add_ons.surge.reconciler import SurgeSettings
+from cluster.drain.hold.nodes import NodeReader
+from controller.add_ons.surge.reconciler import SurgeSettings
 from tests.fakes import stateful_set_cluster
 from tests.fakes.hold_cluster import BEGIN
 from tests.gate.model import availability_api, availability_model, usher

@@ -12,13 +12,13 @@ from typing import NamedTuple
 
 import pytest
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.preflight.waits import predict_wait
-from rules._drain.wait.table import CONDITIONS
-from rules._text.times import format_time
-from rules.decode import decode_model
-from rules.policies import ResponderPolicy
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.waits import predict_wait
+from rules.model.decode import decode_model
+from rules.model.policies import ResponderPolicy
+from rules.policy.conditions.table import CONDITIONS
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.fakes.api_server import PODS
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant

@@ -2,7 +2,7 @@
 
 import yaml
 
-from rules._text.times import parse_duration
+from rules.text.times import parse_duration
 from tests.docs.answer import Answer
 
 _SPEEDUP = 4

@@ -4,7 +4,7 @@ import json
 import time
 from typing import NamedTuple
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.waiting import eventually
 from tests.node_failures.guide import DEFAULT_SECONDS, LEAD_SECONDS, TOLERATIONS
 from tests.node_failures.kubelets import is_ready

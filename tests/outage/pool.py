@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 import yaml
 
-from controller._add_ons.surge.registration import NAME, PRIORITY
-from rules.api import RESPONDERS_ANNOTATION
+from controller.add_ons.surge.registration import NAME, PRIORITY
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.cli.check.pools import Pool
 from tests.controller.program import now_timestamp
 from tests.e2e.quick_usher import usher_command

@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 
-from rules.policies import SURGE_RESPONDER
+from rules.model.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import ZONE, Pool, is_healthy
 from tests.controller.program import now_timestamp

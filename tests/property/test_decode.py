@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules.decode import (
+from rules.model.decode import (
     KIND_SCHEMAS,
     MAX_DEPTH,
     DecodeError,

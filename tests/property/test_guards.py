@@ -9,12 +9,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._rule_parts.callers import COLLECTORS, CONTROLLERS, EVICTORS, SUPERUSERS
-from rules._text.times import parse_time
 from rules.catalog import GUARDS
-from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Policy, Validation, Violation
-from rules.facts import (
+from rules.model.decode import KIND_SCHEMAS, decode_object, load
+from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     Facts,
@@ -26,8 +24,10 @@ from rules.facts import (
     PodsByNameAndUid,
     TargetLookup,
 )
-from rules.request import Operation, Request, User, ValidatedObject
+from rules.model.request import Operation, Request, User, ValidatedObject
 from rules.rule import Enforcement
+from rules.rule_parts.callers import COLLECTORS, CONTROLLERS, EVICTORS, SUPERUSERS
+from rules.text.times import parse_time
 from tests.differential.generator import UIDS, Case, Generator
 
 pytestmark = pytest.mark.slow

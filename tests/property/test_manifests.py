@@ -8,10 +8,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cli.manifests.objects import Manifest, read_manifests
-from cli.validation.admission import ValidationSettings, validate_manifest
-from rules._text.times import parse_time
-from rules.decode import KIND_SCHEMAS
-from rules.request import Operation
+from cli.validation.objects.admission import ValidationSettings, validate_manifest
+from rules.model.decode import KIND_SCHEMAS
+from rules.model.request import Operation
+from rules.text.times import parse_time
 
 NOW: Final = parse_time("2026-07-01T12:00:00Z")
 _FIELDS: Final = [

@@ -9,14 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._rule_parts.mutation import ApiMode
-from rules._rule_parts.patch import render
-from rules.api import MAX_POD_RESPONDERS, MAX_REQUESTERS
-from rules.decode import DecodeError, decode_responders
 from rules.evaluate import evaluate
-from rules.facts import Facts, LivePod
+from rules.model.api import MAX_POD_RESPONDERS, MAX_REQUESTERS
+from rules.model.decode import DecodeError, decode_responders
+from rules.model.facts import Facts, LivePod
+from rules.model.request import Request
 from rules.mutate import MUTATIONS, MutationPolicy
-from rules.request import Request
+from rules.rule_parts.mutation import ApiMode
+from rules.rule_parts.patch import render
 from tests.property.strategies import DOCUMENTS
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, UID, Json, facts, policy, read, request, revise

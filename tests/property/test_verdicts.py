@@ -10,12 +10,12 @@ from typing import Any
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from rules._lifecycle.states import TRANSITIONS
-from rules._text.times import format_time, parse_time
-from rules.api import GROUP, VERSION
-from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Verdict, evaluate
-from rules.request import Operation, Request
+from rules.model.api import GROUP, VERSION
+from rules.model.decode import KIND_SCHEMAS, decode_object, load
+from rules.model.lifecycle.states import TRANSITIONS
+from rules.model.request import Operation, Request
+from rules.text.times import format_time, parse_time
 from tests.differential.generator import Case, Generator
 from tests.vectors import BUILT_IN_ONLY
 

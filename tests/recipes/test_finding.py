@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 RECIPE = "Add a finding"
 NAME = "long-grace-period"
-MODULE = "cli/_forecast/findings/grace_periods.py"
+MODULE = "cli/forecast/findings/grace_periods.py"
 
 
 @pytest.fixture
@@ -68,7 +68,7 @@ def test_finding_added_by_the_contributor_guide_passes_type_import_and_docs_chec
 @pytest.mark.parametrize(
     ("file", "advice"),
     [
-        ("cli/_forecast/catalog.py", "add grace_periods.FINDINGS to cli/_forecast/catalog.py"),
+        ("cli/forecast/catalog.py", "add grace_periods.FINDINGS to cli/forecast/catalog.py"),
         ("docs/findings.md", "run 'make docs'"),
     ],
 )

@@ -16,7 +16,16 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-PRODUCT = ("rules", "cluster", "webhook", "controller", "certs", "cli", "sdk/usher_responder")
+PRODUCT = (
+    "rules",
+    "drain",
+    "cluster",
+    "webhook",
+    "controller",
+    "certs",
+    "cli",
+    "sdk/usher_responder",
+)
 SLOW_TARGETS = ("docs", "kustomize")
 """The make targets that only the extended run follows."""
 _BIN = Path(sys.executable).parent

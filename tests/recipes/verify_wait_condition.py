@@ -9,7 +9,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from cli._command_line.group import usher
+from cli.command_line.group import usher
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, gated
 from tests.recipes.tree import ROOT

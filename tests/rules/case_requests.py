@@ -1,11 +1,11 @@
 """The cases of ``tests/cases`` as the requests and facts that the rules take."""
 
-from rules._text.times import parse_time
-from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import Validation
-from rules.facts import Facts
 from rules.field import Path
-from rules.request import Operation, Request
+from rules.model.decode import KIND_SCHEMAS, decode_object
+from rules.model.facts import Facts
+from rules.model.request import Operation, Request
+from rules.text.times import parse_time
 from tests.cases import NOW, Case, load_cases
 
 CASES = load_cases()

@@ -1,6 +1,6 @@
 """JSON Patch as RFC 6902 has it, strictly: what does not apply is an error.
 
-Written from the RFC and apart from ``rules._rule_parts.patch``, to check that one.
+Written from the RFC and apart from ``rules.rule_parts.patch``, to check that one.
 """
 
 import copy

@@ -4,12 +4,9 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-from rules._rule_parts.mutation import ApiMode
-from rules._rule_parts.patch import render
-from rules._text.times import parse_time
-from rules.api import GROUP, VERSION
-from rules.decode import KIND_SCHEMAS, decode_object, load
-from rules.facts import (
+from rules.model.api import GROUP, VERSION
+from rules.model.decode import KIND_SCHEMAS, decode_object, load
+from rules.model.facts import (
     CLUSTER_POLICIES,
     NATIVE_RESPONDERS,
     NO_FACTS,
@@ -21,16 +18,19 @@ from rules.facts import (
     PodLookup,
     PoliciesLookup,
 )
-from rules.mutate import MutationPolicy, MutationResult, MutationRun
-from rules.policies import (
+from rules.model.policies import (
     POLICY_API_VERSION,
     POLICY_GROUP,
     POLICY_VERSION,
     ClusterResponderPolicy,
     ResponderPolicy,
 )
+from rules.model.request import Operation, Request
+from rules.mutate import MutationPolicy, MutationResult, MutationRun
 from rules.policy.reading import read_policies
-from rules.request import Operation, Request
+from rules.rule_parts.mutation import ApiMode
+from rules.rule_parts.patch import render
+from rules.text.times import parse_time
 from tests.cases import NOW
 from tests.rules.json_patch import apply_patch
 

@@ -4,9 +4,9 @@ from datetime import timedelta
 
 import pytest
 
-from rules._lifecycle.absent_responders import absent_responder_message
-from rules._lifecycle.turns import ActiveResponder
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.absent_responders import absent_responder_message
+from rules.model.lifecycle.turns import ActiveResponder
 from tests.fakes.api_store import START
 
 TURN = ActiveResponder("db.acme.io/failover", 1, 1, start_time=START)

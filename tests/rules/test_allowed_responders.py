@@ -4,19 +4,19 @@ from dataclasses import replace
 
 import pytest
 
-from rules._admission.prediction import NewPod, PodAdmission, predict_denial
-from rules._admission.reapplied import with_own_count
-from rules._admission.rollouts import rollout_warnings
-from rules._rule_parts.installation import Installation
-from rules._rule_parts.patch import render
-from rules.api import Pod
-from rules.decode import decode_model, decode_object
+from rules.admission.prediction import NewPod, PodAdmission, predict_denial
+from rules.admission.reapplied import with_own_count
+from rules.admission.rollouts import rollout_warnings
 from rules.evaluate import Policy, Validation, evaluate
-from rules.facts import CLUSTER_POLICIES, PoliciesLookup
+from rules.model.api import Pod
+from rules.model.decode import decode_model, decode_object
+from rules.model.facts import CLUSTER_POLICIES, PoliciesLookup
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.model.request import Operation, Request
 from rules.pod.responder_lists import OWN_RESPONDERS
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from rules.request import Operation, Request
 from rules.rule import Enforcement, PriorityRange
+from rules.rule_parts.installation import Installation
+from rules.rule_parts.patch import render
 from tests.builders.policy_manifests import workload
 from tests.builders.responder_pods import annotated, with_field
 from tests.builders.reviews import NOW

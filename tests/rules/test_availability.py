@@ -2,9 +2,9 @@
 
 import pytest
 
-from rules._drain.disruption.pdbs import BudgetSpec, BudgetStatus, DisruptionBudget
-from rules._drain.disruption.slots import workload_of
-from rules._drain.disruption.workload_protection import (
+from drain.disruption.pdbs import BudgetSpec, BudgetStatus, DisruptionBudget
+from drain.disruption.slots import workload_of
+from drain.disruption.workload_protection import (
     PodCondition,
     can_surge,
     choose_protection,
@@ -17,12 +17,11 @@ from rules._drain.disruption.workload_protection import (
     may_leave_to_pdb,
     opts_out_of_surge,
 )
-from rules._drain.hold.node import DELETED_NODE
-from rules._drain.hold.phases import Step, decide_hold, note_inputs, rests_on_pdb
-from rules._drain.hold.pod_view import waiting_pod
-from rules._drain.hold.record import LastPlace, Phase, Protection, WorkloadStatus
-from rules._drain.hold.review import Observation, review_hold
-from rules._drain.hold.workload_answer import (
+from drain.hold.node import DELETED_NODE
+from drain.hold.phases import Step, decide_hold, note_inputs, rests_on_pdb
+from drain.hold.pod_view import waiting_pod
+from drain.hold.review import Observation, review_hold
+from drain.hold.workload_answer import (
     WorkloadAnswer,
     availability_limit,
     concerns_workload,
@@ -31,8 +30,9 @@ from rules._drain.hold.workload_answer import (
     record_replacement,
     wants_turn,
 )
-from rules.api import OwnerReference, Pod
-from rules.facts import LivePod, PodToEvict
+from rules.model.api import OwnerReference, Pod
+from rules.model.facts import LivePod, PodToEvict
+from rules.model.hold_record import LastPlace, Phase, Protection, WorkloadStatus
 from tests.builders.availability_holds import (
     KEEP,
     NO_ROOM,

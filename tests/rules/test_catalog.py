@@ -12,7 +12,13 @@ from rules import catalog
 from rules.constraints import CONSTRAINTS, Constraint, Format
 from rules.rule import Rule
 
-NOT_RULES = {"rules.pod.responder_lists", "rules.policy.reading"}
+NOT_RULES = {
+    "rules.pod.responder_lists",
+    *(
+        f"rules.policy.{name}"
+        for name in ("conditions", "reading", "selector_text", "stored", "validation")
+    ),
+}
 PACKAGES = ("eviction", "guards", "meta", "pod", "policy")
 ROOT = Path(rules.__file__).parent
 
@@ -22,7 +28,7 @@ def modules() -> list[str]:
         f"rules.{package}.{module.name}"
         for package in PACKAGES
         for module in pkgutil.iter_modules([str(ROOT / package)])
-        if f"rules.{package}.{module.name}" not in NOT_RULES and not module.name.startswith("_")
+        if f"rules.{package}.{module.name}" not in NOT_RULES
     ]
 
 

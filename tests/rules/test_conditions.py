@@ -2,9 +2,9 @@
 
 import pytest
 
-from rules._text.times import parse_time
-from rules.api import Condition
 from rules.meta.conditions import MAX_MESSAGE_BYTES, MAX_REASON, _validate_condition
+from rules.model.api import Condition
+from rules.text.times import parse_time
 
 
 def violated_fields(reason: str, message: str) -> list[str]:

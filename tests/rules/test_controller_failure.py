@@ -1,12 +1,12 @@
 """Reading the controller's failure from a pod's requests."""
 
-from rules._lifecycle.controller_failure import (
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.controller_failure import (
     FAILURE_CONDITION,
     controller_failure,
     with_controller_failure,
 )
-from rules.api import EvictionRequest
-from rules.decode import decode_model
 
 
 def request(type_, message):

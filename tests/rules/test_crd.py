@@ -9,14 +9,14 @@ from typing import Any
 import jsonschema_rs
 import pytest
 
+from cli.crd import definitions, policy_definitions, schema
 from rules import constraints as limits
-from rules._model_parts.field_validation import fields_of
-from rules._text.times import parse_time
-from rules.api import API_VERSION, ApiType, Eviction, EvictionRequest
 from rules.catalog import RULES
 from rules.constraints import Constraint, DnsSubdomain, Format, PrefixedKey, Uuid
-from rules.crd import definitions, policy_definitions, schema
-from rules.policies import POLICY_API_VERSION, ClusterResponderPolicy, ResponderPolicy
+from rules.model.api import API_VERSION, ApiType, Eviction, EvictionRequest
+from rules.model.field_validation import fields_of
+from rules.model.policies import POLICY_API_VERSION, ClusterResponderPolicy, ResponderPolicy
+from rules.text.times import parse_time
 from tests.vectors import admission_vectors
 
 MODELS: dict[str, type[ApiType]] = {

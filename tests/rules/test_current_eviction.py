@@ -1,8 +1,12 @@
 """Which of several Evictions of one pod counts."""
 
-from rules._lifecycle.current_eviction import new_eviction_name, relevance_rank, relevant_eviction
-from rules._text.times import parse_time
-from rules.api import Condition, Eviction, EvictionStatus, ObjectMeta
+from rules.model.api import Condition, Eviction, EvictionStatus, ObjectMeta
+from rules.model.lifecycle.current_eviction import (
+    new_eviction_name,
+    relevance_rank,
+    relevant_eviction,
+)
+from rules.text.times import parse_time
 
 HOURS = [parse_time(f"2026-07-01T{hour}:00:00Z") for hour in (10, 11, 12)]
 

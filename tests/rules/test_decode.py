@@ -5,9 +5,9 @@ from typing import Annotated, Any
 import pytest
 from msgspec import Meta
 
-from rules._text.times import parse_time
-from rules.api import ApiType, Eviction, EvictionRequest, Pod
-from rules.decode import (
+from rules.field import Path
+from rules.model.api import ApiType, Eviction, EvictionRequest, Pod
+from rules.model.decode import (
     KIND_SCHEMAS,
     DecodeError,
     decode,
@@ -19,7 +19,7 @@ from rules.decode import (
     read_object,
     unknown_fields,
 )
-from rules.field import Path
+from rules.text.times import parse_time
 
 
 @pytest.mark.parametrize(

@@ -2,10 +2,10 @@
 
 import pytest
 
-from rules._admission.denial_reason import denial_reason
-from rules.decode import decode_object
+from rules.admission.denial_reason import denial_reason
 from rules.evaluate import Policy, evaluate
-from rules.request import Operation, Request
+from rules.model.decode import decode_object
+from rules.model.request import Operation, Request
 from rules.rule import DenialReason, Enforcement
 from tests.builders.policy_manifests import BACKUP, FAILOVER, workload
 from tests.builders.reviews import NOW, eviction_request, metadata

@@ -6,21 +6,21 @@ from datetime import timedelta
 import pytest
 from msgspec.structs import replace
 
-from rules._admission.prediction import (
+from drain.hold.phases import Attempt, HoldInputs, Step, decide_hold, record_attempt
+from rules.admission.prediction import (
     NewPod,
     PodAdmission,
     has_denying_guard,
     predict_denial,
     without_policy_responders,
 )
-from rules._admission.responders import responders_of
-from rules._drain.hold.phases import Attempt, HoldInputs, Step, decide_hold, record_attempt
-from rules._drain.hold.record import RELEASE_ANNOTATION, new_hold
-from rules._lifecycle.delete_options import requested_annotations
-from rules._lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
-from rules.api import RESPONDERS_ANNOTATION, EvictionRequest, Pod, PodReference
-from rules.decode import decode_model
+from rules.admission.responders import responders_of
 from rules.evaluate import Policy
+from rules.model.api import RESPONDERS_ANNOTATION, EvictionRequest, Pod, PodReference
+from rules.model.decode import decode_model
+from rules.model.hold_record import RELEASE_ANNOTATION, new_hold
+from rules.model.lifecycle.delete_options import requested_annotations
+from rules.model.lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.rule import Enforcement
 from tests.builders.policy_manifests import BACKUP, FAILOVER

@@ -2,15 +2,15 @@
 
 import pytest
 
-from rules._lifecycle.denied_reports import (
+from rules.model.api import Eviction, ObjectMeta
+from rules.model.decode import decode
+from rules.model.lifecycle.denied_reports import (
     DENIED_REPORT_ANNOTATION,
     denied_report_annotations,
     encode_denied_report,
     with_denied_report,
 )
-from rules._lifecycle.progress import classify_eviction
-from rules.api import Eviction, ObjectMeta
-from rules.decode import decode
+from rules.model.lifecycle.progress import classify_eviction
 from tests.builders.reviews import eviction
 
 RULE = "responder-identity"

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from rules.evaluate import evaluate
-from rules.policies import ClusterResponderPolicy, ResponderPolicy
+from rules.model.policies import ClusterResponderPolicy, ResponderPolicy
 from tests.rules.revising import read, request
 
 PAGE: Final = "".join(

@@ -3,10 +3,10 @@
 import pytest
 from msgspec.structs import replace
 
-from rules.api import Condition, Eviction, EvictionRequest, Pod
 from rules.catalog import GUARDS
 from rules.evaluate import MAX_VIOLATIONS, Policy, Validation, evaluate, validates_deletion
-from rules.request import Operation
+from rules.model.api import Condition, Eviction, EvictionRequest, Pod
+from rules.model.request import Operation
 from rules.rule import DenialReason, Enforcement
 from tests.cases import Case, load_cases
 from tests.rules.case_requests import as_request

@@ -6,7 +6,7 @@ from typing import Final
 import pytest
 
 from rules.evaluate import Policy, Validation
-from rules.request import User
+from rules.model.request import User
 from tests.rules.case_requests import CASES, as_request, facts_for
 
 SYSTEM: Final = "system:serviceaccount:kube-system"

@@ -1,7 +1,5 @@
 """Field errors use Kubernetes' wording."""
 
-from rules._text.times import parse_time
-from rules.api import PodReference, Target
 from rules.field import (
     MAX_SHOWN_VALUE,
     Path,
@@ -14,6 +12,8 @@ from rules.field import (
     too_long,
     too_many,
 )
+from rules.model.api import PodReference, Target
+from rules.text.times import parse_time
 
 FIELD = Path("status").child("responders").at(0)
 

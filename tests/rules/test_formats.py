@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._text import formats
+from rules.text import formats
 
 
 @pytest.mark.parametrize(

@@ -6,16 +6,16 @@ from typing import Final
 
 import pytest
 
-from rules._lifecycle.request_metadata import GATE_REQUESTER, gate_request_name
-from rules.api import MAX_REQUESTERS
 from rules.evaluate import Policy, Validation, Verdict, Violation
-from rules.facts import (
+from rules.model.api import MAX_REQUESTERS
+from rules.model.facts import (
     EvictPermissionLookup,
     Facts,
     TargetLookup,
     requester_permission,
     responder_permission,
 )
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER, gate_request_name
 from rules.rule import DenialReason, Enforcement
 from tests.builders.served_objects import uid
 from tests.cases import NOW, Case, change

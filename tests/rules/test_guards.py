@@ -5,22 +5,22 @@ from typing import Any
 
 import pytest
 
-from rules._lifecycle.old_hold_format import WAIT_START_ANNOTATION
-from rules._lifecycle.request_metadata import (
+from rules.field import Path
+from rules.guards import eviction_right, requester_identity
+from rules.guards.controller_fields import _lookups
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.facts import USER_LOOKUP, Lookup
+from rules.model.lifecycle.old_hold_format import WAIT_START_ANNOTATION
+from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     DRAIN_REQUESTER,
     GATE_REQUESTER,
 )
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
-from rules._rule_parts.callers import Caller
-from rules.api import EvictionRequest
-from rules.decode import decode_model
-from rules.facts import USER_LOOKUP, Lookup
-from rules.field import Path
-from rules.guards import eviction_right, requester_identity
-from rules.guards.controller_fields import _lookups
-from rules.request import Operation, User
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.model.request import Operation, User
+from rules.rule_parts.callers import Caller
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,6 @@
 """The short warnings of remedies, and their explanations."""
 
-from rules._text.hazards import (
+from rules.text.hazards import (
     IF_IT_MAY_GO_DOWN,
     IF_IT_MAY_LOSE_A_POD,
     RESTARTS,

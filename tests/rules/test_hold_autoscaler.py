@@ -2,8 +2,7 @@
 
 import pytest
 
-from rules._drain.hold.annotations import DO_NOT_DISRUPT
-from rules._drain.hold.autoscaler import (
+from drain.hold.autoscaler import (
     SCALE_DOWN_DISABLED,
     PodOnNode,
     end_pause,
@@ -13,13 +12,14 @@ from rules._drain.hold.autoscaler import (
     record_pause,
     scale_down_remedy,
 )
-from rules._drain.hold.node import NodeState
-from rules._drain.hold.phases import HoldInputs, Step, decide_hold
-from rules._drain.hold.record import OWNER_ANNOTATION
-from rules._drain.node import NodeDrainState
-from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER
-from rules.api import EvictionRequest
-from rules.decode import decode_model
+from drain.hold.node import NodeState
+from drain.hold.phases import HoldInputs, Step, decide_hold
+from drain.node import NodeDrainState
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.hold_record import OWNER_ANNOTATION
+from rules.model.lifecycle.request_metadata import AUTOSCALER_ANNOTATION, GATE_REQUESTER
+from rules.policy.conditions.annotations import DO_NOT_DISRUPT
 from tests.builders.holds import (
     CORDONED,
     GIVEN_UP,

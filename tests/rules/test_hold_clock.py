@@ -4,11 +4,11 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from rules._drain.hold.clock import reset_clocks
-from rules._drain.hold.decoding import decode_hold
-from rules._drain.hold.phases import Step, decide_hold
-from rules._drain.hold.probes import ProbeResult, needed_probes, record_probe
-from rules._drain.hold.record import Clocks
+from drain.hold.clock import reset_clocks
+from drain.hold.decoding import decode_hold
+from drain.hold.phases import Step, decide_hold
+from drain.hold.probes import ProbeResult, needed_probes, record_probe
+from rules.model.hold_record import Clocks
 from tests.builders.holds import (
     CORDONED,
     GIVEN_UP,

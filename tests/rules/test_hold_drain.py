@@ -4,15 +4,15 @@ from datetime import timedelta
 
 import pytest
 
-from rules._drain.hold.drain import (
+from drain.hold.drain import (
     WithdrawalCause,
     describe_withdrawal,
     drain_of_request,
     give_up_cause,
 )
-from rules._drain.node import NodeDrainState
-from rules._lifecycle.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
-from rules.api import EvictionRequest, ObjectMeta
+from drain.node import NodeDrainState
+from rules.model.api import EvictionRequest, ObjectMeta
+from rules.model.lifecycle.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
 from tests.builders.holds import PATIENCE, at
 from tests.builders.wait_policies import START
 

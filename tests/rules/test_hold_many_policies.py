@@ -5,13 +5,13 @@ from datetime import timedelta
 import msgspec
 import pytest
 
-from rules._drain.hold.autoscaler import end_pause
-from rules._drain.hold.conditions import MAX_CLOCKS
-from rules._drain.hold.limits import WaitDecision, longest_wait
-from rules._drain.hold.phases import decide_hold
-from rules._drain.hold.record import MAX_TEXT
-from rules.api import ObjectMeta
-from rules.policies import ClusterResponderPolicy
+from drain.hold.autoscaler import end_pause
+from drain.hold.conditions import MAX_CLOCKS
+from drain.hold.limits import WaitDecision, longest_wait
+from drain.hold.phases import decide_hold
+from rules.model.api import ObjectMeta
+from rules.model.hold_record import MAX_TEXT
+from rules.model.policies import ClusterResponderPolicy
 from tests.builders.holds import NEW, at, call, inputs, policy, retry, review, staggered_policies
 from tests.counted_calls import count_calls
 
@@ -81,7 +81,7 @@ def test_record_fits_etcd_whatever_the_number_of_policies():
 
 @pytest.fixture
 def two_clocks(monkeypatch):
-    monkeypatch.setattr("rules._drain.hold.conditions.MAX_CLOCKS", 2)
+    monkeypatch.setattr("drain.hold.conditions.MAX_CLOCKS", 2)
 
 
 @pytest.mark.usefixtures("two_clocks")

@@ -2,19 +2,19 @@
 
 import pytest
 
-from rules._drain.disruption.tolerations import Toleration
-from rules._drain.hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
-from rules._drain.hold.node import DELETED_NODE, NodeState, node_state
-from rules._drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
-from rules._drain.hold.phases import Step, decide_hold
-from rules._drain.hold.record import LastPlace, Protection, new_hold
-from rules._drain.hold.responders import has_surge_ended
-from rules._drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
-from rules._drain.node import Node, NodeDrainState
-from rules._lifecycle.request_metadata import GATE_REQUESTER
-from rules.api import Eviction, EvictionRequest, PodReference
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from drain.disruption.tolerations import Toleration
+from drain.hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
+from drain.hold.node import DELETED_NODE, NodeState, node_state
+from drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
+from drain.hold.phases import Step, decide_hold
+from drain.hold.responders import has_surge_ended
+from drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
+from drain.node import Node, NodeDrainState
+from rules.model.api import Eviction, EvictionRequest, PodReference
+from rules.model.decode import decode_model
+from rules.model.hold_record import LastPlace, Protection, new_hold
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER
+from rules.model.policies import SURGE_RESPONDER
 from tests.builders.availability_holds import NO_ROOM, SURGED, TURN, answered, called, serving
 from tests.builders.holds import OPEN, SECOND, at, call, inputs
 from tests.builders.wait_policies import MINUTE

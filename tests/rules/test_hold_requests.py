@@ -2,16 +2,25 @@
 
 import pytest
 
-from rules._drain.hold.autoscaler import is_scale_down_denied
-from rules._drain.hold.record import Clocks
-from rules._drain.hold.requests import awaits_responders, first_hold
-from rules._drain.hold.workload_answer import record_answer
-from rules._lifecycle.old_hold_format import (
+from drain.hold.autoscaler import is_scale_down_denied
+from drain.hold.requests import awaits_responders, first_hold
+from drain.hold.workload_answer import record_answer
+from rules.model.api import (
+    EVICTOR,
+    Eviction,
+    EvictionRequest,
+    EvictionStatus,
+    ObjectMeta,
+    ResponderStatus,
+)
+from rules.model.decode import decode_model
+from rules.model.hold_record import Clocks
+from rules.model.lifecycle.old_hold_format import (
     HELD_LABEL,
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
-from rules._lifecycle.request_metadata import (
+from rules.model.lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
     CALL_TIME_ANNOTATION,
     CALLER_PREFIX,
@@ -21,18 +30,9 @@ from rules._lifecycle.request_metadata import (
     QUEUED_ANNOTATION,
     is_queued,
 )
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
-from rules._text.times import format_time
-from rules.api import (
-    EVICTOR,
-    Eviction,
-    EvictionRequest,
-    EvictionStatus,
-    ObjectMeta,
-    ResponderStatus,
-)
-from rules.decode import decode_model
-from rules.policies import WAIT_RESPONDER
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.model.policies import WAIT_RESPONDER
+from rules.text.times import format_time
 from tests.builders.availability_holds import SURGED, called, serving
 from tests.builders.holds import NEW, at, call, inputs, limit, review
 from tests.builders.wait_policies import START

@@ -4,26 +4,26 @@ from datetime import timedelta
 
 import pytest
 
-from rules._drain.hold.conditions import ContainerSpec, StatusWithInitContainers, unmet_conditions
-from rules._drain.hold.limits import hold_to_limit, longest_wait
-from rules._drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
-from rules._drain.hold.phases import (
+from drain.hold.conditions import ContainerSpec, StatusWithInitContainers, unmet_conditions
+from drain.hold.limits import hold_to_limit, longest_wait
+from drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, NodeState, node_state
+from drain.hold.phases import (
     HoldInputs,
     Step,
     decide_hold,
     next_phase,
 )
-from rules._drain.hold.pod_view import waiting_pod
-from rules._drain.hold.probes import needed_probes
-from rules._drain.hold.record import RELEASE_ANNOTATION, Phase, is_recent
-from rules._drain.hold.responders import has_disruption_started
-from rules._drain.hold.review import Observation, OpenRequests, review_hold
-from rules._drain.node import Node, NodeDrainState
-from rules._text.times import format_time
-from rules.api import EVICTOR, Eviction, Pod
-from rules.decode import decode_model
-from rules.facts import LivePod, PodToEvict
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER, HttpGet
+from drain.hold.pod_view import waiting_pod
+from drain.hold.probes import needed_probes
+from drain.hold.responders import has_disruption_started
+from drain.hold.review import Observation, OpenRequests, review_hold
+from drain.node import Node, NodeDrainState
+from rules.model.api import EVICTOR, Eviction, Pod
+from rules.model.decode import decode_model
+from rules.model.facts import LivePod, PodToEvict
+from rules.model.hold_record import RELEASE_ANNOTATION, Phase, is_recent
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER, HttpGet
+from rules.text.times import format_time
 from tests.builders.holds import (
     CORDONED,
     GIVEN_UP,

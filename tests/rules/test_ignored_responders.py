@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from rules._admission.ignored_responders import ignored_responders
-from rules._rule_parts.installation import Installation
-from rules.decode import decode_model
+from rules.admission.ignored_responders import ignored_responders
 from rules.evaluate import Policy
-from rules.policies import ClusterResponderPolicy, ResponderPolicy
-from rules.request import Operation, Request, User
+from rules.model.decode import decode_model
+from rules.model.policies import ClusterResponderPolicy, ResponderPolicy
+from rules.model.request import Operation, Request, User
+from rules.rule_parts.installation import Installation
 from tests.builders.policy_manifests import BACKUP, FAILOVER
 from tests.builders.reviews import NOW
 

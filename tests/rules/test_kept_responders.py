@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from rules._admission.kept_responders import keep_stored_responders
-from rules._rule_parts.patch import render
+from rules.admission.kept_responders import keep_stored_responders
 from rules.evaluate import Policy, evaluate
+from rules.model.request import User
 from rules.mutate import UNCHANGED
-from rules.request import User
+from rules.rule_parts.patch import render
 from tests.rules.json_patch import apply_patch
 from tests.rules.revising import ANNOTATION, request
 

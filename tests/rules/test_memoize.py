@@ -1,6 +1,6 @@
 """Memoized results are correct, and the cache is bounded."""
 
-from rules._text.memoize import memoized
+from rules.text.memoize import memoized
 
 calls: list[str] = []
 

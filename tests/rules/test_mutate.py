@@ -10,9 +10,7 @@ from typing import Any
 import pytest
 
 import rules.mutations
-from rules._rule_parts.mutation import ApiMode, Mutation
-from rules._rule_parts.patch import PatchOperation
-from rules.facts import (
+from rules.model.facts import (
     CLUSTER_POLICIES,
     NATIVE_RESPONDERS,
     Facts,
@@ -23,6 +21,8 @@ from rules.facts import (
     PoliciesLookup,
 )
 from rules.mutate import MUTATIONS, MutationPolicy, MutationRun
+from rules.rule_parts.mutation import ApiMode, Mutation
+from rules.rule_parts.patch import PatchOperation
 from tests.builders.mutation_inputs import EVICTION, REQUEST, request_without_uid, with_requesters
 from tests.cases import change
 from tests.rules.revising import (

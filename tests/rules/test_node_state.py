@@ -2,10 +2,10 @@
 
 import pytest
 
-from rules._drain.disruption.tolerations import Toleration
-from rules._drain.hold.node import TOLERATE_ALL, node_state
-from rules._drain.node import Node
-from rules.decode import decode_model
+from drain.disruption.tolerations import Toleration
+from drain.hold.node import TOLERATE_ALL, node_state
+from drain.node import Node
+from rules.model.decode import decode_model
 
 
 def state(**node):

@@ -4,10 +4,10 @@ from typing import Any
 
 import pytest
 
-from rules._text.times import parse_time
-from rules.decode import KIND_SCHEMAS, decode_object
 from rules.evaluate import evaluate
-from rules.request import Operation, Request
+from rules.model.decode import KIND_SCHEMAS, decode_object
+from rules.model.request import Operation, Request
+from rules.text.times import parse_time
 from tests.cases import NOW, change, load_cases
 
 SHAPE = KIND_SCHEMAS["lifecycle.k8s.io", "v1alpha1", "EvictionRequest"]

@@ -5,17 +5,17 @@ from datetime import timedelta
 
 import pytest
 
-from rules._drain.hold.conditions import policy_waits
-from rules._drain.hold.decoding import decode_damaged_hold
-from rules._drain.hold.phases import Step, take_step
-from rules._drain.warnings.empty_fields import read_stored_policy
-from rules._drain.warnings.policy_status import validation_errors
-from rules._partial_decoding import decode_partially
-from rules.api import Eviction, ObjectMeta, ResponderStatus
-from rules.decode import DecodeError
-from rules.policies import ClusterResponderPolicy, ResponderPolicy, policy_selects_pod
-from rules.policy._stored import decode_errors
+from drain.hold.conditions import policy_waits
+from drain.hold.decoding import decode_damaged_hold
+from drain.hold.phases import Step, take_step
+from rules.model.api import Eviction, ObjectMeta, ResponderStatus
+from rules.model.decode import DecodeError
+from rules.model.partial_decoding import decode_partially
+from rules.model.policies import ClusterResponderPolicy, ResponderPolicy, policy_selects_pod
 from rules.policy.reading import read_policies
+from rules.policy.stored import decode_errors
+from rules.warnings.empty_fields import read_stored_policy
+from rules.warnings.policy_status import validation_errors
 from tests.builders.reviews import NOW
 
 DEEP = json.loads('{"f:a":' * 200 + "{}" + "}" * 200)

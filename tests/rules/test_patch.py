@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._rule_parts.patch import PatchOperation, render, set_field
+from rules.rule_parts.patch import PatchOperation, render, set_field
 from tests.rules.json_patch import PatchError, apply_patch
 
 NAMES = st.text(st.sampled_from("a/~01-"), max_size=4)

@@ -6,15 +6,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._drain.disruption.pdb_counts import clarify_counts
-from rules._drain.disruption.pdbs import (
+from drain.disruption.pdb_counts import clarify_counts
+from drain.disruption.pdbs import (
     MOST_DISRUPTED,
     DisruptionBudget,
     PodForPdbCheck,
     find_pdb_denial,
     pdbs_for_pod,
 )
-from rules.decode import decode_model
+from rules.model.decode import decode_model
 
 POD: Final = PodForPdbCheck("db", {"app": "db"}, "Running", is_ready=True)
 EXHAUSTED: Final = {

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rules._admission.prediction import (
+from rules.admission.prediction import (
     STRICTEST,
     NewPod,
     PodAdmission,
@@ -13,12 +13,12 @@ from rules._admission.prediction import (
     predict_denial,
     reports_other_settings,
 )
-from rules._rule_parts.installation import Installation
-from rules.api import Pod
-from rules.decode import decode_model
 from rules.evaluate import Policy, evaluate
-from rules.policies import ResponderPolicy
+from rules.model.api import Pod
+from rules.model.decode import decode_model
+from rules.model.policies import ResponderPolicy
 from rules.rule import Enforcement, PriorityRange
+from rules.rule_parts.installation import Installation
 from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import load_cases
 from tests.rules.revising import policy, request

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from rules._model_parts import pod_parts
-from rules.decode import read
+from rules.model import pod_parts
+from rules.model.decode import read
 
 READY = {"type": "Ready", "status": "True"}
 

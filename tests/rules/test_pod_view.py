@@ -2,8 +2,8 @@
 
 import json
 
-from rules._drain.hold.pod_view import observe_pod, waiting_pod
-from rules.api import RESPONDERS_ANNOTATION
+from drain.hold.pod_view import observe_pod, waiting_pod
+from rules.model.api import RESPONDERS_ANNOTATION
 from tools.generate.check_scene import pod
 
 DB = "shop/StatefulSet/db"

@@ -2,11 +2,11 @@
 
 import pytest
 
-from cli._forecast.objects.pod_fields import IN_TREE_DRIVERS
-from rules._drain.disruption.pod_volumes import SpecWithVolumes
-from rules._drain.disruption.surge import SurgeFacts, find_surge_obstacle
-from rules._drain.disruption.workload_protection import opts_in_to_surge
-from rules.decode import decode_model
+from cli.forecast.objects.pod_fields import IN_TREE_DRIVERS
+from drain.disruption.pod_volumes import SpecWithVolumes
+from drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from drain.disruption.workload_protection import opts_in_to_surge
+from rules.model.decode import decode_model
 
 POD_SCOPED = ["configMap", "downwardAPI", "emptyDir", "ephemeral", "gitRepo", "image", "secret"]
 LASTING = sorted({"csi", "hostPath", "nfs", *IN_TREE_DRIVERS} - set(POD_SCOPED))

@@ -3,7 +3,7 @@
 import pytest
 
 from rules.evaluate import evaluate
-from rules.policies import (
+from rules.model.policies import (
     ClusterResponderPolicy,
     LabelRequirement,
     LabelSelector,

@@ -8,25 +8,12 @@ import pytest
 from msgspec import to_builtins
 from msgspec.structs import replace
 
-from rules._drain.hold.conditions import policy_waits
-from rules._drain.hold.record import ConditionKind
-from rules._drain.hold.windows import longest_gap
-from rules._drain.wait.condition import WaitingPod
-from rules._drain.warnings.empty_fields import find_empty_fields, read_stored_policy
-from rules._drain.warnings.policies import (
-    admission_warnings,
-    pod_warnings,
-    policy_warnings,
-    surge_label_warnings,
-)
-from rules._drain.warnings.policy_status import SelectedPods, plan_status
-from rules._drain.warnings.slips import find_slips
-from rules._rule_parts.installation import Installation
-from rules._text.durations import policy_duration
-from rules.api import Pod
-from rules.decode import decode_model
+from drain.hold.conditions import policy_waits
 from rules.field import Path
-from rules.policies import (
+from rules.model.api import Pod
+from rules.model.decode import decode_model
+from rules.model.hold_record import ConditionKind
+from rules.model.policies import (
     SURGE_RESPONDER,
     WAIT_RESPONDER,
     WEEKDAYS,
@@ -34,7 +21,20 @@ from rules.policies import (
     MaintenanceWindow,
     ResponderPolicy,
 )
+from rules.policy.conditions.condition import WaitingPod
+from rules.policy.conditions.windows import longest_gap
 from rules.policy.wait import validate_wait
+from rules.rule_parts.installation import Installation
+from rules.text.durations import policy_duration
+from rules.warnings.empty_fields import find_empty_fields, read_stored_policy
+from rules.warnings.policies import (
+    admission_warnings,
+    pod_warnings,
+    policy_warnings,
+    surge_label_warnings,
+)
+from rules.warnings.policy_status import SelectedPods, plan_status
+from rules.warnings.slips import find_slips
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)
 FAILOVER = {"name": "db.acme.io/failover", "priority": 5000}

@@ -2,8 +2,15 @@
 
 import pytest
 
-from rules._lifecycle.progress import EvictionStage, classify_eviction
-from rules.api import EVICTOR, Condition, Eviction, EvictionStatus, ResponderStatus, TargetResponder
+from rules.model.api import (
+    EVICTOR,
+    Condition,
+    Eviction,
+    EvictionStatus,
+    ResponderStatus,
+    TargetResponder,
+)
+from rules.model.lifecycle.progress import EvictionStage, classify_eviction
 
 BLOCKED = "Attempt 3 to evict the pod was refused: no\nroom"
 DEFERRED = "Not yet, after attempt 12 to evict the pod: migrating"

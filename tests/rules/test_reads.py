@@ -12,12 +12,11 @@ import pytest
 from msgspec.structs import replace
 
 from rules import catalog
-from rules._model_parts.changes import PARTS, changed_fields
-from rules._model_parts.field_validation import Field, fields_of
-from rules.api import ApiType
-from rules.decode import load
 from rules.evaluate import Policy, Validation
-from rules.facts import (
+from rules.model.api import ApiType
+from rules.model.changes import PARTS, changed_fields
+from rules.model.decode import load
+from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     Facts,
@@ -26,7 +25,8 @@ from rules.facts import (
     PodsByNameAndUid,
     TargetLookup,
 )
-from rules.request import Operation, Request, ValidatedObject
+from rules.model.field_validation import Field, fields_of
+from rules.model.request import Operation, Request, ValidatedObject
 from rules.rule import Rule
 from tests.cases import load_cases
 from tests.differential.generator import Generator

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from rules._admission.reapplied import Reapplication, with_own_count
-from rules._rule_parts.patch import render
+from rules.admission.reapplied import Reapplication, with_own_count
 from rules.evaluate import evaluate
-from rules.facts import NO_FACTS
+from rules.model.facts import NO_FACTS
 from rules.mutate import UNCHANGED, MutationPolicy
 from rules.pod.responder_lists import OWN_RESPONDERS
+from rules.rule_parts.patch import render
 from tests.builders.mutation_inputs import EVICTION, REQUEST, request_without_uid, with_requesters
 from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import change

@@ -1,6 +1,7 @@
 """What Usher writes on EvictionRequests."""
 
-from rules._lifecycle.request_metadata import (
+from rules.model.api import EvictionRequest, EvictionRequestSpec, Intent, ObjectMeta
+from rules.model.lifecycle.request_metadata import (
     CALL_TIME_ANNOTATION,
     DEADLINE_ANNOTATION,
     deadline_of,
@@ -9,9 +10,8 @@ from rules._lifecycle.request_metadata import (
     last_eviction_call_time,
     wants_eviction,
 )
-from rules._text.formats import is_dns_subdomain, is_label_value
-from rules._text.times import parse_time
-from rules.api import EvictionRequest, EvictionRequestSpec, Intent, ObjectMeta
+from rules.text.formats import is_dns_subdomain, is_label_value
+from rules.text.times import parse_time
 
 TIME = "2026-07-01T12:00:00Z"
 

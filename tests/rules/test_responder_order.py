@@ -2,8 +2,8 @@
 
 import itertools
 
-from rules._lifecycle.states import sort_responders
-from rules.api import EVICTOR, TargetResponder
+from rules.model.api import EVICTOR, TargetResponder
+from rules.model.lifecycle.states import sort_responders
 
 EXAMPLE = (
     "example.com/bar", "example.com/baz", "y.example.com/bar", "fooexample.com/bar",

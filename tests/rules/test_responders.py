@@ -2,15 +2,15 @@
 
 import pytest
 
-from rules._admission.responders import (
+from rules.admission.responders import (
     effective_responders_pod,
     responder_list_error,
     responders_of,
 )
-from rules._rule_parts.mutation import ApiMode
-from rules._text.times import parse_time
-from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
-from rules.facts import Facts, LivePod, PodToEvict, PodToEvictLookup
+from rules.model.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
+from rules.model.facts import Facts, LivePod, PodToEvict, PodToEvictLookup
+from rules.rule_parts.mutation import ApiMode
+from rules.text.times import parse_time
 
 NOW = parse_time("2026-07-01T12:00:00Z")
 FIELD = EvictionResponder(name="db.acme.io/failover", priority=5000)

@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 
 from rules import catalog
-from rules._admission.rollouts import rollout_warnings
-from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import decode_object
+from rules.admission.rollouts import rollout_warnings
 from rules.evaluate import Policy, evaluate
-from rules.request import Operation, Request, User
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.decode import decode_object
+from rules.model.request import Operation, Request, User
 from rules.rule import Enforcement
 from tests.builders.policy_manifests import BACKUP, FAILOVER, workload
 from tests.builders.reviews import NOW

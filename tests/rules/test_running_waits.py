@@ -5,8 +5,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from msgspec.structs import replace
 
-from rules._drain.hold.clock import is_silent, running_waits
-from rules._drain.hold.record import (
+from drain.hold.clock import is_silent, running_waits
+from rules.model.api import ObjectMeta
+from rules.model.hold_record import (
     RELEASE_ANNOTATION,
     Clocks,
     EvictionHold,
@@ -14,7 +15,6 @@ from rules._drain.hold.record import (
     Phase,
     PolicyClock,
 )
-from rules.api import ObjectMeta
 
 START = datetime(2026, 7, 1, 9, tzinfo=UTC)
 

@@ -3,8 +3,8 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._drain.disruption.selector_index import SelectorIndex
-from rules.policies import LabelRequirement, LabelSelector, Operator, selector_matches
+from drain.disruption.selector_index import SelectorIndex
+from rules.model.policies import LabelRequirement, LabelSelector, Operator, selector_matches
 
 WORDS = st.sampled_from("abc")
 LABELS = st.dictionaries(WORDS, WORDS)

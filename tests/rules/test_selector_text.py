@@ -2,8 +2,8 @@
 
 import pytest
 
-from rules.policies import LabelRequirement, LabelSelector
-from rules.policy._selector_text import format_selector
+from rules.model.policies import LabelRequirement, LabelSelector
+from rules.policy.selector_text import format_selector
 
 
 @pytest.mark.parametrize(

@@ -3,26 +3,26 @@
 import pytest
 from msgspec.structs import replace
 
-from rules._drain.disruption.pdb_outlook import (
+from drain.disruption.pdb_outlook import (
     UNBLOCK_ANNOTATION,
     is_primary,
     needs_always_allow,
     recount,
 )
-from rules._drain.disruption.slots import find_blocker, workload_of
-from rules._drain.node import NodeDrainState, node_drain_state
-from rules._lifecycle.delete_options import DeleteOptions, encode_options, requested_options
-from rules._lifecycle.request_metadata import (
+from drain.disruption.slots import find_blocker, workload_of
+from drain.node import NodeDrainState, node_drain_state
+from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
+from rules.model.lifecycle.delete_options import DeleteOptions, encode_options, requested_options
+from rules.model.lifecycle.request_metadata import (
     GATE_REQUESTER,
     allows_default_evictor,
     is_queued,
     queued_reason,
     withdrawal_patch,
 )
-from rules._lifecycle.slot_requests import is_backing_off, refusal_count
-from rules._text.times import ZERO
-from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.model.lifecycle.slot_requests import is_backing_off, refusal_count
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.text.times import ZERO
 from tests.builders.slot_candidates import DB, budget, pod
 
 

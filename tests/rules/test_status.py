@@ -3,8 +3,8 @@
 import pytest
 import yaml
 
-from rules._admission.status import status_violations, validate_stored_status
-from rules._admission.unchanged import unchanged_violations
+from rules.admission.status import status_violations, validate_stored_status
+from rules.admission.unchanged import unchanged_violations
 from rules.evaluate import Policy
 from tests.cases import change
 from tests.examples.shell import ROOT

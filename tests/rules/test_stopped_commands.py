@@ -2,10 +2,10 @@
 
 import pytest
 
-from rules._drain.hold.phases import Step, take_step
-from rules._drain.hold.record import Phase
-from rules._drain.hold.review import Observation, StoppedCommand, review_hold
-from rules._lifecycle.request_metadata import drain_request_name, evict_request_name
+from drain.hold.phases import Step, take_step
+from drain.hold.review import Observation, StoppedCommand, review_hold
+from rules.model.hold_record import Phase
+from rules.model.lifecycle.request_metadata import drain_request_name, evict_request_name
 from tests.builders.availability_holds import serving
 from tests.builders.holds import NEW, OPEN, PATIENCE, at, call, inputs, request
 

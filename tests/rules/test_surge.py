@@ -2,14 +2,14 @@
 
 import pytest
 
-from rules._drain.disruption.surge import (
+from drain.disruption.surge import (
     Claim,
     ObstacleReason,
     Shortfall,
     SurgeFacts,
     find_surge_obstacle,
 )
-from rules.api import ObjectMeta, OwnerReference
+from rules.model.api import ObjectMeta, OwnerReference
 
 DISK = Claim("data", ["ReadWriteOnce"])
 

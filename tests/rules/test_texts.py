@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._text.texts import closest_match, list_first, pluralize, printable, truncate
+from rules.text.texts import closest_match, list_first, pluralize, printable, truncate
 
 
 def test_a_text_that_is_too_long_ends_in_an_ellipsis() -> None:

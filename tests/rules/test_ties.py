@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._drain.disruption.ties import is_tied
+from drain.disruption.ties import is_tied
 
 NODE, HOSTNAME, ZONE = "node-1", "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 

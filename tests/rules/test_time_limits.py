@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rules._text.texts import truncate_middle
-from rules._text.time_limits import limit_text, truncate_keeping_limit
+from drain.time_limits import limit_text, truncate_keeping_limit
+from rules.text.texts import truncate_middle
 
 LIMIT = "; waiting until 2026-07-01T12:10:00Z at most"
 """As earlier releases have stored it."""

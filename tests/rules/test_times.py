@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules._text.times import ZERO, format_duration, format_time, parse_duration, parse_time
+from rules.text.times import ZERO, format_duration, format_time, parse_duration, parse_time
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from rules._drain.disruption.tolerations import tolerates
+from drain.disruption.tolerations import tolerates
 
 
 @pytest.mark.parametrize(

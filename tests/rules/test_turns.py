@@ -3,10 +3,10 @@
 from datetime import timedelta
 from typing import Any
 
-from rules._lifecycle.turns import find_active_responder, has_responders
-from rules._text.times import parse_time
-from rules.api import EVICTOR, EvictionStatus
-from rules.decode import decode_model
+from rules.model.api import EVICTOR, EvictionStatus
+from rules.model.decode import decode_model
+from rules.model.lifecycle.turns import find_active_responder, has_responders
+from rules.text.times import parse_time
 
 START = "2026-07-01T12:00:00Z"
 HEARTBEAT = "2026-07-01T12:05:00Z"

@@ -2,10 +2,10 @@
 
 import pytest
 
-from cluster._admission.lookups import LookupClient
-from rules._drain.hold.pod_view import waiting_pod
-from rules._drain.hold.record import Phase
-from rules._text.times import format_time
+from cluster.admission.lookups import LookupClient
+from drain.hold.pod_view import waiting_pod
+from rules.model.hold_record import Phase
+from rules.text.times import format_time
 from tests.wait.parts import DB, pod_document, record
 from tests.wait.times import at
 

@@ -4,19 +4,19 @@ import json
 
 import pytest
 
-from rules._drain.disruption.slots import workload_of
-from rules._drain.disruption.virtual_clusters import (
+from drain.disruption.slots import workload_of
+from drain.disruption.virtual_clusters import (
     NAMESPACE_LABEL,
     OWNERS_ANNOTATION,
     host_owner_of,
 )
-from rules._drain.disruption.workload_protection import (
+from drain.disruption.workload_protection import (
     can_surge,
     has_pod_template,
     is_service,
     replaces_early,
 )
-from rules.api import OwnerReference
+from rules.model.api import OwnerReference
 
 SHOP = "VirtualDeployment/tenant/default/shop"
 SERVICE = OwnerReference("v1", "Service", "tenant", controller=True)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._drain.disruption.volume_ties import (
+from drain.disruption.volume_ties import (
     MAX_COMPARED_NODES,
     known_nodes,
     nodes_to_compare,

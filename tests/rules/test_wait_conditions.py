@@ -4,13 +4,13 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.wait_responder.planning import next_responder_status
-from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
-from rules._drain.hold.limits import decide_wait, longest_wait
-from rules._drain.hold.record import Clocks
-from rules._drain.wait.condition import WaitingPod
-from rules.api import ResponderStatus
-from rules.policies import WAIT_RESPONDER, HttpGet
+from controller.add_ons.wait_responder.planning import next_responder_status
+from drain.hold.limits import decide_wait, longest_wait
+from rules.model.api import ResponderStatus
+from rules.model.hold_record import Clocks
+from rules.model.policies import WAIT_RESPONDER, HttpGet
+from rules.policy.conditions.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, with_karpenter_mark
+from rules.policy.conditions.condition import WaitingPod
 from tests.builders.wait_policies import BUSY, CAP, MINUTE, START, policy
 
 ANNOTATED = {"whileAnnotated": True}

@@ -5,20 +5,20 @@ from itertools import pairwise
 
 import pytest
 
-from controller._add_ons.wait_responder.planning import next_responder_status
-from rules._drain.hold.limits import WaitDecision, decide_wait, hold_to_limit
-from rules._drain.hold.record import Clocks
-from rules._drain.hold.windows import next_open_time
-from rules._drain.wait.condition import WaitingPod
-from rules._lifecycle.states import HEARTBEAT_DEADLINE
-from rules._text.times import parse_time
-from rules.api import ResponderStatus
-from rules.policies import (
+from controller.add_ons.wait_responder.planning import next_responder_status
+from drain.hold.limits import WaitDecision, decide_wait, hold_to_limit
+from rules.model.api import ResponderStatus
+from rules.model.hold_record import Clocks
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
+from rules.model.policies import (
     WAIT_RESPONDER,
     ClusterResponderPolicy,
     MaintenanceWindow,
     ResponderPolicy,
 )
+from rules.policy.conditions.condition import WaitingPod
+from rules.policy.conditions.windows import next_open_time
+from rules.text.times import parse_time
 from tests.builders.wait_policies import BUSY, CAP, MINUTE, START, policy
 
 IDLE = {"matchLabels": {"busy": "false"}}

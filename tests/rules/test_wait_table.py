@@ -3,13 +3,13 @@
 import pytest
 from msgspec import structs
 
-from rules._drain.hold.record import ConditionKind
-from rules._drain.wait.table import CONDITIONS, conditions_of, is_duration, kinds_of
-from rules._model_parts.field_validation import fields_of
-from rules.policies import WaitSpec, WaitUntil
+from rules.model.field_validation import fields_of
+from rules.model.hold_record import ConditionKind
+from rules.model.policies import WaitSpec, WaitUntil
+from rules.policy.conditions.table import CONDITIONS, conditions_of, is_duration, kinds_of
 from rules.policy.wait import WAIT_FIELD, validate_wait
 
-TABLE = "CONDITIONS in rules/_drain/wait/table.py"
+TABLE = "CONDITIONS in rules/policy/conditions/table.py"
 NOT_CONDITIONS = {"atMost", "until"}
 MARKER = "?"
 """A value that counts as set, and is no valid duration."""
@@ -50,7 +50,7 @@ def test_every_wait_field_is_read_by_exactly_one_entry_of_the_condition_table(fi
 
 @pytest.mark.parametrize("condition", CONDITIONS, ids=lambda each: each.field)
 def test_every_wait_condition_has_a_field_a_description_and_a_check(condition):
-    assert condition.field in condition_fields(), "add the field in rules/policies.py"
+    assert condition.field in condition_fields(), "add the field in rules/model/policies.py"
     assert [each.field for each in CONDITIONS].count(condition.field) == 1
     assert condition.description.startswith("Hold "), "say when the condition holds a pod"
     assert condition.checks, "without a check, a policy with this condition holds every pod"

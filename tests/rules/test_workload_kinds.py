@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._drain.disruption.workload_protection import (
+from drain.disruption.workload_protection import (
     SURGE,
     can_surge,
     has_pod_template,

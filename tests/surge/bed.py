@@ -9,9 +9,9 @@ from functools import partial
 from http.client import HTTPException
 from typing import Any, Final, NamedTuple
 
-from controller._add_ons.surge.model import FIRST_TO_GO
-from controller._add_ons.surge.registration import NAME, PRIORITY
-from rules.api import RESPONDERS_ANNOTATION
+from controller.add_ons.surge.model import FIRST_TO_GO
+from controller.add_ons.surge.registration import NAME, PRIORITY
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.api import MERGE_PATCH, Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from controller._add_ons.surge.model import Autoscaler, FailureReason, ReplacementProblem
+from controller.add_ons.surge.model import Autoscaler, FailureReason, ReplacementProblem
 from tests.fakes.surge_deployment import START, UNREADY, World
 
 MINUTE = timedelta(minutes=1)

@@ -5,17 +5,17 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from cli._forecast.objects.storage import PersistentVolume
-from cli._forecast.report.building import build_report
+from cli.forecast.objects.storage import PersistentVolume
+from cli.forecast.report.building import build_report
 from cluster.failures import Forbidden, ServerFailure
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS, DISRUPTION_BUDGETS, PODS
-from controller._add_ons.gate_requests._surge_outlook import SurgeOutlook, SurgeOutlookReader
-from controller._add_ons.surge._volumes import doubtful_claims
-from controller._add_ons.surge.deployments import ReplicaPod
-from rules._drain.disruption.surge import describe_exclusive_claim
-from rules.decode import decode_model
-from rules.policies import SURGE_LABEL
+from controller.add_ons.gate_requests.surge_outlook import SurgeOutlook, SurgeOutlookReader
+from controller.add_ons.surge.deployments import ReplicaPod
+from controller.add_ons.surge.volumes import doubtful_claims
+from drain.disruption.surge import describe_exclusive_claim
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_LABEL
 from tests.builders.realistic_cluster import claim
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 from tests.surge.planner_scenes import REFUSED, converge, surging

@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from cluster.failures import Forbidden, NotFound, Unreachable
-from controller._add_ons.surge.model import FailureReason
+from controller.add_ons.surge.model import FailureReason
 from tests.fakes.surge_cluster import CrashError, Leader, World
 from tests.surge.reconciling import assert_no_trace
 
@@ -121,7 +121,7 @@ async def test_surge_metric_of_a_new_leader_includes_the_stored_surges():
 
 async def test_failure_to_load_the_stored_surges_is_logged(monkeypatch):
     world, log = World(web=1), Mock()
-    monkeypatch.setattr("controller._add_ons.surge.reconciler._log", log)
+    monkeypatch.setattr("controller.add_ons.surge.reconciler._log", log)
     monkeypatch.setattr(
         world, "get", AsyncMock(side_effect=[Unreachable("refused"), NotFound(""), NotFound("")])
     )

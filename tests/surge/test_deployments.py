@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from controller._add_ons.surge.deployments import (
+from controller.add_ons.surge.deployments import (
     DELETION_COST,
     DeploymentObject,
     ReplicaPod,
@@ -13,11 +13,11 @@ from controller._add_ons.surge.deployments import (
     surge_blocker,
     unsupported_owner_problem,
 )
-from controller._add_ons.surge.model import FailureReason, Replica
-from rules.api import OwnerReference
-from rules.decode import decode_model
-from rules.policies import LabelSelector
-from rules.policy._selector_text import format_selector
+from controller.add_ons.surge.model import FailureReason, Replica
+from rules.model.api import OwnerReference
+from rules.model.decode import decode_model
+from rules.model.policies import LabelSelector
+from rules.policy.selector_text import format_selector
 
 NOW = datetime(2026, 7, 1, 12, tzinfo=UTC)
 CREATED = datetime(2026, 7, 1, 11, tzinfo=UTC)

@@ -15,23 +15,23 @@ import pytest
 from cli.conformance.running import run_scenarios
 from cli.conformance.scenario_run import ResponderUnderTest
 from cluster import client
-from cluster._caches.informer import Informer
-from cluster._caches.store import Store
-from cluster._connection.kubeconfig import find_kubeconfig
-from cluster._process.work_queue import WorkQueue
+from cluster.caches.informer import Informer
+from cluster.caches.store import Store
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.key import Key
 from cluster.resources import PODS
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.surge import responder
-from controller._add_ons.surge.add_on import SurgeAddOn
-from controller._add_ons.surge.deployments import MetadataOnlyObject
-from controller._add_ons.surge.reconciler import SurgeSettings
-from controller._add_ons.surge.registration import NAME
+from controller.add_ons.surge import responder
+from controller.add_ons.surge.add_on import SurgeAddOn
+from controller.add_ons.surge.deployments import MetadataOnlyObject
+from controller.add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.surge.registration import NAME
 from controller.eviction.loop import WorkerLoop
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
-from rules.api import EVICTOR
-from rules.decode import decode
+from controller.prompts.prompter import Prompts
+from controller.work_queue import WorkQueue
+from rules.model.api import EVICTOR
+from rules.model.decode import decode
 from tests.builders.controller_parts import add_on_context, ignore
 from tests.controller.program import Program, running, states
 from tests.controller.rights import CONTROLLER

@@ -10,9 +10,9 @@ from functools import partial
 
 import pytest
 
-from controller._add_ons.surge.deployments import DELETION_COST
-from controller._add_ons.surge.registration import NAME
-from rules.api import RESPONDERS_ANNOTATION
+from controller.add_ons.surge.deployments import DELETION_COST
+from controller.add_ons.surge.registration import NAME
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.controller.program import reasons, states
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.times import ago

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from controller._add_ons.surge._managed_fields import entries_owning
+from controller.add_ons.surge.managed_fields import entries_owning
 from tests.controller.program import Program, Users, reasons, running
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY, MERGE_PATCH

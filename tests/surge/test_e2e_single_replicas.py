@@ -2,7 +2,7 @@
 
 import pytest
 
-from controller._add_ons.surge._scale_up_delay import SCALE_UP_DELAY
+from controller.add_ons.surge.scale_up_delay import SCALE_UP_DELAY
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY, MERGE_PATCH
 from tests.e2e.waiting import eventually

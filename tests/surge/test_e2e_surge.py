@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from controller._add_ons.surge.registration import NAME
+from controller.add_ons.surge.registration import NAME
 from tests.controller.program import Program, reasons, states
 from tests.e2e.api import APPLY, Object
 from tests.e2e.cluster import Cluster

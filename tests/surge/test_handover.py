@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.surge.model import FailureReason, ReplacementProblem, TopologySpread
-from controller._add_ons.surge.store import StoredSurge
-from rules.decode import read
+from controller.add_ons.surge.model import FailureReason, ReplacementProblem, TopologySpread
+from controller.add_ons.surge.store import StoredSurge
+from rules.model.decode import read
 from tests.fakes.surge_deployment import World
 from tests.surge.planner_scenes import break_pod, converge, surging
 

@@ -10,11 +10,11 @@ import pytest
 from cluster.failures import Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import NODES, PODS
-from controller._add_ons.surge._karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
-from rules._drain.hold.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
-from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
-from rules._text.times import format_time
-from rules.api import EvictionRequest, ObjectMeta
+from controller.add_ons.surge.karpenter.plan import HANDOVER_TIME, LIFETIME, Need, plan_mark
+from rules.model.api import EvictionRequest, ObjectMeta
+from rules.model.lifecycle.request_metadata import CALL_TIME_ANNOTATION
+from rules.policy.conditions.annotations import DO_NOT_DISRUPT, KARPENTER_MARK
+from rules.text.times import format_time
 from tests.fakes.surge_cluster import NAMESPACE, CrashError, Leader, World
 from tests.surge.reconciling import start_turn
 

@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from cluster.failures import Forbidden, Rejected
 from cluster.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS
-from controller._add_ons.surge._keda import SCALED_OBJECTS, ScaledObject
-from controller._add_ons.surge.model import (
+from controller.add_ons.surge.keda import SCALED_OBJECTS, ScaledObject
+from controller.add_ons.surge.model import (
     Autoscaler,
     Deployment,
     FailureReason,
@@ -18,7 +18,7 @@ from controller._add_ons.surge.model import (
     ReplicaOverride,
     SurgeInputs,
 )
-from controller._add_ons.surge.plan import plan
+from controller.add_ons.surge.plan import plan
 from tests.fakes.keda_cluster import HPA, WEB, KedaWorld, ManagedWorld, managed
 from tests.fakes.programs import keda
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, CrashError, Leader

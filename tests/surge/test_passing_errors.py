@@ -6,9 +6,8 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from cluster._caches.store import Store
-from cluster._drain.hold.nodes import NodeReader
-from cluster._responses import missing_permissions
+from cluster.caches.store import Store
+from cluster.drain.hold.nodes import NodeReader
 from cluster.failures import (
     Forbidden,
     Rejected,
@@ -18,13 +17,14 @@ from cluster.failures import (
     Unreachable,
 )
 from cluster.key import Key
-from controller._add_ons.claims import ClaimReader
-from controller._add_ons.keep_available.ties import TiedPods
-from controller._add_ons.surge import reconciler
-from controller._add_ons.surge._autoscaler_owner import read_autoscaler_owner
-from controller._add_ons.surge._pod_states import PodStates
-from controller._add_ons.surge.deployments import ReplicaPod, ReplicaPodSpec
-from rules._drain.hold.record import EvictionHold, WorkloadStatus
+from cluster.responses import missing_permissions
+from controller.add_ons.keep_available.ties import TiedPods
+from controller.add_ons.surge import reconciler
+from controller.add_ons.surge.autoscaler_owner import read_autoscaler_owner
+from controller.add_ons.surge.deployments import ReplicaPod, ReplicaPodSpec
+from controller.add_ons.surge.pod_states import PodStates
+from controller.workloads.claims import ClaimReader
+from rules.model.hold_record import EvictionHold, WorkloadStatus
 from tests.fakes.surge_cluster import NAMESPACE, Leader, World
 
 POD = Key(NAMESPACE, "web-rs-1")

@@ -1,7 +1,7 @@
 """Which pods of a scale-down count against which PDB."""
 
-from controller._add_ons.surge._pdbs import violated_pdb
-from controller._add_ons.surge.model import FIRST_TO_GO, PdbMargin, ReplacementPhase
+from controller.add_ons.surge.model import FIRST_TO_GO, PdbMargin, ReplacementPhase
+from controller.add_ons.surge.pdbs import violated_pdb
 from tests.surge.planner_scenes import converge, surging
 
 

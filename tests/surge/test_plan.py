@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.surge.model import (
+from controller.add_ons.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
     FailureReason,

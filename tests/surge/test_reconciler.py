@@ -13,17 +13,17 @@ import pytest
 from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS
-from controller._add_ons.surge.model import (
+from controller.add_ons.surge.model import (
     FailureReason,
     Replacement,
     ReplacementProblem,
     ReplicaOverride,
     Surge,
 )
-from controller._add_ons.surge.store import SurgeStore
-from rules._drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
-from rules._drain.hold.limits import WaitDecision
-from rules._lifecycle.states import HEARTBEAT_DEADLINE
+from controller.add_ons.surge.store import SurgeStore
+from drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from drain.hold.limits import WaitDecision
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 from tests.fakes.surge_cluster import NAMESPACE, STATE_CONFIG_MAP, Leader, World
 from tests.surge.reconciling import start_turn
 from tools.generate.chart_values import DEFAULTS
@@ -187,7 +187,7 @@ def test_failure_reasons_are_all_known_to_earlier_releases():
 
 
 def test_surge_does_not_load_the_sdks_client():
-    module = "controller._add_ons.surge.responder"
+    module = "controller.add_ons.surge.responder"
     code = f"import sys, {module}; sys.exit('kubernetes_asyncio' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from controller._add_ons.surge.model import (
+from controller.add_ons.surge.model import (
     FIRST_TO_GO,
     Autoscaler,
     FailureReason,

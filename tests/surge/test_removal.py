@@ -5,7 +5,6 @@ from datetime import timedelta
 
 import pytest
 
-from cluster._responses.denials import is_from_gate
 from cluster.failures import (
     ClusterFailure,
     Forbidden,
@@ -15,6 +14,7 @@ from cluster.failures import (
     TooManyRequestsCause,
 )
 from cluster.resources import CONFIG_MAPS
+from cluster.responses.denials import is_from_gate
 from tests.fakes.surge_cluster import STATE_CONFIG_MAP, Leader, World
 from tools import ROOT
 

@@ -4,10 +4,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._drain.hold.nodes import NodeReader
+from cluster.drain.hold.nodes import NodeReader
 from cluster.key import Key
-from controller._add_ons.surge.reader import Reader
-from rules.api import OwnerReference
+from controller.add_ons.surge.reader import Reader
+from rules.model.api import OwnerReference
 
 REPLICA_SET = OwnerReference(kind="ReplicaSet", name="web-a", uid="shop/web-a")
 

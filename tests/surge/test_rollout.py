@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.surge.model import FailureReason, ReplacementProblem, Replica
+from controller.add_ons.surge.model import FailureReason, ReplacementProblem, Replica
 from tests.fakes.surge_deployment import PATIENCE, UNREADY, World
 from tests.surge.planner_scenes import break_pod, converge
 

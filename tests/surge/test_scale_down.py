@@ -10,9 +10,9 @@ import pytest
 from cluster.failures import ServerFailure
 from cluster.key import Key
 from cluster.resources import DISRUPTION_BUDGETS, NODES, PODS
-from controller._add_ons.surge.model import Autoscaler, SetReplicas
-from rules._drain.hold.limits import WaitDecision
-from rules._text.times import parse_time
+from controller.add_ons.surge.model import Autoscaler, SetReplicas
+from drain.hold.limits import WaitDecision
+from rules.text.times import parse_time
 from tests.fakes import surge_cluster as api
 from tests.fakes.surge_deployment import PATIENCE, World
 from tests.surge.planner_scenes import break_pod, converge, surging

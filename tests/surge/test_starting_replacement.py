@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from controller._add_ons.surge.model import (
+from controller.add_ons.surge.model import (
     Autoscaler,
     FailureReason,
     ReplacementProblem,

@@ -2,8 +2,8 @@
 
 import json
 
-from controller._add_ons.surge.registration import NAME, PRIORITY
-from rules.api import RESPONDERS_ANNOTATION
+from controller.add_ons.surge.registration import NAME, PRIORITY
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.waiting import eventually
 from tests.surge.bed import Shop
 

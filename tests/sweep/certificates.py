@@ -6,13 +6,13 @@ from datetime import timedelta
 
 from cryptography import x509
 
-from certs._monitor import RegistrationMonitor
-from certs._watches import Watches
 from certs.agent import Agent, AgentSettings
 from certs.injection import CaBundleClient, ConfigurationRef
+from certs.monitor import RegistrationMonitor
 from certs.renewal import Lifetimes
 from certs.store import SecretStore
-from cluster._installation.registration.client import RegistrationClient
+from certs.watches import Watches
+from cluster.installation.registration.client import RegistrationClient
 from cluster.key import Key
 from cluster.resources import MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
 from tests.fakes.hold_cluster import instant

@@ -12,11 +12,11 @@ from structlog.testing import capture_logs
 
 from certs.agent import Agent, AgentSettings
 from certs.injection import ConfigurationRef
-from cli.certs import _agent
-from cli.certs._location import StoreLocation
-from cluster._installation.registration.client import RegistrationClient
-from cluster._installation.registration.webhooks import KINDS
+from cli.certs import agent
+from cli.certs.location import StoreLocation
 from cluster.client import Cluster
+from cluster.installation.registration.client import RegistrationClient
+from cluster.installation.registration.webhooks import KINDS
 from cluster.key import Key
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes import virtual_time
@@ -71,7 +71,7 @@ class Installation:
     def start_agent(self, name="certs", secret=SECRET, **settings):
         """Start an agent, and return the directory of its key pair."""
         directory = self.folder / name
-        process = _agent.AgentProcess(
+        process = agent.AgentProcess(
             StoreLocation(secret, directory, partial(Cluster, None, CERTS), (*configurations(),)),
             AgentSettings(_NAMES, **settings),
             health_bind=(),
@@ -105,7 +105,7 @@ def run(test, folder):
             pytest.MonkeyPatch.context() as patch,
         ):
             patch.setitem(Agent.__init__.__kwdefaults__, "steady", loop.time)
-            patch.setattr(_agent, "_run_until_signal", lambda work: work)
+            patch.setattr(agent, "_run_until_signal", lambda work: work)
             try:
                 return await test(installation)
             finally:

@@ -14,21 +14,21 @@ from kubernetes_asyncio import client
 from usher_responder import respond, responder
 from usher_responder._client import ClusterEvictions
 
-from cli._cluster.clients import connect
-from cli._forecast.reading.targets import find_nodes
+from cli.connection.clients import connect
 from cli.drain.options import DrainOptions
 from cli.drain.running import DrainRun
+from cli.forecast.reading.targets import find_nodes
 from cluster import clock
-from cluster._admission.lookups import open_lookup_client
-from cluster._connection import transport
-from cluster._connection.server_time import ServerTime
-from cluster._process.work_queue import WorkQueue
+from cluster.admission.lookups import open_lookup_client
 from cluster.client import Cluster
+from cluster.connection import transport
+from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure
-from controller._add_ons.surge import responder as surge_responder
-from controller._add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.surge import responder as surge_responder
+from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
+from controller.work_queue import WorkQueue
 from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement

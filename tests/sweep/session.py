@@ -8,7 +8,7 @@ from http import HTTPStatus
 import msgspec
 from multidict import CIMultiDict
 
-from cluster._connection.configuration import ConnectionSettings
+from cluster.connection.configuration import ConnectionSettings
 from tests.fakes.hold_cluster import BEGIN, instant
 from tests.sweep.messages import parse_request
 from tests.sweep.watches import Watch

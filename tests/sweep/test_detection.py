@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from certs.injection import CaBundleClient
-from cluster._admission.lookups import LookupClient
-from cluster._admission.policy_lookups import PolicyLookups
+from cluster.admission.lookups import LookupClient
+from cluster.admission.policy_lookups import PolicyLookups
 from cluster.failures import Forbidden
 from cluster.resources import Resource
 from controller.app import Controller

@@ -11,8 +11,8 @@ from itertools import count
 from typing import NamedTuple
 
 from cli.commands import drain
-from rules.api import RESPONDERS_ANNOTATION
-from rules.policies import SURGE_RESPONDER
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER
 from tests.fakes.hold_cluster import BEGIN
 from tests.sweep.messages import parse_request
 from tests.sweep.users import ADMINISTRATOR

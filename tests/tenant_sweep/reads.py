@@ -12,8 +12,8 @@ import msgspec
 import pytest
 from msgspec import inspect
 
-from rules import decode
-from rules.api import Time
+from rules.model import decode
+from rules.model.api import Time
 from tests.sweep.processes import PACKAGES
 from tests.sweep.users import PROCESSES
 from tests.tenant_sweep.samples import SAMPLES, resource_of, uid_of

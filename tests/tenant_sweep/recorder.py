@@ -6,7 +6,7 @@ Run ``python -m tests.tenant_sweep.recorder`` if the sweep fails for a value tha
 import json
 from contextlib import contextmanager
 
-from rules.crd import definitions
+from cli.crd import definitions
 from tests.e2e.api import Api
 from tests.e2e.waiting import eventually
 from tests.tenant_sweep.cases import ABSENT, UNSTORABLE, field_cases, value_at

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from cli.commands import audit, check, drain, pause, status
-from cluster._leases.controller_lease import PAUSED
+from cluster.leases.controller_lease import PAUSED
 from tests.fakes.stateful_set_cluster import LEASE
 from tests.tenant_sweep import samples
 from tests.tenant_sweep.cases import largest, many_objects

@@ -3,9 +3,9 @@
 import pytest
 
 from cli.commands import check
-from cluster._reads import list_decoded
+from cluster.reads import list_decoded
 from cluster.resources import DISRUPTION_BUDGETS
-from rules.api import ApiType
+from rules.model.api import ApiType
 from tests.sweep.admission import Admission
 from tests.tenant_sweep import cases, growth, reads
 from tests.tenant_sweep.trial import play

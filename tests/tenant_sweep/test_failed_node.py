@@ -4,7 +4,7 @@ from functools import partial
 
 import pytest
 
-from controller._add_ons.node_health.planning.plan import REQUESTER, request_name
+from controller.add_ons.node_health.planning.plan import REQUESTER, request_name
 from tests.tenant_sweep import samples
 from tests.tenant_sweep.cases import large_objects, odd_objects
 from tests.tenant_sweep.growth import growth_violations

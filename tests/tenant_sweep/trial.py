@@ -19,17 +19,17 @@ import click
 import pytest
 from kubernetes_asyncio import client
 from structlog.testing import capture_logs
-from usher_responder import connection
+from usher_responder import _connection
 
-from cli._cluster import clients
-from cli._command_line.model import Options
+from cli.command_line.model import Options
 from cli.commands import audit, check, pause, status
+from cli.connection import clients
 from cluster.client import Cluster
-from controller._add_ons.node_health.planning.plan import EvictionTiming
-from controller._add_ons.node_health.reconciler import NodeHealthSettings
-from controller._add_ons.surge import responder as surge_responder
-from controller._add_ons.surge.reconciler import SurgeSettings
-from controller._add_ons.wait_responder import _http_probe
+from controller.add_ons.node_health.planning.plan import EvictionTiming
+from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from controller.add_ons.surge import responder as surge_responder
+from controller.add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.wait_responder import http_probe
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
@@ -266,13 +266,13 @@ def _connected_to(server, loop):
 
     def init_rest_client(rest_client, _configuration):
         rest_client.proxy = rest_client.proxy_headers = rest_client.server_hostname = None
-        rest_client.pool_manager = Session(server, read_bufsize=connection._READ_BUFFER_BYTES)
+        rest_client.pool_manager = Session(server, read_bufsize=_connection._READ_BUFFER_BYTES)
 
     with processes.connected_to(None), pytest.MonkeyPatch.context() as patch:
         patch.setattr(aiohttp, "ClientSession", partial(Session, server))
         patch.setattr(client.rest.RESTClientObject, "__init__", init_rest_client)
-        patch.setattr(_http_probe, "probe_session", nullcontext)
-        patch.setattr(_http_probe, "ask", _answer_probe)
+        patch.setattr(http_probe, "probe_session", nullcontext)
+        patch.setattr(http_probe, "ask", _answer_probe)
         patch.setattr(clients, "asyncio", SimpleNamespace(run=loop.run_until_complete))
         patch.setattr(clients.ClusterOptions, "load_kubeconfig", lambda _: None)
         patch.setenv("COLUMNS", "200")

@@ -8,8 +8,8 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from cluster._installation.upstream import LEASE_KEY
-from rules.api import EVICTOR, RESPONDERS_ANNOTATION
+from cluster.installation.upstream import LEASE_KEY
+from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
 from tests.cli.check.bed import ranked
 from tests.controller.program import states
 from tests.controller.rights import CONTROLLER

@@ -1,8 +1,8 @@
 """Scenarios around the start of the upstream controller, for the stand-in and for the real one."""
 
 from cli.drain.drain import MANAGER
-from rules._lifecycle.request_metadata import DEADLINE_ANNOTATION
-from rules.api import API_VERSION
+from rules.model.api import API_VERSION
+from rules.model.lifecycle.request_metadata import DEADLINE_ANNOTATION
 from tests.controller.program import now_timestamp
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY, MERGE_PATCH

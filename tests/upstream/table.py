@@ -7,7 +7,7 @@ end-to-end tests compare both the predictions and the pods with it.
 from enum import StrEnum
 from typing import NamedTuple
 
-from rules.policies import WAIT_RESPONDER
+from rules.model.policies import WAIT_RESPONDER
 from tests.gate.scene import FIRST
 
 BUSY = {"atMost": "4h", "while": {"matchLabels": {"busy": "true"}}}

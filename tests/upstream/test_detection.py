@@ -5,12 +5,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster._installation.upstream import UpstreamState
 from cluster.failures import Forbidden, NotFound, Unreachable
+from cluster.installation.upstream import UpstreamState
 from cluster.resources import CLUSTER_ROLES
-from controller._upstream_probe import MANAGER, UpstreamProbe
-from controller.upstream_controller import TRACE_AGE, UpstreamDetector
-from rules._text.times import format_time
+from controller.upstream.detector import TRACE_AGE, UpstreamDetector
+from controller.upstream.probe import MANAGER, UpstreamProbe
+from rules.text.times import format_time
 from tests.fakes.api_store import START
 
 ACTIVE, ABSENT, UNKNOWN, _ = UpstreamState

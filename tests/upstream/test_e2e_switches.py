@@ -2,7 +2,7 @@
 
 import pytest
 
-from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION, evict_request_name
+from rules.model.lifecycle.request_metadata import CALL_TIME_ANNOTATION, evict_request_name
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.upstream_stand_in import answering_the_probe
 from tests.gate.scene import controlled, gated

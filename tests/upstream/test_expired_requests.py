@@ -6,14 +6,16 @@ from datetime import timedelta
 import pytest
 from msgspec import structs
 
-from cli._forecast.report.building import build_report
+from cli.forecast.report.building import build_report
 from cluster.key import Key
-from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT, plan_gate_request
-from controller._add_ons.node_health.planning.plan import REQUESTER, request_name
-from controller.eviction.planning._expired_requests import time_until_withdrawal
+from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT, plan_gate_request
+from controller.add_ons.node_health.planning.plan import REQUESTER, request_name
+from controller.eviction.planning.expired_requests import time_until_withdrawal
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.restoration import plan_restoration
-from rules._lifecycle.request_metadata import (
+from rules.model.api import API_VERSION, EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import (
     BACKGROUND_ANNOTATION,
     CALL_TIME_ANNOTATION,
     DEADLINE_ANNOTATION,
@@ -21,10 +23,8 @@ from rules._lifecycle.request_metadata import (
     GATE_REQUESTER,
     RETRY_WINDOW,
 )
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION
-from rules._text.times import format_time
-from rules.api import API_VERSION, EvictionRequest
-from rules.decode import decode_model
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
+from rules.text.times import format_time
 from tests.builders.served_objects import NAMESPACE, target_of
 from tests.fakes.api_store import Store
 from tests.fakes.extended_controller import Extended

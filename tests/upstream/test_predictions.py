@@ -5,22 +5,22 @@ from datetime import timedelta
 
 import pytest
 
-from cli._cluster.leadership import describe_leader, read_leader_status
-from cli._cluster.upstream import find_ungated_namespaces, why_upstream_is_unknown
-from cli._forecast.preflight.check import DrainEffect
-from cli._forecast.preflight.results import check_pod
-from cli._forecast.report.building import build_report
+from cli.connection.leadership import describe_leader, read_leader_status
+from cli.connection.upstream import find_ungated_namespaces, why_upstream_is_unknown
 from cli.drain.printer import DrainPrinter
 from cli.drain.spec import DrainSpec
+from cli.forecast.preflight.check import DrainEffect
+from cli.forecast.preflight.results import check_pod
+from cli.forecast.report.building import build_report
 from cli.status.formatting import describe_state, status_message
 from cli.status.overview import pod_evictions
-from cluster._installation.upstream import LEASE_KEY
-from cluster._leases.controller_lease import PAUSED
 from cluster.failures import Forbidden
-from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
-from rules._rule_parts.mutation import ApiMode
-from rules.api import EVICTOR
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from cluster.installation.upstream import LEASE_KEY
+from cluster.leases.controller_lease import PAUSED
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.rule_parts.mutation import ApiMode
 from tests.cli.check.bed import ranked
 from tests.upstream.table import BUSY, FIRST, TABLE, Fate, Row
 from tools.generate import check_scene

@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from rules._text.times import parse_time
-from rules.api import GROUP, VERSION
 from rules.catalog import GUARDS
-from rules.decode import KIND_SCHEMAS, decode_object, load
 from rules.evaluate import Policy, Verdict
-from rules.request import Operation, Request
+from rules.model.api import GROUP, VERSION
+from rules.model.decode import KIND_SCHEMAS, decode_object, load
+from rules.model.request import Operation, Request
 from rules.rule import Enforcement
+from rules.text.times import parse_time
 
 ADMISSION: Final = Path(__file__).parent / "admission.jsonl.gz"
 

@@ -14,8 +14,8 @@ from cluster.key import Key
 from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import Plan, Write
-from rules._text.times import parse_time
-from rules.decode import decode_model, load
+from rules.model.decode import decode_model, load
+from rules.text.times import parse_time
 
 PLANS: Final = Path(__file__).parent / "plans.jsonl.gz"
 

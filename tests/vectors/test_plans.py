@@ -3,10 +3,10 @@
 from typing import Any, Final
 
 from controller.eviction.planning.admission import to_admission_request
-from rules._lifecycle.states import EVICTION_INVALID, condition_of
-from rules._text.times import parse_time
-from rules.api import Eviction, ResponderState
 from rules.evaluate import evaluate
+from rules.model.api import Eviction, ResponderState
+from rules.model.lifecycle.states import EVICTION_INVALID, condition_of
+from rules.text.times import parse_time
 from tests.vectors.plans import as_want, meaning, plan_of, plan_vectors, snapshot_of
 
 COUNT: Final = 1500

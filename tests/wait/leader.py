@@ -6,20 +6,20 @@ from unittest.mock import AsyncMock, Mock
 
 from msgspec.structs import replace
 
-from cluster._caches.store import Change, build_cache_entry
+from cluster.caches.store import Change, build_cache_entry
 from cluster.client import Page
 from cluster.key import Key
 from cluster.resources import PODS
-from controller._add_ons.hold_records.causes import ReplacementCauses
-from controller._add_ons.keep_available import add_on, neighbors, owner_sizes
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.wait_responder import _workloads
+from controller.add_ons.keep_available import add_on, neighbors, owner_sizes
 from controller.eviction.caches import read_pod
 from controller.eviction.routing import WorkItem
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.hold.record import Phase, WorkloadStatus
-from rules._rule_parts.mutation import ApiMode
-from rules.decode import decode_model
+from controller.prompts.prompter import Prompts
+from controller.workloads import index
+from controller.workloads.causes import ReplacementCauses
+from drain.disruption.pdbs import DisruptionBudget
+from rules.model.decode import decode_model
+from rules.model.hold_record import Phase, WorkloadStatus
+from rules.rule_parts.mutation import ApiMode
 from tests.builders.availability_holds import called, serving
 from tests.builders.holds import at
 from tests.wait.parts import WEB, Clock, Objects, pod_document, record
@@ -74,7 +74,7 @@ class Leader(Objects):
 
     def __init__(self, monkeypatch, uids, workload=WEB, *, has_surge=True):
         super().__init__(pods={})
-        self.clock = Clock(monkeypatch, add_on, neighbors, owner_sizes, _workloads)
+        self.clock = Clock(monkeypatch, add_on, neighbors, owner_sizes, index)
         self.time = Mock(now=lambda: at(0) + timedelta(seconds=self.clock.seconds))
         self.workload, self.pods, self.inputs = workload, self.objects["pods"], {}
         self.pdbs, self.cached_pdbs, self.list_failure = [], [], None

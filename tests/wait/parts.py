@@ -2,12 +2,12 @@
 
 from types import SimpleNamespace
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from controller.eviction.caches import read_pod
-from rules._drain.hold.record import Phase, WorkloadStatus, new_hold
-from rules.api import PodReference
+from rules.model.api import PodReference
+from rules.model.hold_record import Phase, WorkloadStatus, new_hold
 
 WEB = Key("shop", "Deployment/web")
 DB = Key("shop", "StatefulSet/db")

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import yaml
 
-from rules.policies import POLICY_API_VERSION, WAIT_RESPONDER
+from rules.model.policies import POLICY_API_VERSION, WAIT_RESPONDER
 from tests.e2e.times import shifted
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page

@@ -4,17 +4,17 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.keep_available.plan import (
+from controller.add_ons.keep_available.plan import (
     Applicant,
     Replica,
     Workload,
     answer_during_surge,
     plan_answers,
 )
-from controller._add_ons.keep_available.sizes import compute_sizes
-from controller._add_ons.wait_responder._turns import WorkloadTurn
-from rules._drain.hold.record import Protection
-from rules._drain.hold.workload_answer import WorkloadAnswer
+from controller.workloads.turns import WorkloadTurn
+from drain.hold.workload_answer import WorkloadAnswer
+from drain.sizes import compute_sizes
+from rules.model.hold_record import Protection
 from tests.builders.availability_holds import WEB
 from tests.wait.times import at
 

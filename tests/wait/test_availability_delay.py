@@ -4,11 +4,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from cluster._caches.store import Change, Store, build_cache_entry
+from cluster.caches.store import Change, Store, build_cache_entry
 from cluster.key import Key
-from controller._add_ons.keep_available.add_on import AvailabilityAddOn
+from controller.add_ons.keep_available.add_on import AvailabilityAddOn
 from controller.eviction.caches import read_pod
-from rules._drain.hold.record import WorkloadStatus
+from rules.model.hold_record import WorkloadStatus
 from tests.builders.holds import NEW, at
 
 DB = Key("shop", "StatefulSet/db")

@@ -9,13 +9,13 @@ from msgspec.structs import replace
 
 from cluster.failures import ServerFailure
 from cluster.key import Key
-from controller._add_ons.keep_available import add_on
+from controller.add_ons.keep_available import add_on
 from controller.eviction.routing import WorkItem
-from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
-from rules._drain.hold.record import HoldSpec, Phase, Protection
-from rules.api import PodReference
-from rules.decode import DecodeError
-from rules.policies import SURGE_LABEL, SURGE_RESPONDER
+from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules.model.api import PodReference
+from rules.model.decode import DecodeError
+from rules.model.hold_record import HoldSpec, Phase, Protection
+from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.availability_holds import serving
 from tests.builders.holds import OPEN, at, inputs
 from tests.wait.leader import Leader

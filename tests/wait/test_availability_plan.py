@@ -4,12 +4,12 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.keep_available.plan import Applicant, Replica, Workload, plan_answers
-from controller._add_ons.keep_available.sizes import compute_sizes
-from controller._add_ons.wait_responder._turns import WorkloadTurn
-from controller.eviction.planning._policy_responders import policy_responders
-from rules._drain.hold.record import Protection
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from controller.add_ons.keep_available.plan import Applicant, Replica, Workload, plan_answers
+from controller.eviction.planning.policy_responders import policy_responders
+from controller.workloads.turns import WorkloadTurn
+from drain.sizes import compute_sizes
+from rules.model.hold_record import Protection
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.builders.availability_holds import KEEP, WEB
 from tests.builders.holds import policy
 from tests.counted_calls import count_calls

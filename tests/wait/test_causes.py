@@ -9,9 +9,9 @@ import pytest
 from cluster.client import Page
 from cluster.failures import Forbidden, ServerFailure
 from cluster.key import Key
-from controller._add_ons.hold_records import causes
-from controller._add_ons.hold_records.causes import ReplacementCauses
-from rules.api import OwnerReference
+from controller.workloads import causes
+from controller.workloads.causes import ReplacementCauses
+from rules.model.api import OwnerReference
 
 KEY = Key("shop", "web-2")
 WORKLOAD = Key("shop", "StatefulSet/db")

@@ -10,15 +10,15 @@ from functools import partial
 
 import pytest
 
-from cluster._leases.controller_lease import PAUSED
-from rules._drain.hold.node import RECLAIM_TAINTS
-from rules._lifecycle.old_hold_format import (
+from cluster.leases.controller_lease import PAUSED
+from drain.hold.node import RECLAIM_TAINTS
+from rules.model.api import PodReference
+from rules.model.lifecycle.old_hold_format import (
     HELD_LABEL,
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
-from rules._text.times import parse_time
-from rules.api import PodReference
+from rules.text.times import parse_time
 from tests.chart.registration import request_for
 from tests.controller.rights import CONTROLLER
 from tests.e2e.times import ago, now
@@ -48,8 +48,8 @@ from tests.wait.scene import (
 from tools.controlplane import Mode
 from tools.controlplane.fake_kubelet import START_SECONDS
 from tools.generate.rendering import NAMESPACE
-from webhook.gate._recording.request_plan import request_document
 from webhook.gate.progress import call_time_annotation
+from webhook.gate.writes.request_plan import request_document
 
 pytestmark = pytest.mark.e2e
 

@@ -12,9 +12,9 @@ from functools import partial
 import pytest
 import yaml
 
-from rules._lifecycle.states import CANCELED
-from rules.api import RESPONDERS_ANNOTATION
-from rules.policies import POLICY_API_VERSION
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.lifecycle.states import CANCELED
+from rules.model.policies import POLICY_API_VERSION
 from tests.chart.registration import registered
 from tests.chart.released import CHART_760A0B45
 from tests.controller.program import now_timestamp

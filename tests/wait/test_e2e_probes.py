@@ -10,12 +10,12 @@ from datetime import timedelta
 import pytest
 from aiohttp import web
 
-from cluster._connection.kubeconfig import find_kubeconfig
 from cluster.client import Cluster
+from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.event import EventLevel
-from controller._add_ons.hold_records.checker import WaitSettings
-from controller._add_ons.wait_responder import _http_probe, _prober
+from controller.add_ons.wait_responder import http_probe, prober
 from controller.app import Controller
+from controller.holds.checker import WaitSettings
 from controller.metrics import Metrics
 from controller.settings import Settings
 from tests.chart.registration import request_for
@@ -52,7 +52,7 @@ def cluster():
 
 @pytest.fixture(autouse=True)
 def loopback(monkeypatch):
-    monkeypatch.setattr(_http_probe, "_pod_address", lambda _: "127.0.0.1")
+    monkeypatch.setattr(http_probe, "_pod_address", lambda _: "127.0.0.1")
 
 
 @asynccontextmanager
@@ -203,7 +203,7 @@ def hold_start_of_probe(node, pod):
 
 @pytest.mark.exhaustive  # a stress test with 500 pods
 async def test_hanging_endpoints_delay_no_other_eviction(cluster, monkeypatch):
-    monkeypatch.setattr(_http_probe, "TIMEOUT_SECONDS", 3600)
+    monkeypatch.setattr(http_probe, "TIMEOUT_SECONDS", 3600)
     node, other, connections = Node(cluster), Node(cluster), []
 
     def request(target, pod):
@@ -219,10 +219,10 @@ async def test_hanging_endpoints_delay_no_other_eviction(cluster, monkeypatch):
 
     def evict_another_pod():
         eventually_reach(HANGING, lambda: len(node.list("evictions")), "all pods are requested")
-        eventually_reach(_prober.MAX_CONCURRENT, lambda: len(connections), "the probes hang")
+        eventually_reach(prober.MAX_CONCURRENT, lambda: len(connections), "the probes hang")
         request(other, other.run_pod("web"))
         other.wait_until_gone("pods", "web")
-        assert len(connections) == _prober.MAX_CONCURRENT
+        assert len(connections) == prober.MAX_CONCURRENT
         assert len(node.list("pods")) == HANGING
 
     server = await asyncio.start_server(

@@ -4,9 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from rules._drain.hold.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
-from rules.api import EVICTOR
-from rules.policies import WAIT_RESPONDER
+from rules.model.api import EVICTOR
+from rules.model.policies import WAIT_RESPONDER
+from rules.policy.conditions.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from tests.controller.program import states
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually

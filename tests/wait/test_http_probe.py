@@ -6,14 +6,14 @@ import pytest
 from aiohttp import web
 from yarl import URL
 
-from controller._add_ons.wait_responder import _http_probe
-from controller._add_ons.wait_responder._http_probe import (
+from controller.add_ons.wait_responder import http_probe
+from controller.add_ons.wait_responder.http_probe import (
     UnreachableEndpointError,
     ask,
     probe_session,
     probe_url,
 )
-from rules.policies import HttpGet
+from rules.model.policies import HttpGet
 
 PORTS = [
     {"name": "admin", "containerPort": 8080},
@@ -115,7 +115,7 @@ async def test_probe_uses_no_proxy_credentials_or_cookies(server, monkeypatch, t
 
 
 async def test_hanging_endpoint_times_out(server, monkeypatch):
-    monkeypatch.setattr(_http_probe, "TIMEOUT_SECONDS", 0.05)
+    monkeypatch.setattr(http_probe, "TIMEOUT_SECONDS", 0.05)
     async with probe_session() as session:
         with pytest.raises(TimeoutError):
             await ask(session, server.make_url("/hang"))

@@ -7,10 +7,10 @@ import pytest
 
 from cluster.failures import ServerFailure
 from cluster.key import Key
-from controller._add_ons.keep_available import neighbors as module
-from controller._add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
-from rules._drain.hold.order import HeldNeighbor
-from rules._drain.hold.record import Phase
+from controller.add_ons.keep_available import neighbors as module
+from controller.add_ons.keep_available.neighbors import Neighbors, WorkloadNeighbors
+from drain.hold.order import HeldNeighbor
+from rules.model.hold_record import Phase
 from tests.builders.holds import NEW, at, call, inputs
 from tests.wait.parts import DB, WEB, Clock
 

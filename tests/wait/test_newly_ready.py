@@ -8,7 +8,7 @@ import random
 
 import pytest
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.fakes.api_server import PODS
 from tests.fakes.hold_cluster import BEGIN, HoldWorld, instant
 from tests.gate.model.node_schedules import CAP, PATIENCE

@@ -5,10 +5,10 @@ from structlog.testing import capture_logs
 
 from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
-from controller._add_ons.keep_available import owner_sizes
-from controller._add_ons.keep_available.owner_sizes import OwnerSizes
-from controller._add_ons.keep_available.sizes import compute_sizes, wants_several
-from controller._add_ons.owners import Scale, read_scale
+from controller.add_ons.keep_available import owner_sizes
+from controller.add_ons.keep_available.owner_sizes import OwnerSizes
+from controller.workloads.owners import Scale, read_scale
+from drain.sizes import compute_sizes, wants_several
 from tests.wait.parts import (
     DB,
     JUST_REFUSED,

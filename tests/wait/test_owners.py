@@ -2,7 +2,7 @@
 
 import pytest
 
-from controller._add_ons.owners import scaled_objects
+from controller.workloads.owners import scaled_objects
 
 LONG = "a" * 52
 """The API server cuts the hash of this Rollout's ReplicaSets in the names of their pods."""

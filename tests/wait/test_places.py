@@ -2,10 +2,10 @@
 
 import pytest
 
-from controller._add_ons.keep_available.places import Places, taken_places
-from controller._add_ons.keep_available.plan import Replica, Workload
-from controller._add_ons.keep_available.sizes import compute_sizes
-from rules._drain.hold.record import Phase
+from controller.add_ons.keep_available.places import Places, taken_places
+from controller.add_ons.keep_available.plan import Replica, Workload
+from drain.sizes import compute_sizes
+from rules.model.hold_record import Phase
 from tests.wait.parts import DB, WEB, record
 from tests.wait.times import at
 

@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from controller._add_ons.wait_responder._turns import WorkloadState, WorkloadTurn
-from rules._drain.hold.record import PROBE_LIFETIME
+from controller.workloads.turns import WorkloadState, WorkloadTurn
+from rules.model.hold_record import PROBE_LIFETIME
 from tests.builders.wait_policies import START
 from tests.wait.times import at
 

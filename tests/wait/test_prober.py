@@ -6,14 +6,14 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.client import Page
 from cluster.key import Key
-from controller._add_ons.wait_responder._prober import Prober, _ProbedPod
-from controller._add_ons.wait_responder._turns import WorkloadTurn
+from controller.add_ons.wait_responder.prober import Prober, _ProbedPod
 from controller.eviction.caches import InformerCaches, read_pod
-from rules._drain.hold.record import LAPSE_TIME, EvictionHold
-from rules._rule_parts.mutation import ApiMode
+from controller.workloads.turns import WorkloadTurn
+from rules.model.hold_record import LAPSE_TIME, EvictionHold
+from rules.rule_parts.mutation import ApiMode
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import START

@@ -5,16 +5,16 @@ from unittest.mock import AsyncMock, MagicMock
 
 import pytest
 
-from cluster._caches.store import Store, build_cache_entry
+from cluster.caches.store import Store, build_cache_entry
 from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
-from controller._add_ons.prompts import add_on as module
-from controller._add_ons.prompts.add_on import Prompts
-from controller._add_ons.prompts.advice import advice_for_new_replica_set
 from controller.eviction.caches import read_pod
 from controller.eviction.routing import WorkItem
-from rules._drain.hold.record import Phase
-from rules.api import OwnerReference
+from controller.prompts import prompter as module
+from controller.prompts.advice import advice_for_new_replica_set
+from controller.prompts.prompter import Prompts
+from rules.model.api import OwnerReference
+from rules.model.hold_record import Phase
 from tests.wait.parts import NEVER_GRANTED, WEB, Clock, Objects, pod_document, record
 from tests.wait.times import at
 

@@ -7,14 +7,14 @@ from datetime import timedelta
 
 import pytest
 
-from cluster._leases.leader_election import ElectionTimings
 from cluster.failures import Forbidden
-from controller._add_ons.hold_records.checker import WaitSettings
-from controller._add_ons.wait_responder import _http_probe
-from rules._lifecycle.controller_failure import controller_failure
-from rules.api import EvictionRequest
-from rules.decode import decode_model
-from rules.policies import WAIT_RESPONDER
+from cluster.leases.leader_election import ElectionTimings
+from controller.add_ons.wait_responder import http_probe
+from controller.holds.checker import WaitSettings
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.controller_failure import controller_failure
+from rules.model.policies import WAIT_RESPONDER
 from tests.autoscaler.simulated import JOB, RUNNER, in_virtual_time, usher
 from tests.builders.served_objects import target_of
 from tests.controller.program import states
@@ -38,9 +38,9 @@ def problems(monkeypatch):
     async def ask(_session, name):
         return found.get(name, "")
 
-    monkeypatch.setattr(_http_probe, "probe_session", nullcontext)
-    monkeypatch.setattr(_http_probe, "probe_url", lambda pod, _: pod["metadata"]["name"])
-    monkeypatch.setattr(_http_probe, "ask", ask)
+    monkeypatch.setattr(http_probe, "probe_session", nullcontext)
+    monkeypatch.setattr(http_probe, "probe_url", lambda pod, _: pod["metadata"]["name"])
+    monkeypatch.setattr(http_probe, "ask", ask)
     return found
 
 

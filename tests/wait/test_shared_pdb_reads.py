@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.client import Page
-from controller._add_ons.keep_available.shared_pdbs import SharedPdbs
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._rule_parts.mutation import ApiMode
-from rules.decode import decode_model
+from controller.add_ons.keep_available.shared_pdbs import SharedPdbs
+from drain.disruption.pdbs import DisruptionBudget
+from rules.model.decode import decode_model
+from rules.rule_parts.mutation import ApiMode
 from tests.wait.parts import DB, WEB, pod_document
 
 OWN, OTHER = pod_document("a"), pod_document("b", DB)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from controller._add_ons.keep_available.sizes import Sizes, compute_sizes
+from drain.sizes import Sizes, compute_sizes
 
 TABLE = {
     # What Usher knows: existing, expected, wanted, to_regain

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.failures import Forbidden
-from controller._add_ons.keep_available import other_nodes
-from controller._add_ons.keep_available.ties import TiedPods
+from controller.add_ons.keep_available import other_nodes
+from controller.add_ons.keep_available.ties import TiedPods
 from tests.wait.parts import JUST_REFUSED, NEVER_GRANTED, Clock, Objects, cached_pod
 
 HOSTNAME = "kubernetes.io/hostname"

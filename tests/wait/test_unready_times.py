@@ -7,8 +7,8 @@ import pytest
 
 from cluster.failures import ServerFailure
 from cluster.key import Key
-from controller._add_ons.keep_available.unready import UnreadyTimes, unready_pods_that_delay_turns
-from rules._text.times import format_time
+from controller.add_ons.keep_available.unready import UnreadyTimes, unready_pods_that_delay_turns
+from rules.text.times import format_time
 from tests.builders.holds import at
 from tests.wait.parts import cached_pod, cached_pods
 

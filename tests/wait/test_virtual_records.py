@@ -4,17 +4,17 @@ import json
 
 import pytest
 
-from cluster._caches.store import build_cache_entry
+from cluster.caches.store import build_cache_entry
 from cluster.key import Key
-from controller._add_ons.keep_available.virtual_records import (
+from controller.add_ons.keep_available.virtual_records import (
     LostPods,
     count_lost_pods,
     virtual_cluster_pods,
 )
 from controller.eviction.caches import read_pod
-from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
-from rules._drain.hold.record import EvictionHold
-from rules.decode import decode_model
+from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules.model.decode import decode_model
+from rules.model.hold_record import EvictionHold
 
 SHOP = Key("host", "VirtualDeployment/tenant/default/shop")
 

@@ -5,11 +5,11 @@ import random
 
 import pytest
 
-from controller._add_ons.hold_records.checker import WaitSettings
-from rules._lifecycle.states import sort_responders
-from rules.api import EVICTOR, MAX_POD_RESPONDERS, MAX_PRIORITY, Eviction
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from controller.holds.checker import WaitSettings
+from rules.model.api import EVICTOR, MAX_POD_RESPONDERS, MAX_PRIORITY, Eviction
+from rules.model.decode import decode_model
+from rules.model.lifecycle.states import sort_responders
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.autoscaler.simulated import RUNNER, in_virtual_time, usher
 from tests.builders.served_objects import target_of
 from tests.controller.program import reasons, states

@@ -1,8 +1,8 @@
 """Which answers of a pass over a workload are stored first, and which need uncached reads."""
 
-from controller._add_ons.keep_available.workload_pass import HeldPod, Plan
-from rules._drain.hold.record import Protection
-from rules._drain.hold.workload_answer import WorkloadAnswer
+from controller.add_ons.keep_available.workload_pass import HeldPod, Plan
+from drain.hold.workload_answer import WorkloadAnswer
+from rules.model.hold_record import Protection
 from tests.builders.availability_holds import NO_ROOM, TURN, WEB
 from tests.wait.parts import record
 from tests.wait.times import at

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from aiohttp import web
 
-from cli._terminal import logs
+from cli.terminal import logs
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
 from tests.builders.webhook import wire_webhook

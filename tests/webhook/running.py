@@ -19,9 +19,9 @@ import uvloop
 from prometheus_client.parser import text_string_to_metric_families
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
-from cluster._admission.lookups import LookupClient
-from cluster._process.listening import listen
+from cluster.admission.lookups import LookupClient
 from cluster.failures import NotFound
+from cluster.process.listening import listen
 from rules.evaluate import Policy
 from tests.builders.reviews import NOW, encoded
 from tests.patience import PATIENCE

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from rules._drain.warnings.policies import EFFECTIVE_POLICY
 from rules.catalog import RULES
 from rules.rule import DenialReason
+from rules.warnings.policies import EFFECTIVE_POLICY
 from tests.builders.case_reviews import review
 from tests.builders.reviews import UID
 from tests.cases import Case, Wanted, load_cases
@@ -24,7 +24,7 @@ def cluster() -> CaseCluster:
 def site(tmp_path_factory: pytest.TempPathFactory, cluster: CaseCluster) -> Iterator[Running]:
     with pytest.MonkeyPatch.context() as patch:
         for memory in ("ALLOWED_SECONDS", "DENIED_SECONDS", "POD_SECONDS"):
-            patch.setattr(f"cluster._admission.facts.{memory}", 0)
+            patch.setattr(f"cluster.admission.facts.{memory}", 0)
         with running(tmp_path_factory.mktemp("site"), cluster=cluster) as site:
             yield site
 

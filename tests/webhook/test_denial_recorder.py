@@ -6,13 +6,13 @@ import json
 import pytest
 
 from cluster.failures import NotFound
-from rules._lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.evaluate import Policy
-from rules.facts import Facts, Permission
+from rules.model.facts import Facts, Permission
+from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.rule import Enforcement
 from tests.builders.reviews import NOW, encoded, eviction, heartbeat, refused_creation
-from webhook import _denial_recorder
-from webhook._denial_recorder import MAX_PER_MINUTE, MAX_WAITING, DenialRecorder
+from webhook import denial_recorder
+from webhook.denial_recorder import MAX_PER_MINUTE, MAX_WAITING, DenialRecorder
 from webhook.endpoints import ValidatingEndpoint
 from webhook.metrics import WebhookMetrics
 from webhook.review import decode
@@ -124,7 +124,7 @@ async def test_no_event_is_recorded_if_the_patch_fails():
 
 async def test_rate_limit_applies_to_one_namespace_for_one_minute(monkeypatch):
     seconds = 0
-    monkeypatch.setattr(_denial_recorder, "monotonic", lambda: seconds)
+    monkeypatch.setattr(denial_recorder, "monotonic", lambda: seconds)
     bench = Bench()
     for seconds in range(MAX_PER_MINUTE + 20):  # noqa: B007 - the clock reads it
         bench.is_allowed(heartbeat(namespace="noisy"))

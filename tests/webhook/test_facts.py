@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from cluster._admission.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
-from cluster._admission.lookups import LookupClient
-from cluster._responses.missing_permissions import AuthorizerFailure
+from cluster.admission.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
+from cluster.admission.lookups import LookupClient
 from cluster.backoff import retry_delay
 from cluster.failures import ClusterFailure, Forbidden, ServerFailure, TooManyRequests, Unreachable
-from rules.facts import (
+from cluster.responses.missing_permissions import AuthorizerFailure
+from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     LivePod,
@@ -27,7 +27,7 @@ from rules.facts import (
     TargetLookup,
     responder_permission,
 )
-from rules.request import User
+from rules.model.request import User
 from tests.builders.reviews import POD_UID
 from webhook.metrics import WebhookMetrics
 
@@ -166,7 +166,7 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
         told.append(retry_delay(failure, wait))
         return 0
 
-    monkeypatch.setattr("cluster._admission.facts.retry_delay", skip)
+    monkeypatch.setattr("cluster.admission.facts.retry_delay", skip)
     return told
 
 

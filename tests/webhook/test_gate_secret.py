@@ -6,7 +6,7 @@ import json
 import pytest
 from structlog.testing import capture_logs
 
-from rules._admission.prediction import describe_pod_admission
+from rules.admission.prediction import describe_pod_admission
 from rules.evaluate import Policy
 from tests.builders.reviews import review
 from tests.e2e.waiting import eventually

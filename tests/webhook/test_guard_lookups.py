@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from rules.evaluate import Policy
-from rules.facts import LivePod
-from rules.request import User
+from rules.model.facts import LivePod
+from rules.model.request import User
 from rules.rule import Enforcement
 from tests.builders.reviews import (
     POD_UID,
@@ -120,7 +120,7 @@ def test_guards_in_warn_mode_use_cached_lookups(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for limit in ("ALLOWED_SECONDS", "POD_SECONDS", "WARNING_SECONDS"):
-        monkeypatch.setattr(f"cluster._admission.facts.{limit}", PATIENCE)
+        monkeypatch.setattr(f"cluster.admission.facts.{limit}", PATIENCE)
     cluster.granted = {"drain.acme.io/node-upgrade"}
     cluster.pods = {"web-0": LivePod(POD_UID, is_daemon=True)}
     policy = Policy(dict.fromkeys(("target-pair", "eviction-right"), Enforcement.OFF))
@@ -201,7 +201,7 @@ def test_slow_lookup_returns_500_before_the_callers_timeout(
 def test_failed_lookup_skips_a_warning_guard_and_records_that(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, *, deaf: bool
 ) -> None:
-    monkeypatch.setattr("cluster._admission.facts.WARNING_SECONDS", 0.1)
+    monkeypatch.setattr("cluster.admission.facts.WARNING_SECONDS", 0.1)
     cluster.broken = True
     if deaf:
         cluster.answering.clear()

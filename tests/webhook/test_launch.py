@@ -27,7 +27,7 @@ def test_wait_for_a_certificate_is_a_warning_only_if_it_lasts(monkeypatch, empty
     monkeypatch.setattr(launch, "time", SimpleNamespace(sleep=sleeps.append))
     monkeypatch.setattr(launch, "signal", Mock())
     monkeypatch.setattr(launch, "is_key_pair_empty", lambda _: sum(sleeps) < empty_seconds)
-    monkeypatch.setattr("cluster._process.grace.monotonic", lambda: sum(sleeps))
+    monkeypatch.setattr("cluster.process.grace.monotonic", lambda: sum(sleeps))
     with capture_logs() as lines:
         launch._wait_for_certificate(SimpleNamespace(certificate="tls.crt"))
     assert [line["log_level"] for line in lines] == levels

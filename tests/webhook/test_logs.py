@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import structlog
 
-from cli._terminal import logs
+from cli.terminal import logs
 from tests.builders.reviews import creation, eviction_request, heartbeat, refused_creation, review
 from tests.webhook.running import Running, eventually
 

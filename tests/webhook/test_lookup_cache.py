@@ -6,9 +6,9 @@ from typing import Any, Final
 
 import pytest
 
-from cluster._admission.facts import CachingStateFinder
-from rules.api import Pod
-from rules.facts import (
+from cluster.admission.facts import CachingStateFinder
+from rules.model.api import Pod
+from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     LivePod,
@@ -22,7 +22,7 @@ from rules.facts import (
     requester_permission,
     responder_permission,
 )
-from rules.request import User
+from rules.model.request import User
 from tests.builders.served_objects import uid
 from tests.fakes import virtual_time
 from tests.fakes.guard_lookups import FakeCluster

@@ -4,13 +4,13 @@ from typing import Any, Final
 
 import pytest
 
-from cluster._admission.lookups import LookupClient
+from cluster.admission.lookups import LookupClient
 from cluster.client import Page
 from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, NODES, PODS, POLICIES
-from rules.api import MIRROR_ANNOTATION
-from rules.facts import (
+from rules.model.api import MIRROR_ANNOTATION
+from rules.model.facts import (
     LivePod,
     PodLookup,
     PodToEvictLookup,
@@ -18,7 +18,7 @@ from rules.facts import (
     requester_permission,
     responder_permission,
 )
-from rules.request import User
+from rules.model.request import User
 from tests.builders.served_objects import NAMESPACE, pod, uid
 from tests.cases import change
 from tests.fakes.gate_cluster import World

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from rules._rule_parts.mutation import ApiMode
-from rules.facts import LivePod, Permission, PodLookup
-from rules.request import User
+from rules.model.facts import LivePod, Permission, PodLookup
+from rules.model.request import User
+from rules.rule_parts.mutation import ApiMode
 from tests.builders.malformed_reviews import BAD_BODIES
 from tests.builders.reviews import (
     POD_UID,
@@ -69,8 +69,8 @@ def site(
 ) -> Iterator[Running]:
     """A server in front of the cluster. It waits for a new read in each lookup."""
     for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
-        monkeypatch.setattr(f"cluster._admission.facts.{memory}", 0)
-    monkeypatch.setattr("cluster._admission.policy_lookups._WAIT_SECONDS", PATIENCE)
+        monkeypatch.setattr(f"cluster.admission.facts.{memory}", 0)
+    monkeypatch.setattr("cluster.admission.policy_lookups._WAIT_SECONDS", PATIENCE)
     with running(tmp_path_factory.mktemp("site"), cluster=cluster) as site:
         yield site
 
@@ -278,7 +278,7 @@ def test_policies_and_api_mode_are_cached_but_pods_are_not(
     tmp_path: Path, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for memory in ("POLICY_SECONDS", "MODE_SECONDS"):
-        monkeypatch.setattr(f"cluster._admission.facts.{memory}", 3600)
+        monkeypatch.setattr(f"cluster.admission.facts.{memory}", 3600)
     cluster.policies["default"] = [policy("a", ("db.acme.io/failover", 10000))]
     with running(tmp_path, cluster=cluster) as site:
         first = changed(site, new_pod())

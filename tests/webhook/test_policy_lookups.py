@@ -5,16 +5,16 @@ import json
 
 import pytest
 
-from cluster._admission.facts import (
+from cluster.admission.facts import (
     MODE_SECONDS,
     POLICY_SECONDS,
     CachingStateFinder,
     ClusterLookupError,
 )
-from cluster._admission.lookups import LookupClient
+from cluster.admission.lookups import LookupClient
 from cluster.failures import TooManyRequests
-from rules.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS
-from rules.request import User
+from rules.model.facts import CLUSTER_POLICIES, NATIVE_RESPONDERS
+from rules.model.request import User
 from tests.fakes import virtual_time
 from tests.fakes.policy_cluster import PolicyCluster
 from tests.rules.revising import policy

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from rules._text.times import format_time
-from rules.facts import NO_FACTS
+from rules.model.facts import NO_FACTS
+from rules.text.times import format_time
 from tests.builders.case_reviews import review as review_of
 from tests.builders.reviews import NOW, creation, encoded, pod, review
 from tests.cases import load_cases
@@ -36,7 +36,7 @@ def test_replay_gives_the_answers_of_a_recording(
     tmp_path: Path, usher: Usher, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for memory in ("ALLOWED_SECONDS", "DENIED_SECONDS", "POD_SECONDS"):
-        monkeypatch.setattr(f"cluster._admission.facts.{memory}", 0)
+        monkeypatch.setattr(f"cluster.admission.facts.{memory}", 0)
     cluster, recording = CaseCluster(), tmp_path / "recording.jsonl"
     cases = load_cases()
     with running(tmp_path, cluster=cluster, record=recording) as site:

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rules._text.texts import printable
-from rules.decode import DecodeError
 from rules.evaluate import ADMITTED, Verdict, Violation
 from rules.field import FieldError, Path, forbidden, invalid, required
+from rules.model.decode import DecodeError
 from rules.rule import DenialReason, Enforcement
+from rules.text.texts import printable
 from tests.builders.reviews import NOW, creation, encoded, review
 from webhook.response import MAX_ANNOTATION, encode, respond, truncate_warnings
 from webhook.review import Review, decode

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
-from cli._terminal import logs
+from cli.terminal import logs
 from rules.evaluate import Policy
 from tests.builders.reviews import creation, encoded
 from tests.webhook.running import (
@@ -197,7 +197,7 @@ def test_the_last_good_pair_stays_when_the_next_is_broken(
 
 def test_emptied_key_pair_is_rejected_only_if_it_stays_empty(authority, tmp_path, log, monkeypatch):
     seconds = 0
-    monkeypatch.setattr("cluster._process.grace.monotonic", lambda: seconds)
+    monkeypatch.setattr("cluster.process.grace.monotonic", lambda: seconds)
     write_pair(tmp_path, issued(authority))
     settings = WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
     server = Server(

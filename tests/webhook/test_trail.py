@@ -5,8 +5,8 @@ import json
 import pytest
 
 from cluster.resources import EVICTION_REQUESTS
-from rules._lifecycle.request_metadata import GATE_REQUESTER, QUEUED_ANNOTATION
 from rules.evaluate import Policy
+from rules.model.lifecycle.request_metadata import GATE_REQUESTER, QUEUED_ANNOTATION
 from tests.builders.reviews import (
     POD_UID,
     creation,

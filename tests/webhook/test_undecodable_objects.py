@@ -5,7 +5,7 @@ import json
 import pytest
 
 from rules.evaluate import Policy
-from rules.facts import NO_FACTS
+from rules.model.facts import NO_FACTS
 from tests.builders.reviews import NOW, encoded, review
 from webhook.endpoints import ValidatingEndpoint
 from webhook.metrics import WebhookMetrics

@@ -2,12 +2,12 @@
 
 from prometheus_client import CollectorRegistry
 
-from cluster._process.metrics import MetricFactory
+from cluster.process.metrics import MetricFactory
 from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.builders.reviews import eviction_request, review
 from tests.webhook.running import running
-from webhook._violation_counter import MAX_SERIES, OTHER_NAMESPACES, ViolationCounter
+from webhook.violation_counter import MAX_SERIES, OTHER_NAMESPACES, ViolationCounter
 
 METRIC = "usher_webhook_guard_violations_total"
 BY_MODE = "usher_webhook_namespace_violations_total"

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from cli._servers.webhook_settings import ServeOptions
-from rules.facts import NO_FACTS
+from cli.servers.webhook_settings import ServeOptions
+from rules.model.facts import NO_FACTS
 from tests.builders.policy_manifests import workload
 from tests.builders.reviews import NOW, encoded, metadata, review
 from tests.builders.rollouts import DENIED_PODS, RESERVED, with_new_image

@@ -11,7 +11,7 @@ from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any, Final, Self
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tools.bench import review
 from tools.bench.servers import Server
 from tools.controlplane import ControlPlane

@@ -12,8 +12,8 @@ import uvloop
 from aiohttp import web
 from msgspec import Struct
 
-from rules.api import Eviction
-from rules.decode import read
+from rules.model.api import Eviction
+from rules.model.decode import read
 
 
 class Request(Struct, rename="camel"):

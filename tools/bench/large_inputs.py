@@ -2,7 +2,7 @@
 
 import json
 
-from rules.api import API_VERSION
+from rules.model.api import API_VERSION
 
 
 def pod(number, padding=0):

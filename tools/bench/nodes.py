@@ -21,21 +21,21 @@ from typing import Any, Final, NamedTuple
 from rich.console import Console
 from rich.table import Table
 
-from cli._terminal.progress import with_progress_bar
-from controller._add_ons.node_health.planning.plan import (
+from cli.terminal.progress import with_progress_bar
+from controller.add_ons.node_health.planning.plan import (
     TIMING,
     NodeHealthSnapshot,
     plan_node_health,
     request_key,
 )
-from controller._add_ons.node_health.planning.pods import (
+from controller.add_ons.node_health.planning.pods import (
     NodeHealthRequest,
     NodePod,
     PodIndex,
     PodObject,
 )
-from controller._add_ons.node_health.planning.simulation import with_full_token_buckets
-from controller._add_ons.node_health.planning.zones import (
+from controller.add_ons.node_health.planning.simulation import with_full_token_buckets
+from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     NO_EXECUTE,
     READY,
@@ -45,8 +45,8 @@ from controller._add_ons.node_health.planning.zones import (
     Node,
     NodeObject,
 )
-from rules._text.times import format_time
-from rules.decode import decode_model
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 
 OUTPUT: Final = Path("build/bench-nodes.json")
 _START: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 
 UID: Final = "272ce49c-7064-51e5-0c98-57dd86b50043"
 HEARTBEAT_AHEAD: Final = timedelta(seconds=10)

@@ -5,22 +5,22 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from cli._cluster.leadership import read_leader_status
-from cli._forecast.objects.pod_fields import decode_pod
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.objects.services import Service
-from cli._forecast.objects.storage import PersistentVolume
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.report.building import build_report
-from cli._forecast.report.model import Report
-from cli._forecast.state import ClusterState
-from cluster._installation.registration.probe import GateAnswer, Probe
-from cluster._installation.registration.webhooks import Webhook
-from rules._drain.disruption.pdbs import DisruptionBudget
-from rules._drain.node import Node
-from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import decode_model
-from rules.policies import LabelRequirement, LabelSelector, ResponderPolicy
+from cli.connection.leadership import read_leader_status
+from cli.forecast.objects.pod_fields import decode_pod
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.objects.services import Service
+from cli.forecast.objects.storage import PersistentVolume
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.report.building import build_report
+from cli.forecast.report.model import Report
+from cli.forecast.state import ClusterState
+from cluster.installation.registration.probe import GateAnswer, Probe
+from cluster.installation.registration.webhooks import Webhook
+from drain.disruption.pdbs import DisruptionBudget
+from drain.node import Node
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.decode import decode_model
+from rules.model.policies import LabelRequirement, LabelSelector, ResponderPolicy
 from tools.generate.status_scene import FAILOVER, LEASE, NOW, before, lease
 
 _NOT_SYSTEM: Final = LabelSelector(

@@ -5,11 +5,11 @@ from typing import Final
 
 from markdown.extensions.toc import slugify
 
-from cli._explain.findings import finding_docs
-from cli._forecast.catalog import FINDINGS
-from cli._forecast.finding import REMEDY_LABEL
-from cli.validation._rule_docs import RuleDoc
-from rules._text.hazards import link_restarts
+from cli.explain.findings import finding_docs
+from cli.forecast.catalog import FINDINGS
+from cli.forecast.finding import REMEDY_LABEL
+from cli.validation.report.rule_docs import RuleDoc
+from rules.text.hazards import link_restarts
 from tools import ROOT
 
 _DOCS: Final = ROOT / "docs"

@@ -5,7 +5,7 @@ from datetime import timedelta
 from html import escape
 from typing import Final, NamedTuple
 
-from rules._drain.hold.clock import LONGEST_SILENCE
+from drain.hold.clock import LONGEST_SILENCE
 
 HEIGHT: Final = 335
 _AT_MOST: Final = 4

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import yaml
 
-from cluster._installation.registration.webhooks import ADMISSION_SETTINGS
+from cluster.installation.registration.webhooks import ADMISSION_SETTINGS
 from tools import ROOT
 from tools.generate.chart_values import Values
 from tools.generate.rendering import NAMESPACE, REGISTRY, Object, render

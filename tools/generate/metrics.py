@@ -13,14 +13,14 @@ from prometheus_client.metrics import MetricWrapperBase
 from prometheus_client.registry import Collector
 
 from certs.metrics import AgentMetrics as CertificateMetrics
-from controller._add_ons.gate_requests.metrics import withdrawals_counter
-from controller._add_ons.hold_records.checker import expired_waits_counter
-from controller._add_ons.node_health.metrics import NodeMetrics, ZoneCollector
-from controller._add_ons.surge.metrics import SurgeMetrics
-from controller._add_ons.wait_responder.add_on import waiting_pods_gauge
-from controller._patch_limits import missing_policies_gauge
+from controller.add_ons.gate_requests.metrics import withdrawals_counter
+from controller.add_ons.node_health.metrics import NodeMetrics, ZoneCollector
+from controller.add_ons.surge.metrics import SurgeMetrics
+from controller.add_ons.wait_responder.add_on import waiting_pods_gauge
 from controller.eviction.caches import InformerCaches
+from controller.holds.checker import expired_waits_counter
 from controller.metrics import Metrics as ControllerMetrics
+from controller.patch_limits import missing_policies_gauge
 from controller.state_metrics import StateCollector as ControllerCollector
 from webhook.gate.metrics import GateMetrics
 from webhook.metrics import WebhookMetrics

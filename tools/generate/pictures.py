@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 
 from rich.console import Console, RenderableType
 
-from cli._forecast.report.text import render as render_check
+from cli.forecast.report.text import render as render_check
 from cli.status.table import render
-from rules._lifecycle.states import TRANSITIONS
-from rules.api import ResponderState
+from rules.model.api import ResponderState
+from rules.model.lifecycle.states import TRANSITIONS
 from tools import ROOT
 from tools.generate import check_scene, hold_picture
 from tools.generate.status_scene import overview

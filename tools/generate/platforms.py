@@ -3,8 +3,8 @@
 from pathlib import Path
 from typing import Final
 
-from cli._forecast.prediction.platforms import PLATFORMS, Platform
-from rules._text.times import format_duration
+from cli.forecast.prediction.platforms import PLATFORMS, Platform
+from rules.text.times import format_duration
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "drain-tools.md"
 _START: Final = "<!-- 'make docs' generates this table. -->\n\n"

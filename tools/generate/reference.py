@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import click
 
-from cli._command_line.group import usher
-from rules.crd import definitions
+from cli.command_line.group import usher
+from cli.crd import definitions
 
 _COMMANDS: Final = """# Commands
 

@@ -16,7 +16,7 @@ Refused: TODO
 
 from collections.abc import Iterator
 
-from rules.api import Eviction
+from rules.model.api import Eviction
 from rules.field import FieldError, invalid
 from rules.rule import Context, Rule
 

@@ -7,10 +7,10 @@ from typing import Any, Final
 
 import click
 
-from cli._command_line.configuration import configurable_options
-from cli._command_line.group import usher
-from cli._command_line.map_options import takes_map, takes_nested_map
 from cli.cases.schema import CaseTable
+from cli.command_line.configuration import configurable_options
+from cli.command_line.group import usher
+from cli.command_line.map_options import takes_map, takes_nested_map
 from cli.nodes.timeline import TimelineFile
 
 FOLDER: Final = Path(__file__).parents[2] / "docs" / "schemas"

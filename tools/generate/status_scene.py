@@ -3,17 +3,17 @@
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from cli._cluster.leadership import read_leader_status
+from cli.connection.leadership import read_leader_status
 from cli.status.overview import Overview, PartialPod, PodSummary, pod_evictions, summarize_pod
 from cluster.key import Key
-from rules._lifecycle.request_metadata import (
+from rules.model.api import EVICTOR, Eviction, EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import (
     CALL_TIME_ANNOTATION,
     CALLER_ANNOTATION,
     GATE_REQUESTER,
 )
-from rules._text.times import format_time
-from rules.api import EVICTOR, Eviction, EvictionRequest
-from rules.decode import decode_model
+from rules.text.times import format_time
 
 NOW: Final = datetime(2026, 7, 1, 12, tzinfo=UTC)
 LEASE: Final = Key("usher-system", "usher-controller")

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import yaml
 
-from rules.crd import definitions
+from cli.crd import definitions
 from tools.release.sources import ROOT
 
 PLATFORMS: Final = ("linux/amd64", "linux/arm64")

@@ -7,21 +7,21 @@ from typing import Any, NamedTuple, TypeAlias
 from msgspec.structs import replace
 from prometheus_client import Counter
 
-from cluster._caches.informer import Informer
-from cluster._caches.store import Change, Entry, Index, Store
-from cluster._drain.hold.store import HoldStore
+from cluster.caches.informer import Informer
+from cluster.caches.store import Change, Entry, Index, Store
 from cluster.client import Cluster
+from cluster.drain.hold.store import HoldStore
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
-from rules._drain.hold.clock import running_waits
-from rules._drain.hold.record import EvictionHold
-from rules._drain.hold.requests import first_hold, has_old_hold
-from rules._drain.hold.responders import may_disrupt
-from rules._lifecycle.current_eviction import has_ended, relevance_rank
-from rules._lifecycle.denied_reports import denied_report_annotations
-from rules._lifecycle.request_metadata import GATE_LABEL, gate_request_name, is_gate_request
-from rules.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
-from rules.decode import Encoded, decode
+from drain.hold.clock import running_waits
+from drain.hold.requests import first_hold, has_old_hold
+from drain.hold.responders import may_disrupt
+from rules.model.api import Eviction, EvictionRequest, EvictionStatus, ObjectMeta, PodReference
+from rules.model.decode import Encoded, decode
+from rules.model.hold_record import EvictionHold
+from rules.model.lifecycle.current_eviction import has_ended, relevance_rank
+from rules.model.lifecycle.denied_reports import denied_report_annotations
+from rules.model.lifecycle.request_metadata import GATE_LABEL, gate_request_name, is_gate_request
 from webhook.gate.decision import EvictionState
 from webhook.gate.progress import (
     GateEvictionRequest,

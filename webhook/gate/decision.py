@@ -9,18 +9,18 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from rules._admission.responders import (
+from rules.admission.responders import (
     effective_responders_pod,
     responder_list_error,
     responders_of,
 )
-from rules._rule_parts.callers import classify_caller
-from rules._rule_parts.mutation import ApiMode
-from rules.api import EvictionResponder
 from rules.evaluate import Policy
-from rules.facts import PodToEvict
-from rules.request import User
-from webhook.gate._wait_state import WaitState
+from rules.model.api import EvictionResponder
+from rules.model.facts import PodToEvict
+from rules.model.request import User
+from rules.rule_parts.callers import classify_caller
+from rules.rule_parts.mutation import ApiMode
+from webhook.gate.wait_state import WaitState
 
 
 class GateMode(StrEnum):

@@ -8,34 +8,24 @@ from typing import Final, NamedTuple
 
 import structlog
 
-from cluster._admission.facts import CachingStateFinder
-from cluster._caches.policy_cache import PolicyCache
-from cluster._drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
-from cluster._drain.hold.nodes import NodeReader
-from cluster._drain.then_evict import THEN_EVICT_ANNOTATION
+from cluster.admission.facts import CachingStateFinder
+from cluster.caches.policy_cache import PolicyCache
 from cluster.client import Cluster
+from cluster.drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster.drain.hold.nodes import NodeReader
+from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
-from rules._lifecycle.delete_options import DeleteOptions
-from rules._lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
-from rules.api import ApiType, ObjectMeta, PodReference
-from rules.decode import read
 from rules.evaluate import Policy
-from rules.facts import Facts, PodToEvict, PodToEvictLookup
+from rules.model.api import ApiType, ObjectMeta, PodReference
+from rules.model.decode import read
+from rules.model.facts import Facts, PodToEvict, PodToEvictLookup
+from rules.model.lifecycle.delete_options import DeleteOptions
+from rules.model.lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from webhook.endpoints import PendingReview, Work, review_log_fields
-from webhook.gate._call_warnings import emit_warnings
-from webhook.gate._explanation import explain
-from webhook.gate._findings import EvictionCall, Findings, is_still_held
-from webhook.gate._gathering import Gatherer, is_enforced
-from webhook.gate._pod_webhook import PodWebhookReader
-from webhook.gate._recording.hold_writer import HoldWriter
-from webhook.gate._recording.request_plan import planned_change
-from webhook.gate._recording.request_writer import RequestWriter
-from webhook.gate._replacements import ReplacementPredictor
-from webhook.gate._request_tracker import RequestTracker
-from webhook.gate._shared_pdbs import SharedPdbs
 from webhook.gate.answer import encode, encode_verdict
 from webhook.gate.cache import GateCache
+from webhook.gate.call_warnings import emit_warnings
 from webhook.gate.decision import (
     Answer,
     CallerKind,
@@ -44,7 +34,17 @@ from webhook.gate.decision import (
     classify_caller_kind,
     decide,
 )
+from webhook.gate.explanation import explain
+from webhook.gate.findings import EvictionCall, Findings, is_still_held
+from webhook.gate.gathering import Gatherer, is_enforced
 from webhook.gate.metrics import GateMetrics
+from webhook.gate.pod_webhook import PodWebhookReader
+from webhook.gate.replacements import ReplacementPredictor
+from webhook.gate.request_tracker import RequestTracker
+from webhook.gate.shared_pdbs import SharedPdbs
+from webhook.gate.writes.hold_writer import HoldWriter
+from webhook.gate.writes.request_plan import planned_change
+from webhook.gate.writes.request_writer import RequestWriter
 from webhook.metrics import GATE, WebhookMetrics
 from webhook.review import Review
 from webhook.settings import WebhookSettings

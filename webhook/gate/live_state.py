@@ -2,16 +2,16 @@
 
 from collections.abc import Sequence
 
-from cluster._admission.lookups import LookupClient
-from cluster._reads import get_or_none
+from cluster.admission.lookups import LookupClient
 from cluster.client import Cluster
 from cluster.key import Key
+from cluster.reads import get_or_none
 from cluster.resources import PODS
-from rules._drain.disruption.tolerations import SpecWithTolerations, Toleration
-from rules.api import ApiType
-from rules.decode import decode
-from rules.facts import PodToEvict, PodToEvictLookup
-from webhook.gate._pause import PauseReader
+from drain.disruption.tolerations import SpecWithTolerations, Toleration
+from rules.model.api import ApiType
+from rules.model.decode import decode
+from rules.model.facts import PodToEvict, PodToEvictLookup
+from webhook.gate.pause import PauseReader
 
 
 class _Pod(ApiType):

@@ -7,16 +7,16 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
-from rules._admission.prediction import PodDenial
-from rules._drain.hold.record import RELEASE_ANNOTATION
-from rules._lifecycle.denied_reports import with_denied_report
-from rules._lifecycle.turns import ActiveResponder
-from rules._text.texts import printable, truncate
-from rules._text.time_limits import truncate_keeping_limit
-from rules._text.times import format_duration
-from rules.api import EvictionResponder
-from rules.facts import PodToEvict
-from rules.policies import SURGE_RESPONDER
+from drain.time_limits import truncate_keeping_limit
+from rules.admission.prediction import PodDenial
+from rules.model.api import EvictionResponder
+from rules.model.facts import PodToEvict
+from rules.model.hold_record import RELEASE_ANNOTATION
+from rules.model.lifecycle.denied_reports import with_denied_report
+from rules.model.lifecycle.turns import ActiveResponder
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.texts import printable, truncate
+from rules.text.times import format_duration
 from webhook.gate.decision import ClassifiedPod, EvictionState
 from webhook.gate.progress import GateProgress
 

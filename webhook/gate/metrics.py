@@ -4,7 +4,7 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry
 
-from cluster._process.metrics import MetricFactory
+from cluster.process.metrics import MetricFactory
 
 _PREFIX: Final = "usher_webhook_gate_"
 _BUCKETS: Final = (1, 5, 15, 60, 300, 900, 1800, 3600, 7200, 14400)

@@ -5,15 +5,16 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from rules._drain.hold.record import caller_digest
-from rules._lifecycle.controller_failure import controller_failure
-from rules._lifecycle.old_hold_format import (
+from rules.model.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
+from rules.model.hold_record import caller_digest
+from rules.model.lifecycle.controller_failure import controller_failure
+from rules.model.lifecycle.old_hold_format import (
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
     is_in_wait_phase,
 )
-from rules._lifecycle.progress import EvictionStage, classify_eviction
-from rules._lifecycle.request_metadata import (
+from rules.model.lifecycle.progress import EvictionStage, classify_eviction
+from rules.model.lifecycle.request_metadata import (
     CALLER_ANNOTATION,
     CALLER_PREFIX,
     CORDONED_NODE_ANNOTATION,
@@ -26,9 +27,8 @@ from rules._lifecycle.request_metadata import (
     time_from_annotation,
     wants_eviction,
 )
-from rules._lifecycle.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
-from rules._lifecycle.turns import ActiveResponder
-from rules.api import ConditionStatus, ConditionType, Eviction, EvictionRequest, PodReference
+from rules.model.lifecycle.states import CANCELED, EVICTION_INVALID, condition_of, is_condition_true
+from rules.model.lifecycle.turns import ActiveResponder
 from webhook.gate.decision import EvictionState
 
 

@@ -12,10 +12,9 @@ import msgspec
 from msgspec import Raw, Struct
 from msgspec.structs import replace
 
-from rules._lifecycle.request_metadata import ANNOTATION_PREFIX
-from rules.api import UNREAD_METADATA, Pod
-from rules.decode import KIND_SCHEMAS, KindSchema, decode_model, read_object
-from rules.facts import (
+from rules.model.api import UNREAD_METADATA, Pod
+from rules.model.decode import KIND_SCHEMAS, KindSchema, decode_model, read_object
+from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     Facts,
@@ -25,6 +24,7 @@ from rules.facts import (
     PodsByNameAndUid,
     TargetLookup,
 )
+from rules.model.lifecycle.request_metadata import ANNOTATION_PREFIX
 
 
 class RequestAndResponse(NamedTuple):

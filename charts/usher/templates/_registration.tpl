@@ -96,7 +96,7 @@ caBundle: {{ b64enc . }}
 {{- end -}}
 
 {{/* Skips garbage collection and namespace deletion, which remove owner references, finalizers
-     and objects. The user names match rules/_rule_parts/callers.py. kube-controller-manager may also run
+     and objects. The user names match rules/rule_parts/callers.py. kube-controller-manager may also run
      the upstream controller, so its creates and status updates are still validated. */}}
 {{- define "usher.notByCollectors" -}}
 - name: not-by-collectors

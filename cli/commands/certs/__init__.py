@@ -2,7 +2,7 @@
 
 import click
 
-from cli._command_line.options import CONTEXT_SETTINGS
+from cli.command_line.options import CONTEXT_SETTINGS
 from cli.commands.certs import agent, inspect, issue, rotate
 
 

@@ -8,16 +8,16 @@ from pydantic import Field
 
 from certs.agent import AgentSettings
 from certs.handshake import Address
-from cli._command_line.common_labels import CommonLabelsOptions
-from cli._command_line.model import Option, typed_command
-from cli._command_line.values import HealthBind
-from cli._servers.process import Server, run_server
-from cli.certs._agent import AgentProcess
-from cli.certs._errors import explain_error
+from cli.certs.agent import AgentProcess
+from cli.certs.errors import explain_error
 from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions
 from cli.certs.storage import StorageOptions
-from cluster._installation.registration.client import RegistrationClient
-from cluster._own_objects import OwnObjectsClient
+from cli.command_line.common_labels import CommonLabelsOptions
+from cli.command_line.model import Option, typed_command
+from cli.command_line.values import HealthBind
+from cli.servers.process import Server, run_server
+from cluster.installation.registration.client import RegistrationClient
+from cluster.own_objects import OwnObjectsClient
 
 _ALL_ADDRESSES: Final = ("0.0.0.0", "::")  # noqa: S104 - the kubelet calls from outside
 

@@ -11,12 +11,12 @@ from certs.contents import StoreContents, decode, decode_bundle, encode_bundle
 from certs.handshake import Address, fetch_certificate
 from certs.injection import CaBundleClient
 from certs.inspection import InspectionReport
-from cli._command_line.model import Option, typed_command
-from cli._terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
-from cli.certs._location import StoreLocation
+from cli.certs.location import StoreLocation
 from cli.certs.options import ADDRESS, SubjectNameOptions
 from cli.certs.running import run
 from cli.certs.storage import StorageOptions
+from cli.command_line.model import Option, typed_command
+from cli.terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cluster import clock
 from cluster.files.content import FileError, read_file
 

@@ -3,10 +3,10 @@
 import click
 
 from certs.agent import Agent, AgentSettings
-from cli._command_line.model import typed_command
 from cli.certs.options import LifetimeOptions, SubjectNameOptions
 from cli.certs.running import run
 from cli.certs.storage import StorageOptions
+from cli.command_line.model import typed_command
 
 
 class IssueOptions(SubjectNameOptions, LifetimeOptions, StorageOptions):

@@ -10,11 +10,11 @@ from certs.agent import Agent, AgentSettings
 from certs.contents import decode
 from certs.handshake import Address
 from certs.renewal import RenewalStep
-from cli._command_line.model import Option, typed_command
-from cli._terminal.exits import InputError
 from cli.certs.options import ADDRESS, LifetimeOptions
 from cli.certs.running import run
 from cli.certs.storage import StorageOptions
+from cli.command_line.model import Option, typed_command
+from cli.terminal.exits import InputError
 
 
 class RotateOptions(LifetimeOptions, StorageOptions):

@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS, Write
-from rules.api import ApiType, Eviction, EvictionRequest, EvictionStatus
-from rules.decode import decode_model
-from rules.request import STATUS, Operation, Request
+from rules.model.api import ApiType, Eviction, EvictionRequest, EvictionStatus
+from rules.model.decode import decode_model
+from rules.model.request import STATUS, Operation, Request
 
 ItemT = TypeVar("ItemT", bound=ApiType)
 

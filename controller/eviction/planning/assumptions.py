@@ -12,8 +12,8 @@ from controller.eviction.planning import conditions
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTION_REQUEST_KIND, Write
-from rules._lifecycle.states import EVICTION_INVALID
-from rules.api import Eviction, EvictionRequest, Intent, PodReference
+from rules.model.api import Eviction, EvictionRequest, Intent, PodReference
+from rules.model.lifecycle.states import EVICTION_INVALID
 
 
 @dataclass(frozen=True, slots=True)

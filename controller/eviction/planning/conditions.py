@@ -9,10 +9,10 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
-from rules._lifecycle import states
-from rules._lifecycle.states import condition_of
-from rules._text.times import ZERO, format_time, parse_time
-from rules.api import Condition, ConditionStatus, ConditionType
+from rules.model.api import Condition, ConditionStatus, ConditionType
+from rules.model.lifecycle import states
+from rules.model.lifecycle.states import condition_of
+from rules.text.times import ZERO, format_time, parse_time
 
 DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
 """The reason of Failed after a deadline. The upstream controller has no deadlines."""

@@ -8,28 +8,19 @@ from datetime import datetime, timedelta
 
 from cluster.key import Key
 from controller.eviction.planning import conditions
-from controller.eviction.planning._deadline_failures import deadline_failure_time
-from controller.eviction.planning._request_deadlines import (
+from controller.eviction.planning.deadline_failures import deadline_failure_time
+from controller.eviction.planning.eviction import next_status, ordered_responders
+from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK, end_active_turn
+from controller.eviction.planning.request_deadlines import (
     last_deadline,
     records_then_evict,
     requests_with_time_left,
 )
-from controller.eviction.planning.eviction import next_status, ordered_responders
-from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK, end_active_turn
 from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTIONS, Plan, eviction_status_write
-from rules._lifecycle.current_eviction import has_ended, relevant_eviction
-from rules._lifecycle.request_metadata import (
-    RETRY_WINDOW,
-    deadline_of,
-    earliest_deadline,
-    wants_eviction,
-)
-from rules._lifecycle.states import condition_of
-from rules._text.times import ZERO
-from rules.api import (
+from rules.model.api import (
     Condition,
     ConditionStatus,
     ConditionType,
@@ -37,6 +28,15 @@ from rules.api import (
     EvictionRequest,
     ResponderState,
 )
+from rules.model.lifecycle.current_eviction import has_ended, relevant_eviction
+from rules.model.lifecycle.request_metadata import (
+    RETRY_WINDOW,
+    deadline_of,
+    earliest_deadline,
+    wants_eviction,
+)
+from rules.model.lifecycle.states import condition_of
+from rules.text.times import ZERO
 
 
 def enforce_deadline(

@@ -14,10 +14,10 @@ from controller.eviction.plan import ReconcileKind
 from controller.eviction.planning.conditions import AWAITING_REPORT
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, Plan, Write
-from rules._lifecycle.current_eviction import relevant_eviction
-from rules._lifecycle.states import CLOCK_SKEW
-from rules.api import EVICTOR, EvictionRequest
-from rules.policies import SURGE_RESPONDER
+from rules.model.api import EVICTOR, EvictionRequest
+from rules.model.lifecycle.current_eviction import relevant_eviction
+from rules.model.lifecycle.states import CLOCK_SKEW
+from rules.model.policies import SURGE_RESPONDER
 
 INTERIM_DELAY: Final = timedelta(seconds=15)
 """How long the request for such a pod may lack a status. Most evictions take less,

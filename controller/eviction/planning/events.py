@@ -6,10 +6,7 @@ from typing import Final
 from cluster.event import Event, EventLevel, ObjectReference
 from cluster.key import Key
 from controller.eviction.planning.conditions import CANCELED
-from rules._lifecycle.states import HEARTBEAT_DEADLINE, is_final
-from rules._lifecycle.turns import has_responders
-from rules._text.texts import truncate
-from rules.api import (
+from rules.model.api import (
     EVICTOR,
     ConditionStatus,
     ConditionType,
@@ -17,7 +14,10 @@ from rules.api import (
     ResponderState,
     TargetResponder,
 )
-from rules.policies import SURGE_RESPONDER
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE, is_final
+from rules.model.lifecycle.turns import has_responders
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.texts import truncate
 
 _QUIET_RESPONDERS: Final = frozenset({EVICTOR, SURGE_RESPONDER})
 """Their turns and their success are not notable. Surge has Events of its own."""

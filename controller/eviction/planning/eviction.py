@@ -20,10 +20,7 @@ from controller.eviction.planning.requesters import planned_requesters
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import POD_GROUP, UNSUPPORTED, ResolvedTarget
 from controller.eviction.planning.writes import Plan, eviction_status_write
-from rules._lifecycle.current_eviction import has_ended, relevant_eviction
-from rules._lifecycle.request_metadata import wants_eviction
-from rules._lifecycle.states import sort_responders
-from rules.api import (
+from rules.model.api import (
     Eviction,
     EvictionRequest,
     EvictionStatus,
@@ -32,6 +29,9 @@ from rules.api import (
     ResponderStatus,
     TargetResponder,
 )
+from rules.model.lifecycle.current_eviction import has_ended, relevant_eviction
+from rules.model.lifecycle.request_metadata import wants_eviction
+from rules.model.lifecycle.states import sort_responders
 
 _DUPLICATE: Final = "Active Eviction already exists for the same target."
 

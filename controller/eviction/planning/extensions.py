@@ -10,22 +10,22 @@ from typing import Final
 
 from cluster.key import Key
 from controller.eviction.plan import ReconcileKind
-from controller.eviction.planning._request_outcomes import fail_overdue_request
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
+from controller.eviction.planning.request_outcomes import fail_overdue_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Plan
-from rules._lifecycle.current_eviction import has_ended, relevant_eviction
-from rules._lifecycle.request_metadata import (
+from rules.model.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
+from rules.model.lifecycle.current_eviction import has_ended, relevant_eviction
+from rules.model.lifecycle.request_metadata import (
     FILLED_UID_ANNOTATION,
     GATE_REQUESTER,
     RETRY_WINDOW,
     is_done,
     wants_eviction,
 )
-from rules._lifecycle.states import FINAL_CONDITIONS, condition_of
-from rules.api import Condition, ConditionStatus, ConditionType, Eviction, EvictionRequest
+from rules.model.lifecycle.states import FINAL_CONDITIONS, condition_of
 
 _OFF: Final = timedelta()
 _CLOCK_RECHECK: Final = timedelta(minutes=5)

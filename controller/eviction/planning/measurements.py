@@ -6,9 +6,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from controller.eviction.planning import conditions
-from rules._lifecycle.progress import EvictionStage, classify_eviction
-from rules._lifecycle.states import EVICTION_INVALID, PROCESSED, is_final
-from rules.api import (
+from rules.model.api import (
     EVICTOR,
     ConditionStatus,
     ConditionType,
@@ -16,6 +14,8 @@ from rules.api import (
     EvictionStatus,
     ResponderState,
 )
+from rules.model.lifecycle.progress import EvictionStage, classify_eviction
+from rules.model.lifecycle.states import EVICTION_INVALID, PROCESSED, is_final
 
 
 class OutcomeLabel(StrEnum):
@@ -52,7 +52,7 @@ class FinishedEviction(NamedTuple):
 class FinishedTurn(NamedTuple):
     kind: ResponderLabel
     state: str
-    """The responder's final state; see :data:`rules._lifecycle.states.PROCESSED`."""
+    """The responder's final state; see :data:`rules.model.lifecycle.states.PROCESSED`."""
     took: timedelta | None
 
 

@@ -22,8 +22,8 @@ from controller.eviction.planning.writes import (
     owner_reference,
     request_reference,
 )
-from rules.api import API_VERSION, Eviction, EvictionRequest
-from rules.decode import decode_model
+from rules.model.api import API_VERSION, Eviction, EvictionRequest
+from rules.model.decode import decode_model
 
 
 class ParticipantRole(StrEnum):

@@ -11,8 +11,8 @@ from cluster.key import Key
 from controller.eviction.planning.metadata import labels_are_changed, stored_owners
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTIONS, Plan, Write
-from rules._lifecycle.request_metadata import wants_eviction
-from rules.api import MAX_REQUESTERS, Eviction
+from rules.model.api import MAX_REQUESTERS, Eviction
+from rules.model.lifecycle.request_metadata import wants_eviction
 
 MAX_OWNERS: Final = MAX_REQUESTERS
 """The same as the limit on an Eviction's ``status.requesters`` (v1alpha1/types.go)."""

@@ -1,6 +1,7 @@
 """Decide when a responder's turn ends and which responder becomes Active next.
 
-:mod:`rules._lifecycle.states` defines the valid transitions. A responder is never activated twice.
+:mod:`rules.model.lifecycle.states` defines the valid transitions.
+A responder is never activated twice.
 Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0.
 """
 
@@ -11,9 +12,9 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.states import HEARTBEAT_DEADLINE, PROCESSED, last_activity_time
-from rules.api import EVICTOR, Eviction, ResponderState, ResponderStatus, TargetResponder
+from rules.model.api import EVICTOR, Eviction, ResponderState, ResponderStatus, TargetResponder
+from rules.model.lifecycle.current_eviction import has_ended
+from rules.model.lifecycle.states import HEARTBEAT_DEADLINE, PROCESSED, last_activity_time
 
 SUSPENDED_TIMEOUT_RECHECK: Final = timedelta(minutes=1)
 """The requeue delay for an overdue responder while timeouts are suspended."""

@@ -20,15 +20,15 @@ from controller.eviction.planning.writes import (
     owner_reference,
     request_status_write,
 )
-from rules._lifecycle.current_eviction import (
+from rules.model.api import Eviction, EvictionRequest, PodReference
+from rules.model.lifecycle.current_eviction import (
     has_ended,
     has_succeeded,
     new_eviction_name,
     relevant_eviction,
 )
-from rules._lifecycle.request_metadata import is_done, is_queued, queued_reason, wants_eviction
-from rules._text.times import ZERO
-from rules.api import Eviction, EvictionRequest, PodReference
+from rules.model.lifecycle.request_metadata import is_done, is_queued, queued_reason, wants_eviction
+from rules.text.times import ZERO
 
 POD_WAIT: Final = timedelta(seconds=3)
 """How long after a request's creation its pod may appear, because both may have been created at

@@ -6,9 +6,9 @@ Source: pkg/controller/evictionrequest of Kubernetes 1.38.0-beta.0.
 from collections.abc import Iterable
 from datetime import datetime
 
-from rules._lifecycle.request_metadata import wants_eviction
-from rules._text.times import ZERO
-from rules.api import MAX_REQUESTERS, EvictionRequest, Intent, Requester
+from rules.model.api import MAX_REQUESTERS, EvictionRequest, Intent, Requester
+from rules.model.lifecycle.request_metadata import wants_eviction
+from rules.text.times import ZERO
 
 
 def planned_requesters(

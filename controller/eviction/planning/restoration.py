@@ -9,11 +9,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from cluster.key import Key
-from controller.eviction.planning._expired_requests import has_missed_deadline
-from rules._lifecycle.current_eviction import has_ended
-from rules._lifecycle.request_metadata import is_done
-from rules.api import API_VERSION, Eviction, EvictionRequest, Intent, ResponderState
-from rules.decode import DecodeError, decode_model
+from controller.eviction.planning.expired_requests import has_missed_deadline
+from rules.model.api import API_VERSION, Eviction, EvictionRequest, Intent, ResponderState
+from rules.model.decode import DecodeError, decode_model
+from rules.model.lifecycle.current_eviction import has_ended
+from rules.model.lifecycle.request_metadata import is_done
 
 _KEPT: Final = ("name", "namespace", "labels", "annotations", "ownerReferences", "finalizers")
 """The metadata that clients own. The API server sets the rest."""

@@ -8,8 +8,15 @@ from datetime import datetime
 from typing import Any, TypeVar
 
 from cluster.key import Key
-from rules._model_parts.pod_parts import BasePodMeta, StatusWithPhase
-from rules.api import ApiType, Eviction, EvictionRequest, EvictionResponder, PodReference, Time
+from rules.model.api import (
+    ApiType,
+    Eviction,
+    EvictionRequest,
+    EvictionResponder,
+    PodReference,
+    Time,
+)
+from rules.model.pod_parts import BasePodMeta, StatusWithPhase
 
 
 class InitContainer(ApiType):

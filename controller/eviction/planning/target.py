@@ -8,14 +8,20 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from controller.eviction.planning.snapshot import ContainerStatus, Snapshot, TargetPod
-from rules import api
-from rules._admission.responders import (
+from rules.admission.responders import (
     effective_responders_pod,
     responder_list_error,
     responders_of,
 )
-from rules._text.times import ZERO
-from rules.api import EVICTOR, EVICTOR_PRIORITY, TERMINAL_PHASES, EvictionResponder, PodReference
+from rules.model import api
+from rules.model.api import (
+    EVICTOR,
+    EVICTOR_PRIORITY,
+    TERMINAL_PHASES,
+    EvictionResponder,
+    PodReference,
+)
+from rules.text.times import ZERO
 
 UNSUPPORTED: Final = "Unsupported target type."
 POD_GROUP: Final = "Target pod references a SchedulingGroup. Eviction is currently not supported."

@@ -9,8 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from cluster.key import Key
-from rules._text.times import format_time
-from rules.api import (
+from rules.model.api import (
     API_VERSION,
     Condition,
     ConditionStatus,
@@ -21,7 +20,8 @@ from rules.api import (
     ResponderStatus,
     TargetResponder,
 )
-from rules.request import STATUS
+from rules.model.request import STATUS
+from rules.text.times import format_time
 
 EVICTIONS: Final = "evictions"
 EVICTION_REQUESTS: Final = "evictionrequests"

@@ -9,8 +9,8 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from rules.api import RESPONDERS_ANNOTATION
-from rules.decode import KIND_SCHEMAS
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.decode import KIND_SCHEMAS
 from tests.builders.policy_report_crds import KINDS, report_definitions
 from tests.cli.conftest import Run, Usher
 from tests.cli.drain.terminal import Terminal

@@ -9,8 +9,8 @@ import jsonschema_rs
 import pytest
 
 from cli.audit.policy_reports import APIS, MAX_RESULTS, policy_reports
-from cli.manifests._object_name import ObjectName
-from cli.validation.findings import DocumentReport, FileReport, Finding, Report, Severity
+from cli.manifests.object_name import ObjectName
+from cli.validation.report.findings import DocumentReport, FileReport, Finding, Report, Severity
 from tests.builders.policy_report_crds import KINDS, report_definitions
 from tests.cli.conftest import NOW, Usher
 from tests.e2e.objects import eviction

@@ -6,8 +6,8 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from rules.api import EVICTOR, RESPONDERS_ANNOTATION
-from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
+from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
+from rules.model.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
 from tests.chart.registration import grant
 from tests.controller.program import now_timestamp, reasons, states
 from tests.controller.rights import CONTROLLER

@@ -4,7 +4,7 @@ import json
 import uuid
 from types import SimpleNamespace
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tools.generate.check_scene import HOSTNAME, REQUIRED

@@ -4,7 +4,7 @@ from io import StringIO
 
 from rich.console import Console
 
-from cli._forecast.report.text import render
+from cli.forecast.report.text import render
 
 UNCERTAIN = "Nothing to fix, but the check cannot rule out a hang."
 OUTAGE = "No problem found, but pods go down."

@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.report.building import build_report
-from rules._drain.hold.autoscaler import PAUSE_TAINT
-from rules._drain.hold.record import EvictionHold, HoldStatus, Phase
+from cli.forecast.report.building import build_report
+from drain.hold.autoscaler import PAUSE_TAINT
+from rules.model.hold_record import EvictionHold, HoldStatus, Phase
 from tools.generate.check_scene import cluster, node, pod, policy
 
 JOB = "shop/Job/export"

@@ -6,10 +6,10 @@ from importlib import import_module
 
 import pytest
 
-from cli._forecast import findings
-from cli._forecast.catalog import FINDINGS
-from cli._forecast.preflight.catalog import REASONS
-from rules._text.hazards import link_restarts
+from cli.forecast import findings
+from cli.forecast.catalog import FINDINGS
+from cli.forecast.preflight.catalog import REASONS
+from rules.text.hazards import link_restarts
 from tests.examples.shell import page
 from tools import ROOT
 from tools.generate.findings import reference_page
@@ -24,7 +24,7 @@ def test_catalog_lists_every_finding_under_a_name_of_its_own(module):
     declared = import_module(f"{findings.__name__}.{module}").FINDINGS
     assert declared, f"decorate a function of {module}.py with @FINDINGS.problem or @FINDINGS.note"
     for finding in declared:
-        assert finding.name in FINDINGS, f"add {module}.FINDINGS to cli/_forecast/catalog.py"
+        assert finding.name in FINDINGS, f"add {module}.FINDINGS to cli/forecast/catalog.py"
         assert FINDINGS[finding.name] is finding, f"two findings are named {finding.name}"
 
 
@@ -61,9 +61,7 @@ def test_usher_explain_describes_every_finding(usher):
 
 
 def test_every_warning_of_the_webhook_is_a_finding():
-    source = "".join(
-        (ROOT / f"rules/_drain/warnings/{f}.py").read_text() for f in ("policies", "slips")
-    )
+    source = "".join((ROOT / f"rules/warnings/{f}.py").read_text() for f in ("policies", "slips"))
     reasons = set(re.findall(r'"((?:[A-Z][a-z]+){2,})"', source))
     assert "MissingUnit" in reasons
     covered_by_others = {"GateOff", "GateOnlyWarns", "NamespaceExcluded", "UpstreamController"}

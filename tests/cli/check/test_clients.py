@@ -2,8 +2,8 @@
 
 import pytest
 
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
 from tests.cli.check.printing import printed
 from tools.generate.check_scene import cluster, node, pdb, pod, policy, service
 from tools.generate.status_scene import FAILOVER

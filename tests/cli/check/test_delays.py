@@ -3,8 +3,8 @@
 import pytest
 from msgspec.structs import replace
 
-from cli._cluster.leadership import Leadership
-from cli._forecast.report.building import build_report
+from cli.connection.leadership import Leadership
+from cli.forecast.report.building import build_report
 from tests.builders.forecast_objects import deployment
 from tests.cli.check.scenes.outages import unready, with_settings
 from tools.generate.check_scene import cluster, node, pdb, pod, policy

@@ -7,14 +7,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._command_line.policy_options import PolicyOptions
-from cli._forecast.preflight.check import AcceptedRisks
-from cli._forecast.preflight.results import check_pod
-from cli._forecast.reading.replacements import with_denied_replacements
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from rules._admission.prediction import describe_pod_admission
-from rules.api import RESPONDERS_ANNOTATION
+from cli.command_line.policy_options import PolicyOptions
+from cli.forecast.preflight.check import AcceptedRisks
+from cli.forecast.preflight.results import check_pod
+from cli.forecast.reading.replacements import with_denied_replacements
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from rules.admission.prediction import describe_pod_admission
+from rules.model.api import RESPONDERS_ANNOTATION
 from rules.rule import Enforcement
 from tests.cli.check.printing import printed
 from tools.generate.check_scene import cluster, node, pdb, pod, policy

@@ -8,10 +8,10 @@ from typing import NamedTuple
 import pytest
 import yaml
 
-from cli._forecast.reading import drain as drain_reading
+from cli.forecast.reading import drain as drain_reading
 from cluster.client import Cluster
 from cluster.failures import Gone
-from rules.policies import SURGE_RESPONDER
+from rules.model.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import Pool
 from tests.cli.check.users import account, chart_role, kubeconfig_of

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
 from tests.cli.check.users import run
 from tests.controller.program import reasons

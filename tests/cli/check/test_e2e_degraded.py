@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cli._forecast.objects.hold_storage import REQUEST_COUNT
+from cli.forecast.objects.hold_storage import REQUEST_COUNT
 from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Bed, Workload, serving, without_usher
 from tests.cli.check.pools import Pool

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from rules.policies import POLICY_API_VERSION, SURGE_RESPONDER
+from rules.model.policies import POLICY_API_VERSION, SURGE_RESPONDER
 from tests.builders.node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
 from tests.cli.check.bed import Workload, installed, without_usher
 from tests.cli.check.pools import Pool, node_terms

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
-from rules.policies import SURGE_RESPONDER
+from rules.model.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, without_usher
 from tests.cli.check.pools import (
     DATA_CLAIMS,

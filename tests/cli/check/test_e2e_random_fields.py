@@ -15,8 +15,8 @@ from typing import NamedTuple
 
 import pytest
 
-from cli._forecast.objects.fields import NO_BEARING
-from cli._forecast.objects.pod_fields import IN_TREE_DRIVERS, POD_SPEC
+from cli.forecast.objects.fields import NO_BEARING
+from cli.forecast.objects.pod_fields import IN_TREE_DRIVERS, POD_SPEC
 from tests.cli.check.pools import GPU_RESOURCE, Pool, is_ready
 from tests.cli.check.random_fields import (
     APPS,

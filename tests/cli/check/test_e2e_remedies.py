@@ -14,9 +14,9 @@ from typing import NamedTuple
 
 import pytest
 
-from cli._forecast.catalog import FINDINGS
-from rules.api import API_VERSION, RESPONDERS_ANNOTATION
-from rules.policies import SURGE_RESPONDER
+from cli.forecast.catalog import FINDINGS
+from rules.model.api import API_VERSION, RESPONDERS_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER
 from tests.chart.registration import grant
 from tests.cli.check.bed import REGISTRATION, VALUES, Bed, ranked, serving, started, without_usher
 from tests.cli.check.hanging import SCENARIOS

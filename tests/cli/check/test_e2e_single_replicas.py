@@ -19,9 +19,9 @@ from itertools import compress, pairwise
 
 import pytest
 
-from rules._drain.disruption.surge import ObstacleReason
-from rules.api import RESPONDERS_ANNOTATION
-from rules.policies import SURGE_RESPONDER
+from drain.disruption.surge import ObstacleReason
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER
 from tests.cli.check.bed import installed, ranked, without_usher
 from tests.cli.check.pools import ZONE, Pool, is_healthy, node_affinity, node_terms
 from tests.e2e.waiting import eventually

@@ -2,10 +2,10 @@
 
 import pytest
 
-from cli._forecast.report.building import build_report
-from cli._forecast.report.ignoring import ignore
-from cluster._installation.registration.probe import GateAnswer, Probe
-from rules.policies import SURGE_LABEL, SURGE_RESPONDER
+from cli.forecast.report.building import build_report
+from cli.forecast.report.ignoring import ignore
+from cluster.installation.registration.probe import GateAnswer, Probe
+from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment, sized
 from tests.cli.check.printing import printed
 from tests.cli.check.scenes.outages import DB, KEEP, NODES, POOL, WEB, pair, with_settings

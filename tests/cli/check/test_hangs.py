@@ -2,13 +2,13 @@
 
 import pytest
 
-from cli._forecast.preflight.closed_pdbs import with_sibling_pods
-from cli._forecast.report.building import build_report
-from cli.status._remaining import remaining_pods
-from controller._add_ons.surge.deployments import AutoscalerObject
-from rules._drain.node import Node
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from cli.forecast.preflight.closed_pdbs import with_sibling_pods
+from cli.forecast.report.building import build_report
+from cli.status.remaining import remaining_pods
+from controller.add_ons.surge.deployments import AutoscalerObject
+from drain.node import Node
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import (
     deployment,
     disk,

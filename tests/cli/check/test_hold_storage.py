@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from cli._forecast.objects.hold_storage import HoldStorage, find_full_quotas
-from cli._forecast.objects.quotas import ResourceQuota
-from cli._forecast.prediction.outcome import Outcome
-from cli._forecast.report.building import build_report
-from cli._forecast.report.text import render
-from rules._drain.hold.record import EvictionHold
-from rules.decode import decode_model
+from cli.forecast.objects.hold_storage import HoldStorage, find_full_quotas
+from cli.forecast.objects.quotas import ResourceQuota
+from cli.forecast.prediction.outcome import Outcome
+from cli.forecast.report.building import build_report
+from cli.forecast.report.text import render
+from rules.model.decode import decode_model
+from rules.model.hold_record import EvictionHold
 from tools.generate.check_scene import cluster, pod, policy
 
 JOB = "shop/Job/export"

@@ -6,12 +6,12 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from cli._cluster.leadership import Leadership
-from cli._forecast.prediction.interruptions import JobRemedy, find_interruptions
-from cli._forecast.preflight.results import check_pod
-from cli._forecast.report.building import build_report
+from cli.connection.leadership import Leadership
 from cli.drain import preflight_text
-from cluster._installation.registration.probe import GateAnswer, Probe
+from cli.forecast.prediction.interruptions import JobRemedy, find_interruptions
+from cli.forecast.preflight.results import check_pod
+from cli.forecast.report.building import build_report
+from cluster.installation.registration.probe import GateAnswer, Probe
 from tests.builders.forecast_objects import with_status
 from tests.cli.check.printing import last_line, printed
 from tools.generate.check_scene import cluster, node, pdb, pod, policy

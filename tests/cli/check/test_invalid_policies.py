@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli._forecast.report.building import build_report
+from cli.forecast.report.building import build_report
 from tools.generate.check_scene import cluster, pod, policy
 from tools.generate.status_scene import FAILOVER
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cli._forecast.findings.lost_holds import WITHOUT_USHER
-from cli._forecast.report.building import build_report
+from cli.forecast.findings.lost_holds import WITHOUT_USHER
+from cli.forecast.report.building import build_report
 from tests.examples.shell import page
 from tools.generate.check_scene import cluster, node, pod, policy
 from tools.generate.rendering import render

@@ -4,16 +4,16 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.objects.autoscalers import (
+from cli.forecast.objects.autoscalers import (
     NodeAutoscalers,
     NodeGroup,
     NodePool,
     parse_node_groups,
 )
-from cli._forecast.objects.storage import PersistentVolume
-from cli._forecast.report.building import build_report
-from controller._add_ons.surge.deployments import DeploymentObject
-from rules.decode import decode_model
+from cli.forecast.objects.storage import PersistentVolume
+from cli.forecast.report.building import build_report
+from controller.add_ons.surge.deployments import DeploymentObject
+from rules.model.decode import decode_model
 from tests.builders.forecast_objects import needs, sized
 from tests.builders.node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
 from tests.builders.realistic_cluster import claim

@@ -2,13 +2,13 @@
 
 import pytest
 
-from cli._forecast.objects.hold_storage import HOLD_COUNT
-from cli._forecast.objects.quotas import ResourceQuota
-from cli._forecast.prediction.object_quotas import EVICTION_COUNTS
-from cli._forecast.prediction.outcome import Outcome
-from cli._forecast.report.building import build_report
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from cli.forecast.objects.hold_storage import HOLD_COUNT
+from cli.forecast.objects.quotas import ResourceQuota
+from cli.forecast.prediction.object_quotas import EVICTION_COUNTS
+from cli.forecast.prediction.outcome import Outcome
+from cli.forecast.report.building import build_report
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER
 from tools.generate.check_scene import FAILOVER, LEASE, cluster, pod, policy
 
 DB, JOB = "shop/StatefulSet/db", "shop/Job/export"

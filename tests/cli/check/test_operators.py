@@ -4,13 +4,13 @@ import pytest
 import yaml
 from msgspec import structs
 
-from cli._forecast.preflight.closed_pdbs import with_sibling_pods
-from cli._forecast.report.building import build_report
-from cli.status._remaining import remaining_pods
-from cluster._installation.registration.webhooks import Webhook, WebhookRule
-from rules._drain.node import Node
-from rules.decode import decode_model
-from rules.policies import LabelSelector, ResponderPolicy
+from cli.forecast.preflight.closed_pdbs import with_sibling_pods
+from cli.forecast.report.building import build_report
+from cli.status.remaining import remaining_pods
+from cluster.installation.registration.webhooks import Webhook, WebhookRule
+from drain.node import Node
+from rules.model.decode import decode_model
+from rules.model.policies import LabelSelector, ResponderPolicy
 from tests.builders.forecast_objects import unschedulable, with_counts, with_status
 from tests.builders.realistic_cluster import CNPG, EVICTIONS, LONGHORN, custom_pod, owned
 from tests.cli.check.printing import OUTAGE, UNCERTAIN, UNCERTAIN_OUTAGE, last_line

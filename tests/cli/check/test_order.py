@@ -4,13 +4,13 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.objects.hold_storage import HoldStorage
-from cli._forecast.prediction.replicas import Rollout, active_revisions, has_release_in_progress
-from cli._forecast.preflight.order import with_last_places
-from cli._forecast.preflight.predicted_protection import with_workload_sizes
-from cli._forecast.preflight.results import check_pod
-from cli._forecast.report.building import build_report
-from rules.decode import decode_model
+from cli.forecast.objects.hold_storage import HoldStorage
+from cli.forecast.prediction.replicas import Rollout, active_revisions, has_release_in_progress
+from cli.forecast.preflight.order import with_last_places
+from cli.forecast.preflight.predicted_protection import with_workload_sizes
+from cli.forecast.preflight.results import check_pod
+from cli.forecast.report.building import build_report
+from rules.model.decode import decode_model
 from tests.builders.forecast_objects import deployment
 from tests.cli.check.scenes.outages import DB, DNS, KEEP, NODES, WEB, pair, remedies, unready
 from tests.cli.check.scenes.platforms import CRITICAL, EKS, GKE, KARPENTER, findings

@@ -4,11 +4,11 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from cluster._installation.registration.probe import GateAnswer, Probe
-from cluster._installation.upstream import UpstreamState
-from rules.policies import SURGE_LABEL, SURGE_RESPONDER
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from cluster.installation.registration.probe import GateAnswer, Probe
+from cluster.installation.upstream import UpstreamState
+from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment
 from tests.cli.check.printing import printed
 from tests.cli.check.scenes.outages import (

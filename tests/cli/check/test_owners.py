@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from cli._forecast.prediction.outages import Outage, OutageRemedy
-from cli._forecast.report.building import build_report
-from rules._drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from cli.forecast.prediction.outages import Outage, OutageRemedy
+from cli.forecast.report.building import build_report
+from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from tools.generate.check_scene import HOSTNAME, cluster, node, pod, policy
 
 KEEP = policy("host/Any/keep", podSelector={}, wait={"atMost": "10m", "keepAvailable": True})

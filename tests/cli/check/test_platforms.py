@@ -5,10 +5,10 @@ from dataclasses import replace
 
 import pytest
 
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from cli._forecast.report.text import render
-from rules._drain.hold.record import EvictionHold, HoldStatus, Phase
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from cli.forecast.report.text import render
+from rules.model.hold_record import EvictionHold, HoldStatus, Phase
 from tests.cli.check.scenes.platforms import CRITICAL, EKS, GKE, KARPENTER, findings, node, report
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.platforms import PAGE, current_table, with_table

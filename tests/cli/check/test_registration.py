@@ -2,14 +2,14 @@
 
 import pytest
 
-from cli._forecast.reading.registration import _agent_flags, _Deployment, _host_names
-from cli._forecast.report.building import build_report
-from cluster._installation.registration.faults import Cause, Registration, Service, find_faults
-from cluster._installation.registration.probe import GateAnswer
-from cluster._installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
+from cli.forecast.reading.registration import _agent_flags, _Deployment, _host_names
+from cli.forecast.report.building import build_report
+from cluster.installation.registration.faults import Cause, Registration, Service, find_faults
+from cluster.installation.registration.probe import GateAnswer
+from cluster.installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from cluster.resources import VALIDATING_CONFIGURATIONS
-from rules.decode import decode
+from rules.model.decode import decode
 from tools.generate.check_scene import cluster
 
 KEY = ConfigurationKey(VALIDATING_CONFIGURATIONS, "usher")

@@ -2,11 +2,11 @@
 
 import pytest
 
-from cli._forecast.objects.storage import PersistentVolume
-from cli._forecast.preflight.workloads import volumes_by_claim
-from cli._forecast.report.building import build_report
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from cli.forecast.objects.storage import PersistentVolume
+from cli.forecast.preflight.workloads import volumes_by_claim
+from cli.forecast.report.building import build_report
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import with_status
 from tests.builders.realistic_cluster import LONGHORN, claim, custom_pod
 from tests.cli.check.scenes.replacements import DB, OTHER, WEB, verdict

@@ -6,16 +6,16 @@ from datetime import timedelta
 
 import pytest
 
-from cli._cluster.controller_settings import ControllerSettings
-from cli._cluster.leadership import Leadership, read_leader_status
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from cluster._installation.registration.probe import GateAnswer, Probe, read_gate_answer
-from cluster._installation.registration.webhooks import Webhook
-from cluster._leases.controller_lease import PAUSED
-from rules.api import MIRROR_ANNOTATION
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
+from cli.connection.controller_settings import ControllerSettings
+from cli.connection.leadership import Leadership, read_leader_status
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from cluster.installation.registration.probe import GateAnswer, Probe, read_gate_answer
+from cluster.installation.registration.webhooks import Webhook
+from cluster.leases.controller_lease import PAUSED
+from rules.model.api import MIRROR_ANNOTATION
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
 from tests.cli.check.printing import printed
 from tests.examples.shell import page
 from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy

@@ -3,9 +3,9 @@
 import pytest
 from msgspec.structs import replace
 
-from cli._forecast.report.building import build_report
-from controller._add_ons.surge.deployments import DeploymentObject, DeploymentSpec
-from rules.api import ObjectMeta
+from cli.forecast.report.building import build_report
+from controller.add_ons.surge.deployments import DeploymentObject, DeploymentSpec
+from rules.model.api import ObjectMeta
 from tools.generate.check_scene import cluster, node, pod, policy
 
 WEB = "shop/Deployment/web"

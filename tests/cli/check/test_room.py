@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from cli._forecast.report.building import build_report
+from cli.forecast.report.building import build_report
 from tests.builders.forecast_objects import needs, sized
 from tests.cli.check.printing import printed
 from tests.cli.check.scenes.outages import KEEP

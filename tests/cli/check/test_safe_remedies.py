@@ -6,13 +6,13 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
-from cli._forecast.preflight.results import check_pod
-from cli._forecast.report.building import build_report
 from cli.drain import preflight_text
-from cluster._installation.upstream import UpstreamState
-from controller._add_ons.surge.deployments import AutoscalerObject
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from cli.forecast.preflight.results import check_pod
+from cli.forecast.report.building import build_report
+from cluster.installation.upstream import UpstreamState
+from controller.add_ons.surge.deployments import AutoscalerObject
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment, disk, with_counts
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.printing import printed

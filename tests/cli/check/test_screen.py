@@ -4,10 +4,10 @@ from datetime import timedelta
 
 import pytest
 
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from cli._forecast.report.ignoring import ignore
-from cli._forecast.report.model import Scope
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from cli.forecast.report.ignoring import ignore
+from cli.forecast.report.model import Scope
 from tests.builders.forecast_objects import unschedulable, with_unready_pod
 from tests.builders.realistic_cluster import NEW, OLD, ZONES, claim, realistic_cluster
 from tests.cli.check.printing import printed

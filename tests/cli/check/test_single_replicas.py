@@ -2,12 +2,12 @@
 
 import pytest
 
-from cli._forecast.objects.quotas import ResourceQuota, usage
-from cli._forecast.report.building import build_report
-from cli._forecast.report.ignoring import ignore
-from controller._add_ons.surge.deployments import DeploymentObject
-from rules.decode import decode_model
-from rules.policies import SURGE_LABEL
+from cli.forecast.objects.quotas import ResourceQuota, usage
+from cli.forecast.report.building import build_report
+from cli.forecast.report.ignoring import ignore
+from controller.add_ons.surge.deployments import DeploymentObject
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_LABEL
 from tests.builders.forecast_objects import OPERATOR, disk
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.printing import printed

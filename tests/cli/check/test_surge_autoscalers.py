@@ -2,11 +2,11 @@
 
 import pytest
 
-from cli._forecast.prediction.outcome import Outcome
-from cli._forecast.report.building import build_report
-from controller._add_ons.surge.deployments import AutoscalerObject
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from cli.forecast.prediction.outcome import Outcome
+from cli.forecast.report.building import build_report
+from controller.add_ons.surge.deployments import AutoscalerObject
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import OPERATOR, disk
 from tests.builders.realistic_cluster import claim
 from tools.generate.check_scene import cluster, pdb, pod

@@ -2,9 +2,9 @@
 
 import pytest
 
-from cli._forecast.prediction.outcome import Outcome
-from cli._forecast.report.building import build_report
-from rules.policies import SURGE_LABEL, SURGE_RESPONDER
+from cli.forecast.prediction.outcome import Outcome
+from cli.forecast.report.building import build_report
+from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment, unschedulable
 from tests.cli.check.scenes.outages import KEEP, WEB
 from tools.generate.check_scene import ZONE, apart, before, cluster, node, pod, policy

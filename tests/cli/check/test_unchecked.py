@@ -3,12 +3,12 @@
 import pytest
 from msgspec import structs
 
-from cli._forecast.objects.pod_fields import decode_pod
-from cli._forecast.objects.storage import PersistentVolume, Storage
-from cli._forecast.preflight.templates import PodOwner, Templates
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
-from rules.decode import decode_model
+from cli.forecast.objects.pod_fields import decode_pod
+from cli.forecast.objects.storage import PersistentVolume, Storage
+from cli.forecast.preflight.templates import PodOwner, Templates
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
+from rules.model.decode import decode_model
 from tests.builders.forecast_objects import needs, sized
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.printing import printed

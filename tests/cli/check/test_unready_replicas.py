@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from cli._forecast.preflight.predicted_protection import predict_protection
-from rules._drain.hold.record import Phase, Protection
-from rules.api import Condition
+from cli.forecast.preflight.predicted_protection import predict_protection
+from rules.model.api import Condition
+from rules.model.hold_record import Phase, Protection
 from tests.wait.parts import DB, record
 from tools.generate.check_scene import NOW, cluster, pod
 

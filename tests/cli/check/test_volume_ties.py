@@ -5,10 +5,10 @@ from types import SimpleNamespace
 import pytest
 from msgspec import to_builtins
 
-from cli._forecast.objects.storage import PersistentVolume
-from cli._forecast.report.building import build_report
-from cluster._drain.hold.nodes import NodeReader
-from controller._add_ons.keep_available.ties import TiedPods
+from cli.forecast.objects.storage import PersistentVolume
+from cli.forecast.report.building import build_report
+from cluster.drain.hold.nodes import NodeReader
+from controller.add_ons.keep_available.ties import TiedPods
 from controller.eviction.caches import PodCacheEntry, PodHealth
 from tools.generate.check_scene import ZONE, cluster, node, pod, policy
 

@@ -5,7 +5,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
-from rules._lifecycle.request_metadata import DRAIN_REQUESTER
+from rules.model.lifecycle.request_metadata import DRAIN_REQUESTER
 from tests.controller.program import Users, now_timestamp, states
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster

@@ -5,9 +5,9 @@ from math import inf
 
 import pytest
 
-from cli._terminal.exits import ClusterError
 from cli.drain.options import DryRun
-from cluster._connection.credential_failure import CredentialsUnavailable
+from cli.terminal.exits import ClusterError
+from cluster.connection.credential_failure import CredentialsUnavailable
 from cluster.failures import ClusterFailure, Forbidden, Unauthenticated, Unreachable
 from tests.fakes.drain_api_server import (
     FORBIDDEN,

@@ -6,9 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from cli.drain._arrivals import UNCHECKED, UNCORDONED
+from cli.drain.arrivals import UNCHECKED, UNCORDONED
 from cluster.failures import Forbidden, Unreachable
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.fakes.drain_api_server import FORBIDDEN, UNSERVED, Fault, Response, ScriptedCluster
 
 ON_CORDONED_NODE = "started on the cordoned node"

@@ -7,7 +7,7 @@ from typing import Final
 
 import pytest
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tests.cli.drain.bed import FAILOVER, PROXY, Bed
 from tests.cli.drain.terminal import Terminal
 from tests.controller.program import Program, cluster, controller, now_timestamp

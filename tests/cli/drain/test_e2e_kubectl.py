@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import pytest
 
-from rules.api import MIRROR_ANNOTATION
+from rules.model.api import MIRROR_ANNOTATION
 from tests.cli.drain.bed import Bed
 from tests.cli.drain.terminal import Terminal
 from tests.e2e.waiting import eventually

@@ -8,7 +8,7 @@ from typing import Final
 
 import pytest
 
-from rules.policies import POLICY_API_VERSION
+from rules.model.policies import POLICY_API_VERSION
 from tests.cli.drain.bed import Bed
 from tests.cli.drain.drainer_role import (
     ALL_PERMISSIONS,

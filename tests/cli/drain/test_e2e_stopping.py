@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION
+from rules.model.lifecycle.request_metadata import CORDONED_NODE_ANNOTATION
 from tests.cli.drain.bed import FAILOVER, Bed
 from tests.controller.program import cluster, controller, now_timestamp, states
 from tests.e2e.waiting import eventually

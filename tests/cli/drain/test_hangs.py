@@ -8,21 +8,21 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from cli._cluster.leadership import read_leader_status
-from cli._forecast.catalog import FINDINGS
-from cli._forecast.drain_remarks import DrainRemarks
-from cli._forecast.objects.autoscalers import NodeAutoscalers
-from cli._forecast.objects.hold_storage import REQUEST_COUNT, HoldStorage
-from cli._forecast.objects.quotas import ResourceQuota
-from cli._forecast.objects.services import Service
-from cli._forecast.prediction.forecast import forecast_drain
-from cli._forecast.preflight.check import AcceptedRisks, DeniedReplacement, DrainEffect
-from cli._forecast.preflight.results import check_pod
-from cli._forecast.report.building import build_report
-from cluster._installation.registration.probe import GateAnswer, Probe
-from rules.api import Condition
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER
+from cli.connection.leadership import read_leader_status
+from cli.forecast.catalog import FINDINGS
+from cli.forecast.drain_remarks import DrainRemarks
+from cli.forecast.objects.autoscalers import NodeAutoscalers
+from cli.forecast.objects.hold_storage import REQUEST_COUNT, HoldStorage
+from cli.forecast.objects.quotas import ResourceQuota
+from cli.forecast.objects.services import Service
+from cli.forecast.prediction.forecast import forecast_drain
+from cli.forecast.preflight.check import AcceptedRisks, DeniedReplacement, DrainEffect
+from cli.forecast.preflight.results import check_pod
+from cli.forecast.report.building import build_report
+from cluster.installation.registration.probe import GateAnswer, Probe
+from rules.model.api import Condition
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import needs, pod_webhook, sized, unready, with_unready_pod
 from tests.cli.check.scenes.hangs import DB, GUARD, NODES, WEB
 from tools.generate.check_scene import WEBHOOKS, apart, cluster, node, pdb, pod, policy

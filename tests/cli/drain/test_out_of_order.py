@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from msgspec.structs import replace
 
-from cli.drain._out_of_order import (
+from cli.drain.out_of_order import (
     SWITCHOVER_TIME,
     Protection,
     can_move_standby,
@@ -15,10 +15,10 @@ from cli.drain._out_of_order import (
 )
 from cli.drain.planning import DrainHistory, DrainState
 from cli.drain.spec import DrainSpec
-from rules._text.times import format_time
-from rules.api import Condition
-from rules.decode import decode_model
-from rules.policies import LabelSelector
+from rules.model.api import Condition
+from rules.model.decode import decode_model
+from rules.model.policies import LabelSelector
+from rules.text.times import format_time
 from tests.builders.drain_states import drain_state
 from tests.builders.drained_pods import NOW, budget, owner, pod
 

@@ -7,11 +7,11 @@ from typing import Final
 import pytest
 from rich.console import Console
 
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.preflight.results import check_pod
 from cli.drain import preflight_text, progress_text
 from cli.drain.planning import DrainProgress, DrainState, RemainingPod, drain_progress
 from cli.drain.printer import DrainPrinter
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.results import check_pod
 from cli.status.overview import Overview
 from cluster.key import Key
 from tests.builders.drained_pods import FAILOVER, NOW, PROXY, annotated, budget, owner, pod

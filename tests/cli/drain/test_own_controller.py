@@ -2,12 +2,12 @@
 
 import pytest
 
-from cli._forecast.objects.autoscalers import NodeAutoscalers
-from cli._forecast.prediction.forecast import forecast_drain
-from cli._forecast.preflight.check import DrainEffect
-from cli._forecast.preflight.results import check_pod
-from cli.drain._own_controller import with_lost_controller
+from cli.drain.own_controller import with_lost_controller
 from cli.drain.spec import DrainSpec
+from cli.forecast.objects.autoscalers import NodeAutoscalers
+from cli.forecast.prediction.forecast import forecast_drain
+from cli.forecast.preflight.check import DrainEffect
+from cli.forecast.preflight.results import check_pod
 from tools.generate.check_scene import cluster, node, pod, policy
 from tools.generate.status_scene import FAILOVER
 

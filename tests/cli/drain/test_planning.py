@@ -8,9 +8,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight.check import PreflightContext
-from cli._forecast.preflight.results import check_pod
 from cli.drain.planning import (
     SETTLING,
     DrainHistory,
@@ -22,17 +19,20 @@ from cli.drain.planning import (
     remaining_pods,
 )
 from cli.drain.spec import DrainSpec
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.results import check_pod
 from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
 from cluster.key import Key
-from rules._lifecycle.request_metadata import (
+from rules.model.api import EVICTOR, Eviction, EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
     DEADLINE_ANNOTATION,
     DRAIN_LABEL,
     SKIP_REPLACEMENT_CHECK,
 )
-from rules._text.times import ZERO, format_time
-from rules.api import EVICTOR, Eviction, EvictionRequest
-from rules.decode import decode_model
+from rules.text.times import ZERO, format_time
 from tests.builders.drain_states import DRAIN_SPEC, drain_state
 from tests.builders.drained_pods import FAILOVER, NOW, PROXY, owner, pod
 

@@ -4,11 +4,11 @@ import asyncio
 
 import pytest
 
-from cli.drain._retries import FailureTracker
-from cluster._responses.decoding import RequestAttributes, failure_from_status
-from cluster._responses.missing_permissions import PermissionHistory
+from cli.drain.retries import FailureTracker
 from cluster.failures import ClusterFailure
 from cluster.resources import PODS
+from cluster.responses.decoding import RequestAttributes, failure_from_status
+from cluster.responses.missing_permissions import PermissionHistory
 from tests.fakes import virtual_time
 
 CALL = RequestAttributes("list", PODS, "shop")

@@ -5,9 +5,9 @@ import pytest
 from cli.commands import drain
 from cli.drain import stopping
 from cluster.failures import Unreachable
-from rules._lifecycle.request_metadata import CORDONED_NODE_ANNOTATION, is_queued
-from rules.api import EvictionRequest
-from rules.decode import decode_model
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import CORDONED_NODE_ANNOTATION, is_queued
 from tests.tenant_sweep import copies
 from tests.tenant_sweep.copies import OLD_NODE, ORIGINAL, SCENES, Scene, started
 

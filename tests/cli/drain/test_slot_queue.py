@@ -5,19 +5,19 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli._cluster.leadership import Leadership
-from cli.drain._slot_queue import ANSWER_TIME, SlotQueue
+from cli.connection.leadership import Leadership
+from cli.drain.slot_queue import ANSWER_TIME, SlotQueue
 from cli.drain.spec import DrainSpec
-from cluster._leases.controller_lease import Pause
 from cluster.key import Key
-from rules._lifecycle.request_metadata import (
+from cluster.leases.controller_lease import Pause
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
     OFFER_ANNOTATION,
     is_queued,
     wants_eviction,
 )
-from rules.api import EvictionRequest
-from rules.decode import decode_model
 from tests.builders.drain_slots import budget_pages, pod
 from tests.fakes.api_store import START
 from tests.fakes.gate_cluster import merged

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 
 from cli.drain.pdb_limits import PdbLimiter
-from rules._text.times import format_time
-from rules.api import EvictionRequest
-from rules.decode import decode_model
+from rules.model.api import EvictionRequest
+from rules.model.decode import decode_model
+from rules.text.times import format_time
 from tests.builders.drain_slots import budget_pages, pod
 from tests.fakes.api_store import START
 

@@ -7,11 +7,11 @@ from math import inf
 
 import pytest
 
-from cli._forecast.reading.targets import Targets
 from cli.drain.options import DrainOptions, DryRun
 from cli.drain.printer import DrainPrinter
 from cli.drain.running import DrainRun
 from cli.drain.stopping import STOP_SECONDS, StopResult
+from cli.forecast.reading.targets import Targets
 from cluster.failures import Unreachable
 from cluster.key import Key
 from tests.fakes import virtual_time

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from cli.drain._volumes import DETACH_TIMEOUT, DetachWait
 from cli.drain.planning import DrainState, RemainingPod
+from cli.drain.volumes import DETACH_TIMEOUT, DetachWait
 from cluster.client import Page
 from cluster.failures import Unreachable
 from cluster.key import Key

@@ -7,7 +7,7 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from cli.validation._repository import build
+from cli.validation.repository import build
 from tests.cli.gitops.generator import generate
 from tests.cli.gitops.runs import HOOK, ONLY_ERRORS, printed_flags
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cli.validation._repository import build
+from cli.validation.repository import build
 from tests.builders import gitops_objects
 from tests.builders.repositories import INVALID_DEPLOYMENT, POLICY, write_base
 from tests.cli.gitops.runs import validate, write

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cli.validation._repository import build, selection
+from cli.validation.repository import build, selection
 from tests.builders import gitops_objects
 from tests.cli.gitops.runs import FLAG, HOOK, POLICY, validate, with_reserved_priority, write
 

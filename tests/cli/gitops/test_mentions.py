@@ -9,8 +9,8 @@ from xml.etree import ElementTree as ET
 import pytest
 import yaml
 
-from cli.validation._repository import scan
-from cli.validation._repository.tree import Tree
+from cli.validation.repository import scan
+from cli.validation.repository.tree import Tree
 from tests.builders import gitops_objects
 from tests.builders.repositories import (
     DEPLOYMENT,

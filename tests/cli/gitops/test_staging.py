@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cli.validation._repository import build
-from cli.validation._repository.kustomizations import Reader
+from cli.validation.repository import build
+from cli.validation.repository.kustomizations import Reader
 from tests.cli.gitops.runs import POLICY, validate, write
 
 pytestmark = pytest.mark.usefixtures("standalone_kustomize")

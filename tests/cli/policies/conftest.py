@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli.validation._repository import build
+from cli.validation.repository import build
 
 
 @pytest.fixture

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from cli.cases import _deployments, _inputs, _policy_effects
-from cli.validation._policies import matching
-from cli.validation._repository import build
+from cli.cases import deployments, inputs, policy_effects
+from cli.validation.repository import build
+from cli.validation.repository.policies import matching
 from tests.builders import gitops_objects
 from tests.builders.policy_manifests import labeled, policy, workload
 from tests.cli.gitops.runs import validate, write
@@ -43,10 +43,10 @@ def teams(usher):
 
 
 def test_case_files_share_one_search_and_one_list_of_policies(usher, teams, monkeypatch):
-    searches = count_calls(monkeypatch, _deployments, "Discovery")
-    loads = count_calls(monkeypatch, _inputs, "load_policies")
-    clusters = count_calls(monkeypatch, _policy_effects, "_selecting")
-    policies = count_calls(monkeypatch, _deployments.Deployments, "may_meet")
+    searches = count_calls(monkeypatch, deployments, "Discovery")
+    loads = count_calls(monkeypatch, inputs, "load_policies")
+    clusters = count_calls(monkeypatch, policy_effects, "_selecting")
+    policies = count_calls(monkeypatch, deployments.Deployments, "may_meet")
     assert usher("test", "cases").stdout == "20 cases: 20 passed, 0 failed\n"
     assert (len(searches), len(loads), len(clusters), len(policies)) == (1, 1, 20, 20)
 

@@ -6,14 +6,14 @@ from datetime import timedelta
 import pytest
 from msgspec import structs
 
-from cli._cluster.controller_settings import ControllerSettings, read_controller_settings
-from cli._forecast.preflight.closed_pdbs import with_sibling_pods
-from cli._forecast.preflight.results import check_pod
+from cli.connection.controller_settings import ControllerSettings, read_controller_settings
 from cli.drain.as_json import preflight_json
-from rules._drain.disruption.pdbs import BudgetMeta
-from rules._text.hazards import BEFORE_SURGE
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from cli.forecast.preflight.closed_pdbs import with_sibling_pods
+from cli.forecast.preflight.results import check_pod
+from drain.disruption.pdbs import BudgetMeta
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.text.hazards import BEFORE_SURGE
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER
 

@@ -10,16 +10,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cli._cluster.controller_settings import read_controller_settings
-from cli._forecast.objects.pods import DrainedPod
-from cli._forecast.preflight import reasons
-from cli._forecast.preflight.catalog import REASONS
-from cli._forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
-from cli._forecast.preflight.results import PreflightResult, check_pod, responders_that_reported
-from rules._rule_parts.mutation import ApiMode
-from rules.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
-from rules.decode import decode_model
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from cli.connection.controller_settings import read_controller_settings
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight import reasons
+from cli.forecast.preflight.catalog import REASONS
+from cli.forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
+from cli.forecast.preflight.results import PreflightResult, check_pod, responders_that_reported
+from rules.model.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
+from rules.model.decode import decode_model
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.rule_parts.mutation import ApiMode
 from tests.builders.drained_pods import (
     FAILOVER,
     NOW,

@@ -1,7 +1,7 @@
 """A pod's template comes only from the owners in its own namespace."""
 
-from cli._forecast.preflight.templates import PodOwner, Templates
-from rules.decode import decode_model
+from cli.forecast.preflight.templates import PodOwner, Templates
+from rules.model.decode import decode_model
 from tests.builders.drained_pods import owner, pod
 
 

@@ -3,7 +3,7 @@ from itertools import accumulate
 
 import pytest
 
-from cli.supervision._memory import seconds_to_next_check
+from cli.supervision.memory import seconds_to_next_check
 from cli.supervision.restarts import SILENCE, consecutive_crashes, kill_reason, restart_delay
 
 _MEBI = 1024**2

@@ -1,7 +1,7 @@
 """Record a release's chart, flags, metrics and stored data, with its own code.
 
 The stored data comes from a real API server, and takes about three minutes. Its scenes need the
-features and the test rig of 0.11.0 or later.
+modules and the test rig of 0.16.0 or later.
 """
 
 import argparse

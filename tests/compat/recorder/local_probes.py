@@ -4,8 +4,8 @@ import sys
 from unittest.mock import patch
 
 from cli.main import main
-from controller._add_ons.wait_responder import _http_probe
+from controller.add_ons.wait_responder import http_probe
 
 if __name__ == "__main__":
-    with patch.object(_http_probe, "_pod_address", return_value="127.0.0.1"):
+    with patch.object(http_probe, "_pod_address", return_value="127.0.0.1"):
         sys.exit(main(sys.argv[1:]))

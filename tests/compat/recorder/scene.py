@@ -1,7 +1,7 @@
 """A namespace whose pods are placed and made ready by hand, and the snapshots of its objects."""
 
-from rules.api import API_VERSION, RESPONDERS_ANNOTATION
-from rules.policies import POLICY_API_VERSION
+from rules.model.api import API_VERSION, RESPONDERS_ANNOTATION
+from rules.model.policies import POLICY_API_VERSION
 from tests.autoscaler.pool import Pool
 from tests.controller.program import now_timestamp
 from tests.e2e.waiting import eventually

@@ -15,7 +15,7 @@ from cli.main import main
 
 _IMPORTED_EARLY: Final = (
     *(f"cli.commands.{name}" for name in ("check", "drain", "evict", "pause", "status")),
-    "cluster._connection.credentials.loader",
+    "cluster.connection.credentials.loader",
 )
 
 

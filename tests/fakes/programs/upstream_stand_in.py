@@ -5,9 +5,9 @@ It handles no eviction. optional_1_38.py shows that the real controller answers 
 
 from contextlib import contextmanager
 
-from controller._upstream_probe import MANAGER, NAME
-from controller.upstream_controller import ROLE
-from rules.api import API_VERSION
+from controller.upstream.detector import ROLE
+from controller.upstream.probe import MANAGER, NAME
+from rules.model.api import API_VERSION
 from tests.e2e.api import APPLY
 from tests.e2e.waiting import repeatedly
 

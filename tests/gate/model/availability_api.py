@@ -8,8 +8,8 @@ from typing import NamedTuple
 from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, NotFound, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
-from rules._text.times import format_time
-from rules.policies import SURGE_RESPONDER
+from rules.model.policies import SURGE_RESPONDER
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER

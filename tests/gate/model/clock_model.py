@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import partial
 
 from cluster.failures import TooManyRequests, TooManyRequestsCause
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.fakes.hold_cluster import BEGIN, DISABLED, HoldWorld, instant, seconds_of
 from tests.fakes.stateful_set_cluster import BUDGETS, HOLDS, LEASE

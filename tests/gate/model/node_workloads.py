@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
 
-from rules._text.times import format_time
+from rules.text.times import format_time
 from tests.controller.program import reasons, states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import BEGIN

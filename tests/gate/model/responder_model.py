@@ -9,12 +9,12 @@ from functools import partial
 
 import pytest
 
-from cluster._process.work_queue import WorkQueue
 from cluster.event import EventLevel
 from controller import app
 from controller.metrics import Metrics
-from rules._text.times import format_time
-from rules.api import EVICTOR
+from controller.work_queue import WorkQueue
+from rules.model.api import EVICTOR
+from rules.text.times import format_time
 from tests.controller.program import reasons, states
 from tests.fakes import virtual_time
 from tests.fakes.gate_cluster import FAILOVER

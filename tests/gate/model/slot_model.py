@@ -8,19 +8,21 @@ import random
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from controller._add_ons.gate_requests._surge_line import NO_LINE
-from controller._add_ons.gate_requests.planning import IDLE_TIMEOUT
-from controller._add_ons.gate_requests.queue_planning import (
+from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
+from controller.add_ons.gate_requests.queue_planning import (
     GatedPod,
     QueueAction,
     QueueSnapshot,
     plan_queue_updates,
 )
-from rules._drain.disruption.pdb_outlook import recount
-from rules._drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
-from rules._drain.disruption.slots import EvictionCandidate
-from rules._drain.node import NodeDrainState
-from rules._lifecycle.request_metadata import (
+from controller.add_ons.gate_requests.surge_line import NO_LINE
+from drain.disruption.pdb_outlook import recount
+from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.slots import EvictionCandidate
+from drain.node import NodeDrainState
+from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
+from rules.model.decode import decode_model
+from rules.model.lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
     CALL_TIME_ANNOTATION,
     DRAIN_REQUESTER,
@@ -28,10 +30,8 @@ from rules._lifecycle.request_metadata import (
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
 )
-from rules._lifecycle.slot_requests import SLOTS_ANNOTATION, refusal_count
-from rules._text.times import format_time
-from rules.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
-from rules.decode import decode_model
+from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION, refusal_count
+from rules.text.times import format_time
 from tests.fakes.api_store import START
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
 

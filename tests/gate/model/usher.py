@@ -14,17 +14,17 @@ from cachetools import TTLCache
 from cli.manifests.sources import Source
 from cli.status.as_json import overview_json
 from cli.status.from_dump import overview_of_dump
-from cluster._admission import facts
-from cluster._leases.leader_election import ElectionTimings
-from cluster._process.work_queue import WorkQueue
+from cluster.admission import facts
 from cluster.key import Key
+from cluster.leases.leader_election import ElectionTimings
 from controller import app
-from controller._add_ons import policy_status as policies
-from controller._add_ons.hold_records.checker import WaitSettings
-from controller._add_ons.surge import responder as surge_responder
-from controller._add_ons.surge.reconciler import SurgeSettings
-from controller._add_ons.wait_responder import _http_probe
+from controller.add_ons import policy_status as policies
+from controller.add_ons.surge import responder as surge_responder
+from controller.add_ons.surge.reconciler import SurgeSettings
+from controller.add_ons.wait_responder import http_probe
+from controller.holds.checker import WaitSettings
 from controller.metrics import Metrics
+from controller.work_queue import WorkQueue
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import NodeLink, instant
 from tests.fakes.stateful_set_cluster import HOLDS, Replica
@@ -135,9 +135,9 @@ def play(seed, model):
             patch.setattr(app, "WorkQueue", partial(WorkQueue, clock))
             patch.setattr(facts, "TTLCache", partial(TTLCache, timer=clock))
             patch.setattr(policies, "COUNT_SECONDS", DAY)  # their status only informs
-            patch.setattr(_http_probe, "probe_session", nullcontext)
-            patch.setattr(_http_probe, "probe_url", lambda pod, _: pod["metadata"]["name"])
-            patch.setattr(_http_probe, "ask", ask)
+            patch.setattr(http_probe, "probe_session", nullcontext)
+            patch.setattr(http_probe, "probe_url", lambda pod, _: pod["metadata"]["name"])
+            patch.setattr(http_probe, "ask", ask)
             return await model.play()
 
     random.seed(seed)  # the product's jitter

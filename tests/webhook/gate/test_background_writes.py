@@ -6,13 +6,13 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from rules.api import PodReference
-from rules.request import User
+from rules.model.api import PodReference
+from rules.model.request import User
 from tests.fakes import virtual_time
-from webhook.gate._findings import EvictionCall
-from webhook.gate._recording import request_writer
-from webhook.gate._recording.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
-from webhook.gate._recording.request_plan import RequestWrite
+from webhook.gate.findings import EvictionCall
+from webhook.gate.writes import request_writer
+from webhook.gate.writes.background import WRITE_RETRY_SECONDS, BackgroundWrites, WriteError
+from webhook.gate.writes.request_plan import RequestWrite
 
 
 def test_cleanup_of_a_failed_background_write_does_not_drop_the_pods_next_write():

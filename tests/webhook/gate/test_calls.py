@@ -9,32 +9,32 @@ from typing import Any
 
 import pytest
 
-from cluster._admission.facts import PREFETCH_THRESHOLD
+from cluster.admission.facts import PREFETCH_THRESHOLD
 from cluster.failures import Forbidden, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
-from rules._lifecycle.request_metadata import (
+from rules.evaluate import Policy, evaluate
+from rules.model.api import EVICTOR, EvictionRequest, PodReference
+from rules.model.decode import decode_model
+from rules.model.facts import EVICT_ONLY_ANNOTATION
+from rules.model.lifecycle.request_metadata import (
     BACKGROUND_ANNOTATION,
     BLOCKER_ANNOTATION,
     DELETE_OPTIONS_ANNOTATION,
     OFFER_ANNOTATION,
     QUEUED_ANNOTATION,
 )
-from rules.api import EVICTOR, EvictionRequest, PodReference
-from rules.decode import decode_model
-from rules.evaluate import Policy, evaluate
-from rules.facts import EVICT_ONLY_ANNOTATION
-from rules.request import Operation, Request
+from rules.model.request import Operation, Request
 from tests.builders.reviews import NOW, POD_UID, Json, metadata, review
 from tests.fakes.gate_cluster import FAILOVER, World, call, ended, gated, under_way
 from tests.patience import PATIENCE
 from tests.webhook.gate.calls import MESH, OTHER_UID, annotations, begin, denial, hold_message
 from tests.webhook.running import Running, eventually
-from webhook.gate._recording import background, request_writer
-from webhook.gate._recording.background import MAX_CONCURRENT_WRITES
-from webhook.gate._recording.request_plan import request_document
 from webhook.gate.decision import GateMode
 from webhook.gate.messages import MESSAGE_PREFIX
+from webhook.gate.writes import background, request_writer
+from webhook.gate.writes.background import MAX_CONCURRENT_WRITES
+from webhook.gate.writes.request_plan import request_document
 
 
 @pytest.fixture
@@ -193,7 +193,7 @@ def test_retries_make_no_api_request_and_name_the_active_responder(
 def test_retries_update_the_last_call_time(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cluster._admission.facts.EVICTEE_SECONDS", 0)
+    monkeypatch.setattr("cluster.admission.facts.EVICTEE_SECONDS", 0)
     begin(world, site)
     world.time.moment = NOW + timedelta(seconds=46)
     for _ in range(3):
@@ -209,7 +209,7 @@ def test_retries_update_the_last_call_time(
 def test_held_pod_stays_held_when_api_server_is_unreachable(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cluster._admission.facts.EVICTEE_SECONDS", 0)
+    monkeypatch.setattr("cluster.admission.facts.EVICTEE_SECONDS", 0)
     begin(world, site)
     world.is_silent = True
     world.time.moment = NOW + timedelta(seconds=45)
@@ -224,7 +224,7 @@ def test_held_pod_stays_held_when_api_server_times_out(
     world: World, site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As after a pause in a drain of thousands of pods, the pod's lookup times out."""
-    monkeypatch.setattr("cluster._admission.facts.EVICTEE_SECONDS", 0)
+    monkeypatch.setattr("cluster.admission.facts.EVICTEE_SECONDS", 0)
     begin(world, site)
     world.is_stuck = True
     world.time.moment = NOW + timedelta(seconds=75)
@@ -312,7 +312,7 @@ def caching_site(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Running]:
     """A server whose cached pods and lookup counts do not expire, however slow the test is."""
-    monkeypatch.setattr("cluster._admission.facts.EVICTEE_SECONDS", inf)
+    monkeypatch.setattr("cluster.admission.facts.EVICTEE_SECONDS", inf)
     with gated(tmp_path, world) as running:
         yield running
 
@@ -353,7 +353,7 @@ def test_pods_are_read_one_by_one_without_the_list_permission(
 def test_responders_added_during_a_drain_hold_the_pod(
     world: World, caching_site: Running, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cluster._admission.facts.EVICTEE_SECONDS", 0.1)
+    monkeypatch.setattr("cluster.admission.facts.EVICTEE_SECONDS", 0.1)
     pod = drain(world, caching_site, "cluster")[0]
     world.put_pod(FAILOVER, metadata={"name": pod, "uid": POD_UID})
     eventually(lambda: hold_message(call(caching_site, pod=pod)))

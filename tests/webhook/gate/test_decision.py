@@ -5,13 +5,12 @@ from itertools import product
 
 import pytest
 
-from rules._rule_parts.mutation import ApiMode
-from rules.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
 from rules.evaluate import Policy
-from rules.facts import LivePod, PodToEvict
-from rules.request import User
+from rules.model.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
+from rules.model.facts import LivePod, PodToEvict
+from rules.model.request import User
+from rules.rule_parts.mutation import ApiMode
 from tests.builders.reviews import NOW, POD_UID
-from webhook.gate._wait_state import WaitState
 from webhook.gate.decision import (
     Answer,
     CallerKind,
@@ -22,6 +21,7 @@ from webhook.gate.decision import (
     classify_pod,
     decide,
 )
+from webhook.gate.wait_state import WaitState
 
 WAITING = {
     EvictionState.QUEUED,

@@ -6,10 +6,10 @@ from dataclasses import replace
 import pytest
 
 from cluster.resources import NAMESPACES, POLICIES, VALIDATING_CONFIGURATIONS
-from rules._drain.hold.record import RELEASE_ANNOTATION
-from rules._lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
-from rules.api import RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.hold_record import RELEASE_ANNOTATION
+from rules.model.lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.rule import Enforcement
 from tests.builders.reviews import POD_UID, metadata

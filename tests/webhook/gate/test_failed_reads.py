@@ -4,15 +4,15 @@ import asyncio
 
 import pytest
 
-from cluster._drain.hold.store import HOLDS
-from cluster._leases.controller_lease import PAUSED
-from cluster._responses.decoding import RequestAttributes, failure_from_status
-from cluster._responses.missing_permissions import PermissionHistory
+from cluster.drain.hold.store import HOLDS
 from cluster.failures import Forbidden
 from cluster.key import Key
+from cluster.leases.controller_lease import PAUSED
 from cluster.resources import CLUSTER_POLICIES, DISRUPTION_BUDGETS, LEASES, PODS, POLICIES
+from cluster.responses.decoding import RequestAttributes, failure_from_status
+from cluster.responses.missing_permissions import PermissionHistory
 from tests.fakes.slow_gate_cluster import SlowWorld, run
-from webhook.gate._pause import PauseReader
+from webhook.gate.pause import PauseReader
 
 DENIAL = {"message": 'resource is forbidden: User "usher" cannot read it'}
 LEASE = {"namespace": "usher-system", "name": "usher-controller"}

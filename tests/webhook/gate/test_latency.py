@@ -6,13 +6,13 @@ from datetime import timedelta
 
 import pytest
 
-from cluster._drain.hold.store import HOLDS
+from cluster.drain.hold.store import HOLDS
 from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, NODES, POLICIES
-from rules._text.times import format_time, parse_time
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.text.times import format_time, parse_time
 from tests.fakes.gate_cluster import FAILOVER, under_way
 from tests.fakes.slow_gate_cluster import SlowWorld, run
-from webhook.gate._lookup_queue import MAX_ACTIVE
+from webhook.gate.lookup_queue import MAX_ACTIVE
 
 RETRY_SECONDS = 5
 HELD = "ResponderPolicy jobs holds the pod"

@@ -9,8 +9,8 @@ import pytest
 from tests.fakes.gate_cluster import World, call, gated
 from tests.patience import PATIENCE
 from tests.webhook.running import eventually
-from webhook.gate import _lookup_queue
-from webhook.gate._lookup_queue import MAX_ACTIVE, LookupQueue, lookup_seconds
+from webhook.gate import lookup_queue
+from webhook.gate.lookup_queue import MAX_ACTIVE, LookupQueue, lookup_seconds
 
 
 class ShedError(Exception):
@@ -43,18 +43,18 @@ async def test_lookup_is_queued_until_it_fits_within_the_concurrency_limit():
 
 async def test_calls_do_not_queue_while_the_overload_lasts(monkeypatch):
     now = [0.0]
-    monkeypatch.setattr(_lookup_queue, "monotonic", lambda: now[0])
+    monkeypatch.setattr(lookup_queue, "monotonic", lambda: now[0])
     queue = LookupQueue(ShedError)
     async with AsyncExitStack() as stack:
         await fill(queue, stack)
         with pytest.raises(ShedError):
             await use_a_place(queue, seconds=0.01)
         for _ in range(3):  # each shed call prolongs the overload
-            now[0] += _lookup_queue.OVERLOAD_SECONDS - 1
+            now[0] += lookup_queue.OVERLOAD_SECONDS - 1
             shed = asyncio.create_task(use_a_place(queue))
             assert not await is_waiting(shed)
             assert isinstance(shed.exception(), ShedError)
-        now[0] += _lookup_queue.OVERLOAD_SECONDS
+        now[0] += lookup_queue.OVERLOAD_SECONDS
         queued = asyncio.create_task(use_a_place(queue))
         assert await is_waiting(queued)
     assert await queued == "served"

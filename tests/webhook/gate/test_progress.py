@@ -5,9 +5,7 @@ from typing import Any
 
 import pytest
 
-from rules._lifecycle.request_metadata import CALL_TIME_ANNOTATION
-from rules._lifecycle.turns import ActiveResponder
-from rules.api import (
+from rules.model.api import (
     Condition,
     ConditionStatus,
     ConditionType,
@@ -20,6 +18,8 @@ from rules.api import (
     PodReference,
     Target,
 )
+from rules.model.lifecycle.request_metadata import CALL_TIME_ANNOTATION
+from rules.model.lifecycle.turns import ActiveResponder
 from tests.builders.reviews import NOW, POD_UID
 from webhook.gate.decision import ClassifiedPod, EvictionState, PodState
 from webhook.gate.messages import held_event_message, skipped_responders_warning, waiting_message

@@ -4,15 +4,15 @@ import json
 
 from prometheus_client import Counter
 
-from rules._lifecycle.old_hold_format import HELD_LABEL
-from rules.api import PodReference
-from rules.request import User
+from rules.model.api import PodReference
+from rules.model.lifecycle.old_hold_format import HELD_LABEL
+from rules.model.request import User
 from tests.builders.reviews import NOW, POD_UID
 from tests.fakes.gate_cluster import World, ended
-from webhook.gate._findings import EvictionCall, Findings
-from webhook.gate._recording.request_plan import plan_write, request_document
 from webhook.gate.cache import GateCache
 from webhook.gate.decision import CallerKind, ClassifiedPod, EvictionState, PodState
+from webhook.gate.findings import EvictionCall, Findings
+from webhook.gate.writes.request_plan import plan_write, request_document
 
 POD = PodReference(name="web-0", uid=POD_UID)
 

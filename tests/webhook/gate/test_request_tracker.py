@@ -3,11 +3,11 @@
 import pytest
 from prometheus_client import CollectorRegistry
 
-from rules.api import PodReference
+from rules.model.api import PodReference
 from tests.builders.reviews import NOW, POD_UID
-from webhook.gate._request_tracker import RequestTracker
 from webhook.gate.metrics import GateMetrics
 from webhook.gate.progress import GateEvictionRequest, gate_progress
+from webhook.gate.request_tracker import RequestTracker
 
 POD = PodReference(name="web-0", uid=POD_UID)
 

@@ -8,7 +8,7 @@ from cluster.resources import DISRUPTION_BUDGETS, EVICTIONS, PODS
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated, under_way
 from tests.webhook.gate.calls import denial
 from tests.webhook.running import eventually
-from webhook.gate import _shared_pdbs
+from webhook.gate import shared_pdbs
 
 
 class SelectorRecorder(World):
@@ -35,7 +35,7 @@ def put_plain_pod(world):
 
 
 def test_cached_pdb_members_are_refreshed_when_a_new_pods_responder_starts(tmp_path, monkeypatch):
-    monkeypatch.setattr(_shared_pdbs, "_MEMBERS_SECONDS", math.inf)
+    monkeypatch.setattr(shared_pdbs, "_MEMBERS_SECONDS", math.inf)
     world = World()
     put_pdb(world, {"matchLabels": {"app": "db"}})
     put_plain_pod(world)

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from cluster.resources import EVICTIONS
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
 from tests.fakes.gate_cluster import FAILOVER, ended, under_way
 from tests.fakes.slow_gate_cluster import SlowWorld, run
 

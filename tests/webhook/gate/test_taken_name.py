@@ -3,12 +3,12 @@
 import pytest
 
 from cluster.resources import EVICTION_REQUESTS
-from rules.api import PodReference
+from rules.model.api import PodReference
 from tests.builders.reviews import NOW, POD_UID
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated, merged
 from tests.webhook.gate.calls import OTHER_UID, hold_message
 from tests.webhook.running import eventually
-from webhook.gate._recording.request_plan import request_document
+from webhook.gate.writes.request_plan import request_document
 
 INVALID = {"type": "Failed", "status": "True", "reason": "EvictionInvalid", "message": "No pod."}
 DELETED = {"deletionTimestamp": "2026-07-01T11:00:00Z", "finalizers": ["acme.io/keep"]}

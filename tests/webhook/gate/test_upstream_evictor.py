@@ -4,10 +4,10 @@ import pytest
 
 from cluster.key import Key
 from cluster.resources import EVICTIONS, LEASES
-from rules._lifecycle.progress import AWAITING_RETRY_MESSAGE
-from rules._lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
-from rules._rule_parts.callers import EVICTORS
-from rules.api import EVICTOR
+from rules.model.api import EVICTOR
+from rules.model.lifecycle.progress import AWAITING_RETRY_MESSAGE
+from rules.model.lifecycle.request_metadata import BACKGROUND_ANNOTATION, GATE_REQUESTER
+from rules.rule_parts.callers import EVICTORS
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated, under_way
 from tests.webhook.gate.calls import begin, denial, hold_message
 from tests.webhook.running import eventually

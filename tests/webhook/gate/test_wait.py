@@ -6,8 +6,8 @@ from math import inf
 
 import pytest
 
-from cluster._caches import informer
-from cluster._drain.hold.store import HOLDS
+from cluster.caches import informer
+from cluster.drain.hold.store import HOLDS
 from cluster.failures import Forbidden
 from cluster.resources import (
     CLUSTER_POLICIES,
@@ -18,14 +18,14 @@ from cluster.resources import (
     NODES,
     POLICIES,
 )
-from rules._drain.hold.annotations import DO_NOT_DISRUPT
-from rules._drain.hold.record import RELEASE_ANNOTATION
-from rules._lifecycle import old_hold_format
-from rules._lifecycle.request_metadata import GATE_LABEL, GATE_REQUESTER, QUEUED_ANNOTATION
-from rules._text.times import format_time
-from rules.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.evaluate import Policy
-from rules.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
+from rules.model.hold_record import RELEASE_ANNOTATION
+from rules.model.lifecycle import old_hold_format
+from rules.model.lifecycle.request_metadata import GATE_LABEL, GATE_REQUESTER, QUEUED_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.policy.conditions.annotations import DO_NOT_DISRUPT
+from rules.text.times import format_time
 from tests.builders.reviews import NOW, POD_UID
 from tests.fakes.gate_cluster import FAILOVER, World, call, ended, gated, merged, under_way
 from tests.webhook.gate.calls import OTHER_UID, annotations, begin, denial, hold_message
@@ -546,7 +546,7 @@ def put_plain_pod(world, name, app):
 def test_pod_is_queued_only_if_its_pdb_selects_a_pod_with_responders(
     tmp_path, monkeypatch, responder
 ):
-    monkeypatch.setattr("webhook.gate._shared_pdbs._MEMBERS_SECONDS", inf)
+    monkeypatch.setattr("webhook.gate.shared_pdbs._MEMBERS_SECONDS", inf)
     world = World()
     for app in ("db", "web"):
         spec = {"selector": {"matchLabels": {"app": app}}}

@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 import yaml
 
-from rules.api import RESPONDERS_ANNOTATION
+from rules.model.api import RESPONDERS_ANNOTATION
 from tools.bench.cli import ENVIRONMENT, USHER
 from tools.binaries.download import downloaded
 from tools.binaries.packages import KYVERNO

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from msgspec import structs
 
-from cli._forecast.report.as_json import report_json
-from cli._forecast.report.building import build_report
+from cli.forecast.report.as_json import report_json
+from cli.forecast.report.building import build_report
 from tools.generate.check_scene import node, pod
 
 WEB, DB, DNS = "shop/Deployment/web", "shop/StatefulSet/db", "kube-system/Deployment/dns"

@@ -1,6 +1,6 @@
 """The forecast's verdict on one workload whose pods need replacements."""
 
-from cli._forecast.report.building import build_report
+from cli.forecast.report.building import build_report
 from tools.generate.check_scene import cluster
 
 WEB, DB, OTHER = "shop/Deployment/web", "shop/StatefulSet/db", "other/Deployment/proxy"

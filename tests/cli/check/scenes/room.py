@@ -1,6 +1,6 @@
 """The drain of a large node, whose pods need room on other nodes."""
 
-from cli._forecast.report.building import build_report
+from cli.forecast.report.building import build_report
 from tests.builders.forecast_objects import sized
 from tools.generate.check_scene import cluster
 

@@ -1,0 +1,90 @@
+"""List the objects that a command can decode, and name the others.
+
+A tenant can store values that no model accepts. Such an object must not end a command for everyone,
+and must not pass for absent either.
+"""
+
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import partial
+from typing import Any, Final, NamedTuple, TypeVar
+
+from cli.terminal.log_lines import echo_inert
+from cluster.caches.store import decode_metadata
+from cluster.client import Cluster
+from cluster.resources import Resource
+from rules.model.api import ApiType
+from rules.model.decode import DecodeError, Encoded, decode
+from rules.text.texts import printable
+
+_T = TypeVar("_T")
+_ModelT = TypeVar("_ModelT", bound=ApiType)
+
+
+class UnreadableObject(NamedTuple):
+    resource: Resource
+    namespace: str
+    name: str
+    uid: str
+    error: str
+
+    @property
+    def subject(self) -> str:
+        return "/".join(filter(None, (self.namespace, str(self.resource), self.name)))
+
+    def __str__(self) -> str:
+        return printable(f"{self.subject} cannot be read: {self.error}")
+
+
+def try_read(
+    resource: Resource, read: Callable[[Encoded], _T], document: Encoded
+) -> _T | UnreadableObject:
+    try:
+        return read(document)
+    except DecodeError as error:
+        found = decode_metadata(document)
+        return UnreadableObject(resource, found.namespace, found.name, found.uid, str(error))
+
+
+def _warn(unreadable: UnreadableObject) -> None:
+    echo_inert(f"Unknown: {unreadable}", err=True)
+
+
+_report: Final[ContextVar[Callable[[UnreadableObject], None]]] = ContextVar("report", default=_warn)
+
+
+@contextmanager
+def collect_unreadable() -> Iterator[list[UnreadableObject]]:
+    """Collect what the lists in this block skip. Otherwise, they print a warning."""
+    found: list[UnreadableObject] = []
+    token = _report.set(found.append)
+    try:
+        yield found
+    finally:
+        _report.reset(token)
+
+
+async def read_each(
+    cluster: Cluster,
+    resource: Resource,
+    read: Callable[[Encoded], _T],
+    namespace: str = "",
+    **options: Any,
+) -> AsyncIterator[_T]:
+    """Yield what ``read`` returns for each listed object, unless it raises DecodeError."""
+    async for page in cluster.encoded_pages(resource, namespace, **options):
+        for item in page.items:
+            value = try_read(resource, read, item)
+            if isinstance(value, UnreadableObject):
+                _report.get()(value)
+            else:
+                yield value
+
+
+async def list_readable(
+    cluster: Cluster, resource: Resource, model: type[_ModelT], namespace: str = "", **options: Any
+) -> tuple[_ModelT, ...]:
+    """Decode what :meth:`Cluster.encoded_pages` lists with these ``options``."""
+    listed = read_each(cluster, resource, partial(decode, model), namespace, **options)
+    return tuple([each async for each in listed])

@@ -1,0 +1,60 @@
+"""Consult the forecast of ``usher check`` before a drain. It informs, and never stops the drain."""
+
+import asyncio
+from collections.abc import Iterable
+from typing import Final
+
+from cli.drain.own_controller import with_lost_controller
+from cli.drain.spec import DrainSpec
+from cli.forecast.drain_remarks import DrainRemarks
+from cli.forecast.prediction.forecast import forecast_drain
+from cli.forecast.preflight.results import PreflightResult
+from cli.forecast.reading.drain import DrainReading, read_for_drain
+from cli.forecast.reading.preflight import explain_denials
+from cli.forecast.state import ClusterState
+from cli.terminal.log_lines import echo_inert
+from cluster.client import Cluster
+from rules.text.texts import printable
+
+_READ_SECONDS: Final = 30
+"""How long a slow API server can delay a real drain."""
+_TOO_LARGE: Final = (
+    "in a cluster of this size, only --dry-run=client judges whether replacements can start"
+)
+
+
+async def with_predicted_hangs(
+    cluster: Cluster,
+    state: ClusterState,
+    spec: DrainSpec,
+    results: tuple[PreflightResult, ...],
+    *,
+    is_dry_run: bool,
+) -> tuple[PreflightResult, ...]:
+    """Add the forecast's remarks to ``results``, and print what it could not judge."""
+    try:
+        async with asyncio.timeout(None if is_dry_run else _READ_SECONDS):
+            reading = await read_for_drain(cluster, state, spec.nodes, is_dry_run=is_dry_run)
+        return _judge(reading, spec, results)
+    except TimeoutError:
+        _print_unknown(["the API server is too slow"])
+    except Exception as failure:  # noqa: BLE001 - no object elsewhere in the cluster may stop a drain
+        _print_unknown([str(failure) or repr(failure)])
+    return results
+
+
+def _judge(
+    reading: DrainReading, spec: DrainSpec, results: tuple[PreflightResult, ...]
+) -> tuple[PreflightResult, ...]:
+    forecast = forecast_drain(reading.state, spec.nodes, None)
+    waits_for_deletion = not spec.skip_wait and spec.grace_period != 0
+    remarks = DrainRemarks(forecast, results, waits_for_deletion=waits_for_deletion)
+    _print_unknown(explain_denials(reading.denials))
+    _print_unknown([_TOO_LARGE] if reading.is_too_large else remarks.doubts())
+    results = remarks.results()
+    return with_lost_controller(results, forecast, spec) if reading.has_all_nodes else results
+
+
+def _print_unknown(causes: Iterable[str]) -> None:
+    for cause in causes:
+        echo_inert(printable(f"Unknown: whether the drain will finish: {cause}"), err=True)

@@ -1,0 +1,128 @@
+"""Predict which replacements Usher's pod webhook would deny."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import DeniedReplacement, PreflightContext
+from cli.forecast.preflight.templates import Replacement, Templates
+from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, Webhook
+from cluster.key import Key
+from drain.disruption.selector_index import SelectorIndex
+from rules.admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
+from rules.admission.responders import responders_of
+from rules.model.policies import policy_selects_pod
+from rules.policy.validation import is_invalid_policy
+from rules.rule_parts.mutation import ApiMode
+
+_CHART_CONDITION: Final = "declares-responders"
+"""It matches every new pod that a rule can deny."""
+UNKNOWN_SETTINGS: Final = (
+    f"the annotation {ADMISSION_SETTINGS} of Usher's webhook configuration is missing, invalid, "
+    "or differs from the webhook's flags"
+)
+
+
+class Candidate(NamedTuple):
+    """A replacement that the webhook denies with some settings."""
+
+    evicted: DrainedPod
+    new: NewPod
+    doubt: str
+
+
+def gets_replacement(pod: DrainedPod) -> bool:
+    """Whether a drain evicts the pod, and a controller then creates another."""
+    return pod.is_active and pod.controller is not None and not pod.stays_on_node
+
+
+def find_candidates(
+    pods: Iterable[DrainedPod],
+    templates: Templates,
+    webhooks: Sequence[Webhook],
+    context: PreflightContext,
+) -> Iterator[Candidate]:
+    """Yield the replacements that one of the pod ``webhooks`` would see, and might deny."""
+    policies = SelectorIndex(
+        (each.metadata.namespace, each.spec.pod_selector, each)
+        for each in context.policies or ()
+        if not is_invalid_policy(each)
+    )
+    for pod in pods:
+        replacement, namespace = templates.replacement_of(pod), pod.metadata.namespace
+        labels = replacement.pod.metadata.labels
+        called = [each for each in webhooks if each.selects(labels, context.labels_of(namespace))]
+        new = NewPod(
+            replacement.pod,
+            policies.candidates(namespace, labels),
+            context.labels_of(namespace),
+            is_native=context.mode is ApiMode.NATIVE,
+        )
+        if called and predict_denial(new, STRICTEST, context.now):
+            yield Candidate(pod, new, _doubt(replacement, called))
+
+
+def _doubt(replacement: Replacement, called: Iterable[Webhook]) -> str:
+    if all(map(_has_custom_conditions, called)):
+        return "unless the pod webhook's matchConditions exclude it"
+    return replacement.doubt
+
+
+def _has_custom_conditions(webhook: Webhook) -> bool:
+    return any(each.name != _CHART_CONDITION for each in webhook.match_conditions)
+
+
+def find_denials(
+    candidates: Iterable[Candidate], admission: PodAdmission | None, context: PreflightContext
+) -> dict[Key, DeniedReplacement]:
+    """Without the webhook's settings, find only the violations of rules, which are not guards."""
+    found, settings = {}, admission or PodAdmission()
+    for each in candidates:
+        if denial := predict_denial(each.new, settings, context.now):
+            doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
+            is_job = each.evicted.workload.startswith("Job/")
+            problem = _describe(denial, doubt)
+            remedy = denial.remedy(each.evicted.key.namespace, is_job=is_job)
+            found[each.evicted.key] = DeniedReplacement(problem, remedy, is_certain=not doubt)
+    return found
+
+
+def find_unchecked(candidates: Iterable[Candidate]) -> frozenset[Key]:
+    """Return the pods to report if the settings are unknown. A policy's ``wait`` is not enough."""
+    return frozenset(each.evicted.key for each in candidates if _has_responders(each.new))
+
+
+def _has_responders(new: NewPod) -> bool:
+    labels = new.pod.metadata.labels
+    policies = (p for p in new.policies if policy_selects_pod(p, labels, new.namespace_labels))
+    return bool(responders_of(new.pod)) or any(each.spec.responders for each in policies)
+
+
+def _describe(denial: PodDenial, doubt: str) -> str:
+    outcome = "may stay down" if doubt else "would stay down"
+    cause = " ".join(filter(None, ("Usher denies its replacement", doubt)))
+    return f"{outcome}, because {cause} {denial.cause}"
+
+
+def find_gate_denials(
+    copies: Iterable[Candidate], admission: PodAdmission | None, context: PreflightContext
+) -> dict[Key, str]:
+    """Return why the gate holds pods. It reads no template, and judges ``copies`` of the pods."""
+    if admission is None:
+        return {}
+    denials = {
+        each.evicted.key: predict_denial(each.new, admission, context.now) for each in copies
+    }
+    return {key: denial.cause for key, denial in denials.items() if denial}
+
+
+def with_denied_surges(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
+    """Surge cannot start a replacement that the webhook denies."""
+    denials = context.denied_replacements
+    obstacles = {
+        pod.workload_key: "Usher denies its replacement"
+        for pod in pods
+        if pod.key in denials and denials[pod.key].is_certain
+    }
+    return replace(context, surge_obstacles={**context.surge_obstacles, **obstacles})

@@ -1,0 +1,29 @@
+"""A drain skips pods in phase Succeeded or Failed.
+
+kubectl drain deletes them. Usher leaves them to their owners and the garbage collector, so their
+logs stay readable. If such a pod is already terminating, the drain waits until it is gone: a
+finalizer can keep it, and a StatefulSet creates no successor until then.
+
+Why: the API considers a pod in a terminal phase already evicted.
+Source: ``TargetEvicted`` in v1alpha1/types.go; pkg/drain/filters.go of kubectl 1.37.2 for the
+difference.
+Admitted: {status: {phase: Running}}
+Refused: {status: {phase: Succeeded}}, which is skipped
+"""
+
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import (
+    CheckFinding,
+    DrainEffect,
+    PreflightCheck,
+    PreflightContext,
+)
+
+
+def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
+    if pod.has_ended and not pod.is_terminating:
+        return CheckFinding(DrainEffect.LEAVE, "has ended")
+    return None
+
+
+REASON = PreflightCheck("ended-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)

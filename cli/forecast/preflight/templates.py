@@ -1,0 +1,165 @@
+"""Find the pod that a controller would create in place of an evicted one."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Any, Final, NamedTuple
+
+from cli.forecast.objects.fields import Gap, find_gaps
+from cli.forecast.objects.pod_fields import POD_SPEC
+from cli.forecast.objects.pods import DrainedPod, DrainedPodSpec
+from cluster.resources import REPLICA_SETS, Resource
+from rules.admission.prediction import without_policy_responders
+from rules.model.api import ApiType, ObjectMeta, Pod, PodSpec
+from rules.model.decode import decode_model
+
+_RESOURCES: Final = {
+    ("apps/v1", "ReplicaSet"): REPLICA_SETS,
+    ("apps/v1", "StatefulSet"): Resource("apps", "v1", "statefulsets"),
+    ("batch/v1", "Job"): Resource("batch", "v1", "jobs"),
+    ("v1", "ReplicationController"): Resource("", "v1", "replicationcontrollers"),
+}
+_REVISION_LABEL: Final = "controller-revision-hash"
+_CONTROLLER_LABELS: Final = (
+    "apps.kubernetes.io/pod-index",
+    "batch.kubernetes.io/job-completion-index",
+    _REVISION_LABEL,
+    "statefulset.kubernetes.io/pod-name",
+)
+"""The labels that these controllers add to their templates' own."""
+
+
+class _RollingUpdate(ApiType):
+    partition: int = 0
+
+
+class _UpdateStrategy(ApiType):
+    type: str = ""
+    rolling_update: _RollingUpdate | None = None
+
+
+class _Ordinals(ApiType):
+    start: int = 0
+
+
+class _OwnerSpec(ApiType):
+    template: dict[str, Any] = {}
+    replicas: int = 0
+    update_strategy: _UpdateStrategy = _UpdateStrategy()
+    ordinals: _Ordinals = _Ordinals()
+
+
+class _OwnerStatus(ApiType):
+    current_replicas: int = 0
+    current_revision: str = ""
+    update_revision: str = ""
+
+
+class PodOwner(ApiType):
+    """A ReplicaSet, StatefulSet, Job or ReplicationController."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: _OwnerSpec = _OwnerSpec()
+    status: _OwnerStatus = _OwnerStatus()
+
+
+class Replacement(NamedTuple):
+    pod: Pod
+    doubt: str = ""
+    """Why the workload may get a different pod."""
+
+
+class PodTemplate(NamedTuple):
+    """What a controller asks for, before admission."""
+
+    labels: Mapping[str, str]
+    spec: DrainedPodSpec
+    gaps: tuple[Gap, ...]
+    may_have_changed: bool = False
+    """Whether the running pod may come from an earlier template."""
+
+
+def owner_resource(pod: DrainedPod) -> Resource | None:
+    """Return the resource of the pod's controller, if that has a known kind of template."""
+    owner = pod.controller
+    return _RESOURCES.get((owner.api_version, owner.kind)) if owner else None
+
+
+class Templates:
+    def __init__(self, owners: Iterable[PodOwner] = ()) -> None:
+        self._owners = {each.metadata.uid: each for each in owners}
+        running = (each for each in self._owners.values() if each.spec.replicas)
+        self._revisions = Counter(
+            (each.metadata.namespace, _deployment_uid(each)) for each in running
+        )
+        self._pods = {
+            uid: decode_model(DrainedPod, each.spec.template) for uid, each in self._owners.items()
+        }
+        self._gaps = {
+            uid: find_gaps(POD_SPEC, each.spec.template.get("spec") or {})
+            for uid, each in self._owners.items()
+        }
+
+    def template_of(self, pod: DrainedPod) -> PodTemplate | None:
+        """Return None if nothing but the pod itself says what its replacement looks like."""
+        owner = self._owner_of(pod)
+        if owner is None or _keeps_old_revision(owner, pod):
+            return None
+        template, gaps = self._pods[owner.metadata.uid], self._gaps[owner.metadata.uid]
+        may_have_changed = _may_have_changed(owner, pod)
+        return PodTemplate(template.metadata.labels, template.spec, gaps, may_have_changed)
+
+    def replacement_of(self, pod: DrainedPod) -> Replacement:
+        """Use the controller's current template. If that is unknown, use the pod itself."""
+        owner = self._owner_of(pod)
+        if owner is None:
+            return Replacement(_copy_of(pod), "if its controller creates the same pod again")
+        if _keeps_old_revision(owner, pod):
+            return Replacement(_copy_of(pod), "until its StatefulSet's update reaches it")
+        template, labels = self._pods[owner.metadata.uid], pod.metadata.labels
+        added = {key: labels[key] for key in _CONTROLLER_LABELS if key in labels}
+        metadata = ObjectMeta(
+            namespace=pod.metadata.namespace,
+            labels=template.metadata.labels | added,
+            annotations=template.metadata.annotations,
+            owner_references=pod.metadata.owner_references,
+        )
+        deployment = _deployment_uid(owner)
+        is_rolling_out = deployment and self._revisions[owner.metadata.namespace, deployment] > 1
+        doubt = "until its rollout has finished" if is_rolling_out else ""
+        return Replacement(Pod(metadata, _copy_of(template).spec), doubt)
+
+    def _owner_of(self, pod: DrainedPod) -> PodOwner | None:
+        owner = self._owners.get(pod.controller.uid) if pod.controller else None
+        return owner if owner and owner.metadata.namespace == pod.metadata.namespace else None
+
+
+def _copy_of(pod: DrainedPod) -> Pod:
+    spec = PodSpec(pod.spec.eviction_responders, pod.spec.scheduling_group)
+    return without_policy_responders(Pod(pod.metadata, spec))
+
+
+def _deployment_uid(owner: PodOwner) -> str:
+    references = owner.metadata.owner_references
+    return next((each.uid for each in references if each.kind in ("Deployment", "Rollout")), "")
+
+
+def _may_have_changed(owner: PodOwner, pod: DrainedPod) -> bool:
+    """A Deployment creates a ReplicaSet for each template. Other owners change theirs."""
+    if revision := owner.status.update_revision:
+        return pod.metadata.labels.get(_REVISION_LABEL) != revision
+    return owner.metadata.generation > 1 and not _deployment_uid(owner)
+
+
+def _keeps_old_revision(owner: PodOwner, pod: DrainedPod) -> bool:
+    """Whether a StatefulSet recreates the pod from its earlier template.
+
+    Source: ``newVersionedStatefulSetPod`` in Kubernetes' pkg/controller/statefulset.
+    """
+    strategy, status = owner.spec.update_strategy, owner.status
+    ordinal = pod.metadata.name.rpartition("-")[2]
+    is_updating = status.current_revision != status.update_revision
+    if not (is_updating and strategy.type == "RollingUpdate" and ordinal.isdecimal()):
+        return False
+    rolling = strategy.rolling_update
+    kept = rolling.partition if rolling else status.current_replicas
+    return int(ordinal) < owner.spec.ordinals.start + kept

@@ -1,0 +1,212 @@
+"""Read a cluster for ``usher check``, with a fixed number of lists and dry runs."""
+
+from collections.abc import Awaitable, Iterable, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import TypeVar
+
+import click
+
+from cli.command_line.namespace_names import describe_missing_namespace
+from cli.connection.controller_settings import ControllerSettings
+from cli.connection.leadership import Leadership
+from cli.connection.namespaces import confirm_namespace
+from cli.connection.running_controller.choice import FoundLeases
+from cli.connection.running_controller.search import search_leases
+from cli.connection.unreadable import collect_unreadable, list_readable
+from cli.connection.upstream import why_upstream_is_unknown
+from cli.forecast.objects.hold_storage import SCHEMA_PATH, is_schema_outdated
+from cli.forecast.prediction.replicas import (
+    ROLLOUTS,
+    Rollout,
+    active_revisions,
+    has_release_in_progress,
+)
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.predicted_protection import keeps_available
+from cli.forecast.preflight.results import responders_that_reported
+from cli.forecast.reading.preflight import (
+    holds_by_pod_uid,
+    list_holds,
+    list_namespace_labels,
+    list_policies,
+)
+from cli.forecast.reading.registration import read_missing_policies, read_registration
+from cli.forecast.reading.replacements import with_denied_replacements
+from cli.forecast.reading.scheduling import list_pods_with_gaps
+from cli.forecast.reading.surroundings import with_quotas, with_surroundings
+from cli.forecast.state import GATE_WEBHOOKS, ClusterState
+from cli.terminal.exits import InputError
+from cluster.connection.transport import HttpRequest
+from cluster.drain.hold.store import HOLDS
+from cluster.failures import Forbidden, NotFound, ServerFailure
+from cluster.installation.registration.client import RegistrationClient
+from cluster.installation.registration.faults import find_faults
+from cluster.installation.registration.probe import GateAnswer
+from cluster.installation.registration.webhooks import (
+    KINDS,
+    ConfigurationKey,
+    Webhook,
+    WebhookConfiguration,
+)
+from cluster.key import Key
+from cluster.reads import if_permitted
+from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, Resource
+from cluster.responses.decoding import RequestAttributes
+from controller.eviction.planning.deadline_failures import deadline_failure_time
+from drain.disruption.pdbs import DisruptionBudget
+from rules.model.api import ApiType, Eviction, EvictionRequest
+from rules.model.decode import decode
+from rules.rule_parts.mutation import ApiMode
+
+_T = TypeVar("_T")
+_ModelT = TypeVar("_ModelT", bound=ApiType)
+_Configurations = dict[ConfigurationKey, Sequence[Webhook]]
+
+
+class CheckClient(RegistrationClient):
+    """Reads what it may, and collects the permissions that it lacks."""
+
+    async def read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
+        """Read ``namespace``, or all if it is empty. Raises ClusterFailure or InputError."""
+        with collect_unreadable() as unreadable:
+            state = await self._read_state(namespace, leases)
+        return replace(state, unreadable=tuple(dict.fromkeys(unreadable)))
+
+    async def _read_state(self, namespace: str, leases: Sequence[Key]) -> ClusterState:
+        denials: list[Forbidden] = []
+        minor: list[Forbidden] = []
+
+        async def attempt(read: Awaitable[_T]) -> _T | None:
+            return await if_permitted(read, denials)
+
+        labels = await attempt(list_namespace_labels(self))
+        if labels is None:
+            await confirm_namespace(self, namespace)
+        elif namespace and namespace not in labels:
+            raise InputError(describe_missing_namespace(namespace))
+        is_served = await self.serves(EVICTIONS)
+        evictions = is_native = None
+        if is_served:
+            evictions = await attempt(self._list_widely(EVICTIONS, Eviction, namespace, minor))
+            is_native = await attempt(self.is_built_in(EVICTIONS, namespace or "default"))
+        found_leases = await attempt(search_leases(self, leases))
+        leadership = _choose_leadership(found_leases) if found_leases else None
+        budgets = await attempt(
+            list_readable(self, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+        )
+        policies = await list_policies(self, namespace, denials)
+        context = PreflightContext(
+            self.time.now(),
+            budgets=budgets or (),
+            mode={True: ApiMode.NATIVE, False: ApiMode.CRD, None: ApiMode.AUTO}[is_native],
+            heard=None if evictions is None else responders_that_reported(evictions),
+            namespace_labels=labels or {},
+            settings=leadership.settings if leadership else ControllerSettings(),
+        )
+        holds = await attempt(list_holds(self, namespace))
+        configurations = await attempt(self._list_configurations())
+        other_pods: list[Forbidden] = []
+        pods = await attempt(list_pods_with_gaps(self, namespace, other_pods))
+        context = replace(context, holds=holds_by_pod_uid(holds or (), pods or ()))
+        state = ClusterState(
+            policies.add_to(context),
+            pods=pods or (),
+            room_doubt=other_pods[0].permission if other_pods else "",
+            webhooks=None if configurations is None else list(chain(*configurations.values())),
+            leadership=leadership,
+            held_leases=found_leases.held_leases if found_leases else (),
+            is_api_served=is_served,
+            namespace=namespace,
+            upstream_doubt=await why_upstream_is_unknown(self, leadership, namespace),
+            empty_fields={each.policy.metadata.uid: each.empty_fields for each in policies.stored},
+            are_protections_known=policies.is_complete and None not in (labels, budgets),
+        )
+        namespaces = filter(None, (namespace, "default", *context.namespace_labels))
+        gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
+        answer = await attempt(self.probe_gate(gated)) if gated else None
+        missing = {denied.permission: denied.resource for denied in denials}
+        state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
+        return await self._with_details(state, evictions or (), configurations, minor)
+
+    async def _with_details(
+        self,
+        state: ClusterState,
+        evictions: Iterable[Eviction],
+        configurations: _Configurations | None,
+        denials: list[Forbidden],
+    ) -> ClusterState:
+        """Add what only refines the report, so that a missing permission is only a note."""
+        if configurations is not None:
+            found = await read_registration(self, configurations, state.own_namespace, denials)
+            missing = await read_missing_policies(self, configurations, denials)
+            faults = dict(find_faults(found))
+            state = replace(state, registration_faults=faults, missing_policies=missing)
+        state = await with_surroundings(self, state, denials)
+        state = await with_quotas(self, state, denials)
+        state = await self._with_releases(state, denials)
+        state = await self._with_replacements(state, denials)
+        if any(map(deadline_failure_time, evictions)):
+            read = list_readable(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
+            state = replace(state, requests=await if_permitted(read, denials) or ())
+        unreported = (each for each in denials if each.permission not in state.missing_permissions)
+        state = replace(state, unchecked={each.permission: each.resource for each in unreported})
+        return await self._with_hold_schema(state)
+
+    async def _with_replacements(
+        self, state: ClusterState, denials: list[Forbidden]
+    ) -> ClusterState:
+        """Add the replacements that Usher's own pod webhook would deny."""
+        own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
+        context = await with_denied_replacements(self, state.context, own, denials, state.templates)
+        return replace(state, context=context)
+
+    async def _with_releases(self, state: ClusterState, denials: list[Forbidden]) -> ClusterState:
+        """Add what tells the active pods of a blue-green release from its previews."""
+        own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
+        if not has_release_in_progress(own):
+            return state
+        read = list_readable(self, ROLLOUTS, Rollout, state.namespace)
+        try:
+            rollouts = await if_permitted(read, denials)
+        except NotFound:
+            return state
+        return replace(state, active_revisions=active_revisions(rollouts or ()))
+
+    async def _with_hold_schema(self, state: ClusterState) -> ClusterState:
+        """Add whether the CRD has the fields of ``keepAvailable``, if a policy needs them."""
+        if not any(map(keeps_available, state.context.policies or ())):
+            return state
+        request = HttpRequest("GET", RequestAttributes("get", HOLDS), SCHEMA_PATH)
+        try:
+            is_outdated = is_schema_outdated(decode(dict, await self.response_body(request)))
+        except Forbidden:
+            return replace(state, unchecked={**state.unchecked, f"get {SCHEMA_PATH}": ""})
+        except (NotFound, ServerFailure):  # the schema is not published yet
+            return state
+        return replace(state, hold_storage=state.hold_storage._replace(is_outdated=is_outdated))
+
+    async def _list_widely(
+        self, resource: Resource, model: type[_ModelT], namespace: str, denials: list[Forbidden]
+    ) -> tuple[_ModelT, ...]:
+        """List all namespaces if permitted: responders are shared among them."""
+        found = await if_permitted(list_readable(self, resource, model), denials)
+        return await list_readable(self, resource, model, namespace) if found is None else found
+
+    async def _list_configurations(self) -> _Configurations:
+        return {
+            ConfigurationKey(resource, each.metadata.name): each.webhooks
+            for resource in KINDS
+            for each in await list_readable(self, resource, WebhookConfiguration)
+        }
+
+
+def _choose_leadership(found: FoundLeases) -> Leadership:
+    try:
+        leadership = found.choose()
+    except InputError:
+        registered = (key for key in found.registered if key.namespace)
+        return Leadership(found.named or next(registered, found.expected[0]))
+    for doubt in found.doubts():
+        click.echo(f"Unknown: {doubt}", err=True)
+    return leadership

@@ -1,0 +1,113 @@
+"""Read what decides whether Usher admits the replacements of drained pods.
+
+This takes at most one list of each kind, and one dry run.
+"""
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from typing import Final
+
+from cli.connection.unreadable import list_readable, read_each
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.denials import (
+    find_candidates,
+    find_denials,
+    find_gate_denials,
+    find_unchecked,
+    gets_replacement,
+)
+from cli.forecast.preflight.templates import PodOwner, Templates, owner_resource
+from cli.forecast.reading.admission_settings import published_admission
+from cli.forecast.state import GATE_WEBHOOKS
+from cluster.client import Cluster
+from cluster.failures import Forbidden
+from cluster.installation.registration.webhooks import POD_WEBHOOK, Webhook, WebhookConfiguration
+from cluster.reads import if_permitted
+from cluster.resources import VALIDATING_CONFIGURATIONS, Resource
+from rules.admission.prediction import reports_other_settings
+from rules.model.decode import Encoded, decode
+from rules.model.policies import selector_matches
+
+_ANY_POD: Final = (Webhook(POD_WEBHOOK),)
+
+
+async def with_denied_replacements(
+    cluster: Cluster,
+    context: PreflightContext,
+    pods: Iterable[DrainedPod],
+    denials: list[Forbidden],
+    templates: Templates | None = None,
+) -> PreflightContext:
+    """Add the denied and the unchecked replacements. Add missing permissions to ``denials``."""
+    replaced = [pod for pod in pods if gets_replacement(pod)]
+    if not replaced:
+        return context
+    read = list_readable(cluster, VALIDATING_CONFIGURATIONS, WebhookConfiguration)
+    configurations = await if_permitted(read, denials)
+    if configurations is None:
+        unknown = find_candidates(replaced, Templates(), _ANY_POD, context)
+        return replace(context, unchecked_replacements=find_unchecked(unknown))
+    webhooks = [webhook for each in configurations for webhook in each.webhooks]
+    pod_webhooks = [each for each in webhooks if each.name == POD_WEBHOOK]
+    covered = [pod for pod in replaced if _selects(pod_webhooks, pod.metadata.namespace, context)]
+    templates = templates or await read_templates(cluster, covered, denials)
+    candidates = list(find_candidates(covered, templates, pod_webhooks, context))
+    copies = list(find_candidates(covered, Templates(), pod_webhooks, context))
+    if not candidates and not copies:
+        return context
+    admission = published_admission(configurations)
+    denied = find_denials(candidates, admission, context)
+    held = find_gate_denials(copies, admission, context)
+    context = replace(context, denied_replacements=denied, gate_denials=held)
+    if admission is not None:
+        # A patch of the webhook's arguments, or a rollout, can outdate the published settings.
+        namespaces = sorted({each.evicted.metadata.namespace for each in (*candidates, *copies)})
+        warnings = await _ask_gate(cluster, webhooks, context, denials, namespaces)
+        if not reports_other_settings(warnings, admission.policy):
+            return context
+    return replace(context, unchecked_replacements=find_unchecked(candidates).difference(denied))
+
+
+def _selects(webhooks: Iterable[Webhook], namespace: str, context: PreflightContext) -> bool:
+    labels = context.labels_of(namespace)
+    return any(selector_matches(each.namespace_selector, labels) for each in webhooks)
+
+
+async def read_templates(
+    cluster: Cluster, pods: Collection[DrainedPod], denials: list[Forbidden]
+) -> Templates:
+    namespaces = {pod.metadata.namespace for pod in pods}
+    namespace = namespaces.pop() if len(namespaces) == 1 else ""
+    uids = {pod.controller.uid for pod in pods if pod.controller}
+
+    def read_owner(document: Encoded) -> PodOwner | None:
+        """Most ReplicaSets are a Deployment's history, and are not worth their memory."""
+        owner = decode(PodOwner, document)
+        if not (owner.spec.replicas or owner.metadata.uid in uids):
+            return None
+        decode(DrainedPod, owner.spec.template)  # fail here, where the owner can be named
+        return owner
+
+    async def list_owners(resource: Resource) -> list[PodOwner]:
+        return [each async for each in read_each(cluster, resource, read_owner, namespace) if each]
+
+    owners: list[PodOwner] = []
+    for resource in dict.fromkeys(filter(None, map(owner_resource, pods))):
+        owners += await if_permitted(list_owners(resource), denials) or ()
+    return Templates(owners)
+
+
+async def _ask_gate(
+    cluster: Cluster,
+    webhooks: Iterable[Webhook],
+    context: PreflightContext,
+    denials: list[Forbidden],
+    namespaces: Iterable[str],
+) -> list[str]:
+    """Return the warnings of a dry run in a namespace with the gate. Prefer ``namespaces``."""
+    gates = [each for each in webhooks if each.name in GATE_WEBHOOKS]
+    for namespace in (*namespaces, "default", *context.namespace_labels):
+        if _selects(gates, namespace, context):
+            return await if_permitted(cluster.eviction_warnings(namespace), denials) or []
+    return []

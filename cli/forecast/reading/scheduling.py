@@ -1,0 +1,54 @@
+"""Read what decides where replacements can run, besides the nodes and the PersistentVolumes."""
+
+from dataclasses import replace
+from typing import Final
+
+from cli.connection.unreadable import list_readable, read_each
+from cli.forecast.objects.pod_fields import decode_pod
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.objects.storage import CsiNode, Storage
+from cli.forecast.reading.replacements import read_templates
+from cli.forecast.scheduling.volumes import needed_drivers
+from cli.forecast.state import ClusterState
+from cluster.client import Cluster
+from cluster.failures import Forbidden
+from cluster.reads import if_permitted
+from cluster.resources import PODS, Resource
+from rules.model.api import ApiType, ObjectMeta
+
+_CSI_NODES: Final = Resource("storage.k8s.io", "v1", "csinodes")
+_CLAIMS: Final = Resource("", "v1", "persistentvolumeclaims")
+
+
+class _Claim(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+
+
+async def list_pods_with_gaps(
+    cluster: Cluster, namespace: str, denials: list[Forbidden]
+) -> list[DrainedPod]:
+    """List all namespaces if permitted, because their pods share the nodes."""
+
+    async def list_in(name: str) -> list[DrainedPod]:
+        return [pod async for pod in read_each(cluster, PODS, decode_pod, name)]
+
+    found = await if_permitted(list_in(""), denials)
+    return await list_in(namespace) if found is None else found
+
+
+async def with_templates_and_storage(
+    cluster: Cluster, state: ClusterState, denials: list[Forbidden]
+) -> ClusterState:
+    """Add missing permissions to ``denials``. ``state`` must have its PersistentVolumes."""
+    own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
+    pods = [pod for pod in own if pod.is_active and not pod.stays_on_node]
+    storage = Storage(are_volumes_listed=all(e.resource != "persistentvolumes" for e in denials))
+    if any(needed_drivers(pod, state) for pod in pods):
+        nodes = await if_permitted(list_readable(cluster, _CSI_NODES, CsiNode), denials)
+        storage = storage._replace(drivers={n.metadata.name: n.drivers for n in nodes or ()})
+    if any(pod.claims for pod in pods):
+        read = list_readable(cluster, _CLAIMS, _Claim, state.namespace)
+        claims = (each.metadata for each in await if_permitted(read, denials) or ())
+        deleted = frozenset((c.namespace, c.name) for c in claims if c.deletion_timestamp)
+        storage = storage._replace(deleted_claims=deleted)
+    return replace(state, storage=storage, templates=await read_templates(cluster, pods, denials))

@@ -1,0 +1,162 @@
+"""What ``usher check`` reads from a cluster. None stands for something that it may not read."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from cli.connection.leadership import Leadership
+from cli.connection.unreadable import UnreadableObject
+from cli.forecast.objects.autoscalers import NodeAutoscalers
+from cli.forecast.objects.hold_storage import HoldStorage
+from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.objects.quotas import ResourceQuota
+from cli.forecast.objects.services import Service
+from cli.forecast.objects.storage import PersistentVolume, Storage
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.templates import Templates
+from cli.forecast.preflight.workloads import WorkloadObjects
+from cluster.installation.patch_limits import MissingPolicy
+from cluster.installation.registration.faults import Fault
+from cluster.installation.registration.probe import GateAnswer, Probe
+from cluster.installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
+from cluster.key import Key
+from controller.add_ons.surge.deployments import AutoscalerObject, DeploymentObject
+from drain.node import Node
+from rules.field import Path
+from rules.model.api import EvictionRequest
+from rules.model.policies import selector_matches
+from rules.rule_parts.installation import SYSTEM_NAMESPACES
+
+_LAST_TRY: Final = "gate.usher.dev"
+"""The webhook that has the chart value ``registration.gate.failurePolicy``."""
+CLOSED_WEBHOOKS: Final = ("closed.gate.usher.dev", "namespaces.closed.gate.usher.dev")
+"""The webhooks that ``registration.gate.failClosed`` adds."""
+GATE_WEBHOOKS: Final = (START_WEBHOOK, "retry.gate.usher.dev", _LAST_TRY, *CLOSED_WEBHOOKS)
+"""A call to any one of them is enough to hold a pod."""
+POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
+
+
+def _selects_by_responders(webhook: Webhook) -> bool:
+    """Whether the webhook gets only the evictions of pods that list responders."""
+    return webhook.name in CLOSED_WEBHOOKS and bool(webhook.object_selector.match_labels)
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterState:
+    context: PreflightContext
+    """The PDBs, policies, namespaces and controller settings."""
+    pods: Sequence[DrainedPod] = ()
+    webhooks: Sequence[Webhook] | None = None
+    gate: GateAnswer = field(default_factory=GateAnswer)
+    leadership: Leadership | None = None
+    """Without a holder if there is no Lease."""
+    held_leases: Sequence[Key] = ()
+    """The Lease of each running controller, without those that a tenant could have written."""
+    is_api_served: bool = True
+    missing_permissions: Mapping[str, str] = field(default_factory=dict)
+    """Each with its resource."""
+    unchecked: Mapping[str, str] = field(default_factory=dict)
+    """The missing permissions that only refine the report."""
+    namespace: str = ""
+    """The one to report, or "" for all. The pods of others can take a replacement's place."""
+    nodes: Sequence[Node] = ()
+    empty_fields: Mapping[str, frozenset[Path]] = field(default_factory=dict)
+    """The fields that each policy's author left empty, by the policy's UID."""
+    volumes: Mapping[tuple[str, str], PersistentVolume] = field(default_factory=dict)
+    """The PersistentVolume of each claim, by the claim's namespace and name."""
+    deployments: Sequence[DeploymentObject] = ()
+    autoscalers: Sequence[AutoscalerObject] | None = None
+    ordered_sets: frozenset[Key] = frozenset()
+    """The StatefulSets with ``OrderedReady``, by workload. Read only if they can matter."""
+    services: Sequence[Service] = ()
+    """Read only if Usher protects pods, or a webhook may have to admit its own."""
+    hold_storage: HoldStorage = field(default_factory=HoldStorage)
+    missing_policies: Sequence[MissingPolicy] = ()
+    """The admission policies that should limit Usher's own permissions."""
+    upstream_doubt: str = ""
+    """Why it is unknown whether the upstream controller runs, in a cluster where it can."""
+    requests: Sequence[EvictionRequest] = ()
+    """Read only if an Eviction has missed a deadline."""
+    active_revisions: Mapping[Key, str] = field(default_factory=dict)
+    """The revision that serves each blue-green workload. Read only during a release."""
+    quotas: Sequence[ResourceQuota] = ()
+    registration_faults: Mapping[ConfigurationKey, Fault] = field(default_factory=dict)
+    node_autoscalers: NodeAutoscalers = field(default_factory=NodeAutoscalers)
+    templates: Templates = field(default_factory=Templates)
+    storage: Storage = field(default_factory=Storage)
+    room_doubt: str = ""
+    """The missing permission without which the nodes' free room is unknown."""
+    are_protections_known: bool = True
+    """Whether all PDBs and policies could be listed, and the labels that policies select."""
+    unreadable: Sequence[UnreadableObject] = ()
+    """The listed objects that no other field has, because they cannot be decoded."""
+
+    @property
+    def workload_objects(self) -> WorkloadObjects:
+        return WorkloadObjects(self.deployments, self.autoscalers, self.volumes)
+
+    @property
+    def is_installed(self) -> bool:
+        has_webhook = any(each.belongs_to_usher for each in self.webhooks or ())
+        may_be_hidden = self.webhooks is None and self.is_api_served
+        return has_webhook or may_be_hidden or bool(self.leadership and self.leadership.leader)
+
+    def is_reported(self, namespace: str) -> bool:
+        return self.namespace in ("", namespace)
+
+    def is_registered(self, names: Sequence[str]) -> bool:
+        """Whether a webhook has one of ``names``; True if that is unknown."""
+        return self.webhooks is None or any(each.name in names for each in self.webhooks)
+
+    def is_called_for(
+        self, names: Sequence[str], namespace: str, *, has_responders: bool = False
+    ) -> bool:
+        """Whether a webhook with one of ``names`` selects a pod in ``namespace``."""
+        if self.webhooks is None:  # assume the chart's defaults
+            return namespace not in (*SYSTEM_NAMESPACES, self.own_namespace)
+        labels = self.context.labels_of(namespace)
+        return any(
+            selector_matches(each.namespace_selector, labels)
+            for each in self.webhooks
+            if each.name in names and (has_responders or not _selects_by_responders(each))
+        )
+
+    def is_excluded(self, namespace: str) -> bool:
+        """Whether the gate skips ``namespace``, or would if it were registered."""
+        if not self.is_registered(GATE_WEBHOOKS):
+            return namespace in SYSTEM_NAMESPACES
+        return not self.is_called_for(GATE_WEBHOOKS, namespace)
+
+    @property
+    def own_namespace(self) -> str:
+        return self.leadership.lease.namespace if self.leadership else ""
+
+    @property
+    def leader_pod(self) -> DrainedPod | None:
+        """Usher's leader, if it is among the pods. Its identity is ``<pod>_<UUID>``."""
+        if self.leadership is None:
+            return None
+        key = self.own_namespace, self.leadership.leader.partition("_")[0]
+        return next((pod for pod in self.pods if pod.key == key), None)
+
+    @property
+    def may_gate_be_off(self) -> bool:
+        """Without the webhook configurations, a gate that is off looks like an unreachable one."""
+        return self.webhooks is None and self.gate.probe is Probe.FAILED_OPEN
+
+    @property
+    def does_gate_hold(self) -> bool:
+        gate = self.gate
+        return self.is_registered(GATE_WEBHOOKS) and not gate.has_failed and gate.mode == "hold"
+
+    @property
+    def does_gate_fail_closed(self) -> bool:
+        """Whether it does so for all pods that it covers, not only for those of ``failClosed``."""
+        webhooks = self.webhooks or ()
+        return any(each.name == _LAST_TRY and each.failure_policy == "Fail" for each in webhooks)
+
+    @property
+    def can_responders_start(self) -> bool:
+        leader = self.leadership
+        is_working = leader is None or (bool(leader.leader) and leader.pause is None)
+        return is_working and self.gate.authentication != "wrong"

@@ -1,0 +1,1 @@
+"""Judge one manifest, and the objects that it carries."""

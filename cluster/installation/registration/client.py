@@ -1,0 +1,111 @@
+"""Read what a webhook's Service leads to, and send dry runs to Usher through the API server."""
+
+from collections.abc import Mapping
+from contextlib import aclosing
+from typing import Final
+
+from cluster.client import PROBE, Cluster, Document
+from cluster.connection.transport import HttpRequest
+from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests
+from cluster.installation.registration.faults import Service
+from cluster.installation.registration.probe import (
+    WEBHOOK_ANSWER,
+    GateAnswer,
+    Probe,
+    read_gate_answer,
+)
+from cluster.installation.registration.webhooks import Webhook
+from cluster.key import Key
+from cluster.resources import NAMESPACES, POLICIES, Resource
+from cluster.responses.decoding import RequestAttributes
+from rules.model.decode import decode
+from rules.model.policies import LabelSelector
+from rules.policy.selector_text import format_selector
+
+SERVICES: Final = Resource("", "v1", "services")
+_ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")
+_APPLY: Final = "application/apply-patch+yaml"
+_GATE_FAILURE: Final = 'gate.usher.dev":'
+"""Part of the API server's error when it cannot call a gate that fails closed."""
+
+
+class RegistrationClient(Cluster):
+    async def read_service(self, key: Key) -> Service | None:
+        """Return None for an ExternalName, which has no ports or endpoints to check."""
+        service = await self._find_service(key)
+        if service is None:
+            return Service()
+        if service["spec"].get("type") == "ExternalName":
+            return None
+        selector = f"kubernetes.io/service-name={key.name}"
+        endpoints = [
+            endpoint
+            async for page in self.pages(_ENDPOINT_SLICES, key.namespace, selector)
+            for endpoint_slice in page.items
+            for endpoint in endpoint_slice.get("endpoints") or ()
+        ]
+        return Service(
+            frozenset(each["port"] for each in service["spec"].get("ports") or ()),
+            any(each.get("conditions", {}).get("ready", True) for each in endpoints),
+        )
+
+    async def _find_service(self, key: Key) -> Document | None:
+        """List instead of get, because that is the permission that ``usher check`` has."""
+        pages = self.encoded_pages(SERVICES, key.namespace, fields=f"metadata.name={key.name}")
+        found = [decode(dict, item) async for page in pages for item in page.items]
+        return found[0] if found else None
+
+    async def probe_gate(self, namespace: str) -> GateAnswer:
+        return await probe_gate(self, namespace)
+
+    async def probe_webhook(self, namespace: str, labels: Mapping[str, str]) -> bool:
+        """Dry-run a policy, and return whether Usher answered. Raises ClusterFailure.
+
+        RBAC can limit an apply to one name, unlike a create.
+        """
+        policy = {
+            "apiVersion": f"{POLICIES.group}/{POLICIES.version}",
+            "kind": "ResponderPolicy",
+            "metadata": {"name": PROBE, "labels": dict(labels)},
+            "spec": {"podSelector": {"matchLabels": {PROBE: "none"}}, "wait": {"atMost": "1m"}},
+        }
+        call = RequestAttributes("patch", POLICIES, namespace)
+        query = {"fieldManager": PROBE, "force": "true", "dryRun": "All"}
+        request = HttpRequest("PATCH", call, POLICIES.path(namespace, PROBE), query, policy, _APPLY)
+        async with await self.send_with_reauth(request) as response:
+            if any(WEBHOOK_ANSWER in each for each in response.headers.getall("Warning", ())):
+                return True  # even if another webhook denied the write
+            await self.check_status(response, call)
+        return False
+
+
+async def find_namespace(cluster: Cluster, webhook: Webhook) -> str:
+    """Return a namespace that the webhook selects, or "" if there is none."""
+    selector = format_selector(webhook.namespace_selector or LabelSelector())
+    pages = cluster.pages(NAMESPACES, selector=selector, is_metadata_enough=True)
+    async with aclosing(pages):
+        async for page in pages:
+            for namespace in page.items:
+                if "deletionTimestamp" not in namespace["metadata"]:
+                    return str(namespace["metadata"]["name"])
+    return ""
+
+
+async def probe_gate(cluster: Cluster, namespace: str) -> GateAnswer:
+    """Dry-run the eviction of a pod that does not exist, which the gate answers with a warning.
+
+    The API server's errors are never shown: they can contain the gate's URL, with its secret.
+    """
+    request = cluster.eviction_probe(namespace)
+    async with await cluster.send_with_reauth(request) as response:
+        answer = read_gate_answer(response.headers.getall("Warning", ()))
+        try:
+            await cluster.check_status(response, request.call)
+        except NotFound:
+            pass  # admission let it pass
+        except (Rejected, ServerFailure, TooManyRequests) as failure:
+            if _GATE_FAILURE in failure.message:
+                return GateAnswer(Probe.FAILED_CLOSED)
+            if answer.probe is not Probe.ANSWERED:
+                return GateAnswer(Probe.DENIED)
+    return answer

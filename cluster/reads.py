@@ -1,0 +1,43 @@
+"""Decoded lists, and reads that tolerate a missing object or permission."""
+
+from collections.abc import Awaitable
+from typing import Any, TypeVar
+
+from cluster.client import Cluster, Document
+from cluster.failures import Forbidden, NotFound, Unauthenticated
+from cluster.key import Key
+from cluster.resources import Resource
+from rules.model.api import ApiType
+from rules.model.decode import decode
+
+_T = TypeVar("_T")
+_ModelT = TypeVar("_ModelT", bound=ApiType)
+
+
+async def get_or_none(
+    cluster: Cluster, resource: Resource, key: Key, **options: Any
+) -> Document | None:
+    """Like :meth:`Cluster.get`, but return None if the object does not exist."""
+    try:
+        return await cluster.get(resource, key, **options)
+    except NotFound:
+        return None
+
+
+async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | None:
+    """Return the result of ``read``, or add its missing permission to ``denials``."""
+    try:
+        return await read
+    except Unauthenticated:
+        raise
+    except Forbidden as denied:
+        denials.append(denied)
+        return None
+
+
+async def list_decoded(
+    cluster: Cluster, resource: Resource, model: type[_ModelT], namespace: str = "", **options: Any
+) -> tuple[_ModelT, ...]:
+    """Decode all that :meth:`Cluster.encoded_pages` lists with these ``options``."""
+    pages = cluster.encoded_pages(resource, namespace, **options)
+    return tuple([decode(model, item) async for page in pages for item in page.items])

@@ -1,0 +1,62 @@
+"""Reads whether surge could replace a pod, before other responders take it out of service."""
+
+from typing import NamedTuple
+
+import structlog
+
+from cluster.client import Cluster
+from cluster.failures import ClusterFailure
+from cluster.key import Key
+from cluster.resources import DEPLOYMENTS
+from controller.workloads.claims import ClaimReader
+from drain.disruption.pod_volumes import SpecWithVolumes
+from drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from drain.disruption.workload_protection import opts_in_to_surge
+from rules.model.api import ApiType, ObjectMeta
+from rules.model.decode import decode
+
+_log = structlog.get_logger()
+
+
+class SurgeOutlook(NamedTuple):
+    replicas: int | None = None
+    """None if the workload is no Deployment, or if a read has failed."""
+    obstacle: str = ""
+    """Why surge starts no replacement, even if all replicas are ready."""
+
+
+class _Template(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    spec: SpecWithVolumes = SpecWithVolumes()
+
+
+class SurgeOutlookReader:
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._claims = ClaimReader(cluster)
+
+    async def read(self, namespace: str, workload: str) -> SurgeOutlook:
+        """``workload`` is given as ``Kind/name``."""
+        kind, _, name = workload.partition("/")
+        if kind != "Deployment":
+            return SurgeOutlook()
+        try:
+            spec = (await self._cluster.get(DEPLOYMENTS, Key(namespace, name)))["spec"]
+            # Several ready replicas already share their volumes.
+            pod = decode(_Template, spec.get("template", {}) if spec["replicas"] <= 1 else {})
+            names = sorted(pod.spec.claim_names)
+            claims = [await self._claims.read(Key(namespace, each)) for each in names]
+        except ClusterFailure as failure:  # the permissions come with surge
+            _log.debug("cannot tell whether a Deployment can surge", name=name, error=str(failure))
+            return SurgeOutlook()
+        strategy, is_allowed = spec.get("strategy", {}), opts_in_to_surge(pod.metadata.labels)
+        facts = SurgeFacts(
+            name,
+            is_paused=spec.get("paused", False),
+            strategy=strategy.get("type", "RollingUpdate"),
+            max_surge=strategy.get("rollingUpdate", {}).get("maxSurge", "25%"),
+            claims=claims,
+            written_volumes=() if is_allowed else sorted(pod.spec.written_volumes),
+        )
+        obstacle = find_surge_obstacle(facts)
+        return SurgeOutlook(spec["replicas"], obstacle.message if obstacle else "")

@@ -1,0 +1,303 @@
+"""Converts a Deployment, its pods and its autoscaler into the surge planner's input. Pure.
+
+Source: ``k8s.io/api`` (apps/v1, core/v1, autoscaling/v2) and ``pkg/controller/deployment/util`` of
+Kubernetes 1.37.2.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Final
+
+from msgspec import field
+
+from cluster.key import Key
+from controller.add_ons.surge import model
+from controller.add_ons.surge.handover import STARTING
+from controller.add_ons.surge.model import FailureReason, ReplacementProblem
+from controller.workloads.pod_start import STARTING_REASONS
+from drain.disruption.pdbs import PodForPdbCheck
+from drain.disruption.pod_volumes import SpecWithVolumes
+from drain.disruption.slots import NON_DISRUPTIVE_RESPONDERS
+from drain.disruption.surge import ObstacleReason, SurgeFacts, find_surge_obstacle
+from drain.disruption.tolerations import Toleration
+from rules.admission.responders import responders_of
+from rules.model.api import (
+    TERMINAL_PHASES,
+    ApiType,
+    Condition,
+    ConditionStatus,
+    EvictionResponder,
+    ObjectMeta,
+    PodSpec,
+    Time,
+)
+from rules.model.api import OwnerReference as Owner
+from rules.model.api import Pod as DeclaringPod
+from rules.model.lifecycle.states import condition_of
+from rules.model.pod_parts import StatusWithConditions
+from rules.model.policies import LabelSelector
+from rules.policy.selector_text import format_selector
+
+DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
+"""The annotation that orders a ReplicaSet's scale-down (core/v1, ``PodDeletionCost``)."""
+REVISION: Final = "deployment.kubernetes.io/revision"
+"""The annotation that numbers a Deployment's pod templates, on it and on its ReplicaSets."""
+_STALLED_REASON: Final = "ProgressDeadlineExceeded"
+"""The reason of the Progressing condition when a rollout has stalled."""
+_UNOBSERVED: Final = "it has just been changed"
+
+
+class MetadataOnlyObject(ApiType):
+    """Any API object, decoded only for its metadata."""
+
+    metadata: ObjectMeta = ObjectMeta()
+
+
+class RollingUpdate(ApiType):
+    max_surge: int | str = "25%"
+    max_unavailable: int | str = "25%"
+
+
+class Strategy(ApiType):
+    type: str = "RollingUpdate"
+    rolling_update: RollingUpdate = RollingUpdate()
+
+
+class DeploymentSpec(ApiType):
+    replicas: int = 1
+    paused: bool = False
+    min_ready_seconds: int = 0
+    selector: LabelSelector = LabelSelector()
+    strategy: Strategy = Strategy()
+
+
+class DeploymentStatus(ApiType):
+    observed_generation: int = 0
+    replicas: int = 0
+    """Pods of all its ReplicaSets."""
+    updated_replicas: int = 0
+    """Pods of the newest ReplicaSet."""
+    conditions: tuple[Condition, ...] = ()
+
+
+class DeploymentObject(ApiType):
+    """The fields of a Deployment that surge reads."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: DeploymentSpec = DeploymentSpec()
+    status: DeploymentStatus = DeploymentStatus()
+
+    def surge_facts(self) -> SurgeFacts:
+        spec, progress = self.spec, _find_condition(self.status.conditions, "Progressing")
+        is_rolling_out = rollout_progress(self) not in ("", _UNOBSERVED)
+        return SurgeFacts(
+            self.metadata.name,
+            spec.paused,
+            spec.strategy.type,
+            spec.strategy.rolling_update.max_surge,
+            progress.message if is_rolling_out and progress.reason == _STALLED_REASON else None,
+        )
+
+
+class ContainerStateWaiting(ApiType):
+    reason: str = ""
+    message: str = ""
+
+
+class ReplicaContainerState(ApiType):
+    waiting: ContainerStateWaiting | None = None
+    terminated: ApiType | None = None
+
+
+class ReplicaContainerStatus(ApiType):
+    state: ReplicaContainerState = ReplicaContainerState()
+
+
+class ReplicaPodStatus(StatusWithConditions):
+    init_container_statuses: tuple[ReplicaContainerStatus, ...] = ()
+    container_statuses: tuple[ReplicaContainerStatus, ...] = ()
+    message: str = ""
+    """Why the kubelet rejected or evicted the pod."""
+    start_time: Time | None = None
+
+    @property
+    def are_containers_running(self) -> bool:
+        states = (each.state for each in self.container_statuses)
+        return self.phase == "Running" and all(each == ReplicaContainerState() for each in states)
+
+
+class SpreadConstraint(ApiType):
+    """One of a pod's ``spec.topologySpreadConstraints``."""
+
+    max_skew: int = 1
+    topology_key: str = ""
+    when_unsatisfiable: str = ""
+    label_selector: LabelSelector | None = None
+    match_label_keys: tuple[str, ...] = ()
+    node_taints_policy: str = "Ignore"
+
+    def label_query(self, labels: Mapping[str, str]) -> str:
+        """Return the selector of the pods that this constraint counts for a pod with ``labels``."""
+        if self.label_selector is None:
+            return ""
+        same = [f"{key}={labels[key]}" for key in self.match_label_keys if key in labels]
+        return ",".join(filter(None, (format_selector(self.label_selector), *same)))
+
+
+class ReplicaPodSpec(SpecWithVolumes):
+    topology_spread_constraints: tuple[SpreadConstraint, ...] = ()
+    eviction_responders: tuple[EvictionResponder, ...] = ()
+    tolerations: tuple[Toleration, ...] = ()
+
+
+class ReplicaPod(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
+    status: ReplicaPodStatus = ReplicaPodStatus()
+    spec: ReplicaPodSpec = ReplicaPodSpec()
+
+    @property
+    def is_active(self) -> bool:
+        """Whether a ReplicaSet counts the pod: it is neither finished nor terminating."""
+        is_deleted = self.metadata.deletion_timestamp is not None
+        return not is_deleted and self.status.phase not in TERMINAL_PHASES
+
+    @property
+    def is_ready(self) -> bool:
+        return _find_condition(self.status.conditions, "Ready").status == ConditionStatus.TRUE
+
+    @property
+    def is_out_of_service(self) -> bool:
+        """Whether the pod is unready, and one of its responders may be the cause."""
+        spec = PodSpec(eviction_responders=self.spec.eviction_responders)
+        return not self.is_ready and any(
+            each.name not in NON_DISRUPTIVE_RESPONDERS
+            for each in responders_of(DeclaringPod(metadata=self.metadata, spec=spec))
+        )
+
+    def for_pdb_check(self) -> PodForPdbCheck:
+        metadata = self.metadata
+        return PodForPdbCheck(metadata.namespace, metadata.labels, self.status.phase, self.is_ready)
+
+
+class ScaleTarget(ApiType):
+    """An autoscaler's ``spec.scaleTargetRef``."""
+
+    kind: str = ""
+    name: str = ""
+
+
+class AutoscalerSpec(ApiType):
+    target: ScaleTarget = field(default=ScaleTarget(), name="scaleTargetRef")
+    min_replicas: int = 1
+    max_replicas: int = 1
+
+
+class AutoscalerObject(ApiType):
+    """A HorizontalPodAutoscaler."""
+
+    metadata: ObjectMeta = ObjectMeta()
+    spec: AutoscalerSpec = AutoscalerSpec()
+
+    def targets_deployment(self, deployment: str) -> bool:
+        return (self.spec.target.kind, self.spec.target.name) == ("Deployment", deployment)
+
+
+def controller_of(metadata: ObjectMeta) -> Owner:
+    """Return the object's controlling owner, or an empty reference."""
+    return next((owner for owner in metadata.owner_references if owner.controller), Owner())
+
+
+def unsupported_owner_problem(owner: Owner) -> ReplacementProblem:
+    """Explain why surge does not support a pod controlled by ``owner``."""
+    workload = f"{owner.kind} {owner.name}" if owner.name else "no workload"
+    message = f"the pod belongs to {workload}; only pods of Deployments are replaced"
+    return ReplacementProblem(FailureReason.UNSUPPORTED, message)
+
+
+def surge_blocker(deployment: DeploymentObject) -> ReplacementProblem | None:
+    """Return why the Deployment cannot surge, or None if it can."""
+    if (obstacle := find_surge_obstacle(deployment.surge_facts())) is None:
+        return None
+    is_rollout = obstacle.reason is ObstacleReason.ROLLOUT
+    reason = FailureReason.ROLLOUT if is_rollout else FailureReason.UNSUPPORTED
+    return ReplacementProblem(reason, obstacle.message)
+
+
+def rollout_progress(deployment: DeploymentObject) -> str:
+    """Describe the progress of the current rollout, or return "" without one."""
+    status = deployment.status
+    if status.observed_generation < deployment.metadata.generation:
+        return _UNOBSERVED
+    if status.updated_replicas == status.replicas:
+        return ""
+    return f"{status.updated_replicas} of {status.replicas} pods are new"
+
+
+def summarize_deployment(
+    deployment: DeploymentObject,
+    pods: Sequence[ReplicaPod],
+    autoscaler: AutoscalerObject | None,
+    now: datetime,
+) -> model.Deployment:
+    """Summarize a Deployment, its ``pods`` and its HPA for the surge planner."""
+    spec = deployment.spec
+    min_ready = timedelta(seconds=spec.min_ready_seconds)
+    failure = _find_condition(deployment.status.conditions, "ReplicaFailure")
+    not_created = ReplacementProblem(FailureReason.NOT_CREATED, failure.message)
+    limits = autoscaler.spec if autoscaler else None
+    owners = {controller_of(pod.metadata).name for pod in pods if pod.is_active}
+    return model.Deployment(
+        replicas=spec.replicas,
+        max_surge=spec.strategy.rolling_update.max_surge,
+        key=Key(deployment.metadata.namespace, deployment.metadata.name),
+        max_unavailable=spec.strategy.rolling_update.max_unavailable,
+        only_replica_set=owners.pop() if len(owners) == 1 else "",
+        pods=[_to_replica(pod, min_ready, now) for pod in pods if pod.is_active],
+        rollout=rollout_progress(deployment),
+        obstacle=surge_blocker(deployment),
+        trouble=not_created if failure.status == ConditionStatus.TRUE else None,
+        autoscaler=model.Autoscaler(limits.min_replicas, limits.max_replicas) if limits else None,
+        is_unobserved=rollout_progress(deployment) == _UNOBSERVED,
+        failed_pods=[
+            _to_replica(pod, min_ready, now)
+            for pod in pods
+            if pod.status.phase == "Failed" and pod.metadata.deletion_timestamp is None
+        ],
+    )
+
+
+def _to_replica(pod: ReplicaPod, min_ready: timedelta, now: datetime) -> model.Replica:
+    since = _find_condition(pod.status.conditions, "Ready").last_transition_time or now
+    metadata, is_ready = pod.metadata, pod.is_ready
+    return model.Replica(
+        uid=metadata.uid,
+        name=metadata.name,
+        created=metadata.creation_timestamp or now,
+        # As in Kubernetes' IsPodAvailable, the kubelet's clock matters only with minReadySeconds.
+        is_available=is_ready and (not min_ready or now - since >= min_ready),
+        cost=metadata.annotations.get(DELETION_COST),
+        trouble=None if is_ready else _unready_cause(pod),
+    )
+
+
+def _unready_cause(pod: ReplicaPod) -> ReplacementProblem:
+    if pod.status.phase == "Failed":
+        message = f"replacement {pod.metadata.name} failed: {pod.status.message}"
+        return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+    scheduled = _find_condition(pod.status.conditions, "PodScheduled")
+    if scheduled.status == ConditionStatus.FALSE:
+        message = scheduled.message or scheduled.reason
+        return ReplacementProblem(FailureReason.UNSCHEDULABLE, message)
+    message = next(_container_errors(pod.status), "")
+    return ReplacementProblem(FailureReason.NOT_READY, message) if message else STARTING
+
+
+def _container_errors(status: ReplicaPodStatus) -> Iterator[str]:
+    for container in (*status.init_container_statuses, *status.container_statuses):
+        waiting = container.state.waiting
+        if waiting and waiting.reason and waiting.reason not in STARTING_REASONS:
+            yield ": ".join(filter(None, (waiting.reason, waiting.message)))
+
+
+def _find_condition(conditions: Sequence[Condition], type_: str) -> Condition:
+    return condition_of(conditions, type_) or Condition()

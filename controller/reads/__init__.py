@@ -1,0 +1,1 @@
+"""The reads that several add-ons make through their context."""

@@ -1,0 +1,1 @@
+"""Detects Kubernetes' own eviction controller, so that Usher stands down beside it."""

@@ -1,0 +1,53 @@
+"""Match tolerations with taints.
+
+Source: ``ToleratesTaint`` in core/v1/toleration.go of Kubernetes 1.37.2.
+"""
+
+from typing import Protocol
+
+from rules.model.api import ApiType
+from rules.model.pod_parts import SpecWithNodeName
+
+
+class KeyedToleration(Protocol):
+    """The fields of a toleration that select a taint's key and value."""
+
+    @property
+    def key(self) -> str: ...
+
+    @property
+    def operator(self) -> str: ...
+
+    @property
+    def value(self) -> str: ...
+
+
+class Toleration(ApiType):
+    key: str = ""
+    operator: str = ""
+    value: str = ""
+    effect: str = ""
+
+
+class SpecWithTolerations(SpecWithNodeName):
+    tolerations: tuple[Toleration, ...] = ()
+
+
+def tolerates(toleration: KeyedToleration, key: str, value: str) -> bool:
+    """Whether a toleration matches a taint's key and value. The caller compares the effects."""
+    if toleration.operator == "Exists":
+        return toleration.key in ("", key)
+    if toleration.key != key:
+        return False
+    if toleration.operator in ("Gt", "Lt"):
+        return compare_integers(value, toleration.operator, toleration.value)
+    return toleration.operator in ("", "Equal") and toleration.value == value
+
+
+def compare_integers(left: str, operator: str, right: str) -> bool:
+    """Evaluate ``Gt`` or ``Lt``, as in tolerations and node affinity. False for other text."""
+    try:
+        difference = int(left) - int(right)
+    except ValueError:
+        return False
+    return difference > 0 if operator == "Gt" else difference < 0

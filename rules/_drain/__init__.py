@@ -1,1 +1,0 @@
-"""What only drains need: holds, waits, PDBs, nodes, and the warnings about policies."""

@@ -1,1 +1,0 @@
-"""Parts that several models share, and the code that walks any model's fields."""

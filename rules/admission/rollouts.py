@@ -1,0 +1,59 @@
+"""Warns of an admitted change to a pod template whose pods will be denied.
+
+An update is not judged for the responders that it leaves unchanged, but each new pod is. So a
+rollout can remove a pod that nothing replaces.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from rules.evaluate import Policy, Violation, evaluate
+from rules.field import Path
+from rules.model.decode import DecodeError, Encoded, decode
+from rules.model.request import Operation, Request
+from rules.rule import Enforcement
+
+# The webhook does not know the selectors of its registration, which can exclude only the pods.
+_CONSEQUENCE: Final = (
+    "new pods from this template will be denied unless they are exempt from validation, "
+    "so correct it"
+)
+
+
+def rollout_warnings(
+    request: Request, policy: Policy, new: Encoded, old: Encoded
+) -> list[Violation]:
+    """Return a warning for each cause that denies the new pods of an admitted update.
+
+    ``new`` and ``old`` are the whole objects, because ``request`` has only a part of the template.
+    """
+    if not request.root or request.subresource or request.operation != Operation.UPDATE:
+        return []
+    # A controller creates the pods, so the writer's break-glass group does not count.
+    creation = request._replace(operation=Operation.CREATE, old_object=None, user=None)
+    denied = evaluate(creation, policy).denied
+    if not denied or _has_same_template(new, old, request.root):
+        return []
+    return [_as_warning(each) for each in denied]
+
+
+def _has_same_template(new: Encoded, old: Encoded, root: Path) -> bool:
+    try:
+        return _template(new, root) == _template(old, root)
+    except DecodeError:  # such as a huge number, which no API server sends
+        return False
+
+
+def _template(workload: Encoded, root: Path) -> object:
+    value: object = decode(dict[str, Any], workload)
+    for name in root.split("."):
+        value = value.get(name) if isinstance(value, Mapping) else None
+    return value
+
+
+def _as_warning(violation: Violation) -> Violation:
+    detail = "; ".join(filter(None, (violation.error.detail, _CONSEQUENCE)))
+    error = replace(violation.error, detail=detail)
+    return replace(violation, error=error, enforcement=Enforcement.WARN)

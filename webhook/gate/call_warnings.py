@@ -1,0 +1,28 @@
+"""Emit the warning Events of a ``pods/eviction`` call that do not depend on a write."""
+
+from cluster.drain.hold.events import HoldEvents
+from cluster.event import Event, pod_reference
+from cluster.recorder import Record
+from webhook.gate.decision import CallerKind, PodState
+from webhook.gate.findings import EvictionCall, Findings
+from webhook.gate.wait_state import WaitState
+
+
+def emit_warnings(
+    record: Record, call: EvictionCall, findings: Findings, *, is_enforced: bool
+) -> None:
+    # Under overload, an Event for each call would add to it.
+    if call.is_read_only or findings.found.state is PodState.OVERLOADED:
+        return
+    events, pod = HoldEvents(record), pod_reference(call.namespace, findings.pod(call.name))
+    if findings.found.state is PodState.UNREADABLE:
+        record(Event("RespondersUnreadable", findings.found.problem, is_warning=True), [pod])
+    if not is_enforced:
+        if findings.wait.holds:
+            is_exempt = call.caller is CallerKind.BREAK_GLASS
+            cause = "a break-glass group evicts it" if is_exempt else "the gate only warns"
+            events.wait_skipped(findings.wait.released(cause), [pod])
+    elif findings.wait_state is WaitState.UNKNOWN:
+        events.gate_error(f"The eviction of pod {call.name} is held: {findings.found.problem}", pod)
+    elif findings.is_wait_skipped:
+        events.wait_skipped(findings.wait, [pod])
