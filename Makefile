@@ -93,12 +93,15 @@ layers: setup ## Check the import contracts
 # test_reads.py evaluates every rule thousands of times and runs without it.
 fast-tests: unit-tests rule-tests ## All quick tests that need no cluster
 
-unit-tests: setup ## Those outside tests/rules
-	$(BIN)/pytest -n auto --dist worksteal -m "not e2e and not slow and not real_nodes" --ignore tests/rules
+PURE_TESTS := tests/rules tests/drain tests/cli/test_crd.py
 
-rule-tests: setup ## Those in tests/rules, which must cover all of rules/, drain/ and cli/crd/
+unit-tests: setup ## Those outside the next target
+	$(BIN)/pytest -n auto --dist worksteal -m "not e2e and not slow and not real_nodes" \
+		$(addprefix --ignore=,$(PURE_TESTS))
+
+rule-tests: setup ## Those of rules/, drain/ and cli/crd/, which must cover every line
 	$(BIN)/pytest -m "not slow" tests/rules/test_reads.py
-	$(BIN)/pytest -n auto --dist worksteal -m "not slow" tests/rules \
+	$(BIN)/pytest -n auto --dist worksteal -m "not slow" $(PURE_TESTS) \
 		--ignore tests/rules/test_reads.py --cov=rules --cov=drain --cov=cli/crd --cov-report=
 	$(BIN)/coverage report --include='rules/*,drain/*,cli/crd/*' --fail-under=100 --skip-covered
 
@@ -165,7 +168,8 @@ test-extended-e2e: test-extended-chart test-extended-drains test-extended-api ##
 
 EXTENDED_E2E = $(E2E) -m "($(EXTENDED)) and not real_nodes" --durations=20
 CHART_TESTS := tests/chart tests/compat tests/docs tests/examples tests/image
-DRAIN_TESTS := tests/autoscaler tests/cli tests/gate tests/outage tests/surge tests/upgrade tests/wait
+DRAIN_TESTS := tests/cli tests/gate tests/outage tests/upgrade tests/wait \
+	$(addprefix tests/controller/add_ons/,cluster_autoscaler surge wait_responder)
 # This test compares the times of two clusters, so nothing runs beside it.
 NODE_FAILURES := tests/node_failures
 

@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from tests.autoscaler.pool import DISABLED, Pool
 from tests.bench.contenders import peak_megabytes
+from tests.controller.add_ons.cluster_autoscaler.pool import DISABLED, Pool
 from tests.controller.program import running
 from tests.e2e.waiting import eventually
 from tests.fakes.programs.cluster_autoscaler import Autoscaler

@@ -19,12 +19,12 @@ from rich.table import Table
 
 from tests.cli.check.bed import REGISTRATION, VALUES, installed
 from tests.cli.check.pools import Pool
+from tests.controller.add_ons.surge.bed import is_ready
 from tests.controller.rights import CONTROLLER
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually_reach
 from tests.outage.history import recording
 from tests.outage.pool import OldPool
-from tests.surge.bed import is_ready
 from tools.controlplane import ControlPlane, Mode
 from tools.controlplane.fake_kubelet import START_SECONDS, START_STEPS, STOP_SECONDS
 from tools.generate.rendering import render

@@ -11,7 +11,7 @@ import yaml
 from cluster.client import PAGE_SIZE
 from controller.add_ons.node_health.planning.zones import Health
 from tests.cli.conftest import Run, Usher
-from tests.controller.node_bed import REGION, Bed, running_bed
+from tests.controller.add_ons.node_health.node_bed import REGION, Bed, running_bed
 from tests.controller.program import running
 from tests.controller.rights import CONTROLLER, NODE_HEALTH, PERMISSIONS, STRANGER
 from tests.e2e import rbac

@@ -31,12 +31,17 @@ from controller.holds.checker import WaitSettings
 from rules.model.decode import decode_model
 from rules.model.hold_record import EvictionHold, Phase
 from rules.text.times import format_time, parse_time
-from tests.autoscaler import simulated
-from tests.autoscaler.pool import PAUSED
-from tests.autoscaler.simulated import MARKS, in_virtual_time, marks, usher
 from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
 from tests.compat.recorded_objects import assert_nothing_lost
+from tests.controller.add_ons.cluster_autoscaler import simulated
+from tests.controller.add_ons.cluster_autoscaler.pool import PAUSED
+from tests.controller.add_ons.cluster_autoscaler.simulated import (
+    MARKS,
+    in_virtual_time,
+    marks,
+    usher,
+)
 from tests.fakes.stateful_set_cluster import Replica
 
 PHASES = {

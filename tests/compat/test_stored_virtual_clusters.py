@@ -15,9 +15,9 @@ import pytest
 
 from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.text.times import parse_time
-from tests.autoscaler.simulated import in_virtual_time, usher
 from tests.compat.recorded_cluster import Snapshot, pod_of
 from tests.compat.recorded_workloads import FORMAT_8, RETRY_SECONDS, Drain
+from tests.controller.add_ons.cluster_autoscaler.simulated import in_virtual_time, usher
 
 OTHER_PODS = 5
 

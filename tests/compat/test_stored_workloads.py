@@ -62,7 +62,6 @@ from rules.model.lifecycle.controller_failure import FAILURE_CONDITION, controll
 from rules.model.lifecycle.request_metadata import THEN_EVICT_CALL_ANNOTATION
 from rules.model.policies import SURGE_RESPONDER
 from rules.text.times import parse_time
-from tests.autoscaler.simulated import in_virtual_time, usher
 from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import Snapshot
 from tests.compat.recorded_objects import assert_nothing_lost
@@ -78,6 +77,7 @@ from tests.compat.recorded_workloads import (
     Drain,
     since_format_8,
 )
+from tests.controller.add_ons.cluster_autoscaler.simulated import in_virtual_time, usher
 from tests.controller.program import states
 from tests.fakes.api_server import PODS
 from tests.fakes.surge_cluster import STATE_CONFIG_MAP

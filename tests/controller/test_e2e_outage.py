@@ -15,7 +15,13 @@ from typing import Final
 import pytest
 
 from controller.add_ons.node_health.planning.zones import Health
-from tests.controller.node_bed import SILENT_RESPONDER, Bed, CreatedRequest, running_bed, turns
+from tests.controller.add_ons.node_health.node_bed import (
+    SILENT_RESPONDER,
+    Bed,
+    CreatedRequest,
+    running_bed,
+    turns,
+)
 from tests.controller.program import Program, running
 from tests.controller.rights import CONTROLLER, NODE_HEALTH, PERMISSIONS
 from tests.e2e import rbac

@@ -7,6 +7,7 @@ from tempfile import mkdtemp
 import pytest
 
 from rules.model.lifecycle.request_metadata import GATE_REQUESTER
+from tests.controller.add_ons.surge.bed import VALUES, Scheduler, Shop
 from tests.controller.program import reasons
 from tests.controller.rights import CONTROLLER, DRAINER, ONCALL
 from tests.docs.answer import Answer
@@ -16,7 +17,6 @@ from tests.examples.shell import run_shell
 from tests.gate.scene import FIRST, Node, controlled, gated
 from tests.gate.tools import KubectlDrain
 from tests.needs import needs_program
-from tests.surge.bed import VALUES, Scheduler, Shop
 from tools.controlplane import Mode
 
 pytestmark = [pytest.mark.e2e, needs_program("jq")]

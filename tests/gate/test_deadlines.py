@@ -8,8 +8,8 @@ import pytest
 
 from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
 from rules.model.lifecycle.request_metadata import DRAIN_REQUESTER
-from tests.autoscaler.simulated import in_virtual_time, usher
 from tests.builders.served_objects import target_of
+from tests.controller.add_ons.cluster_autoscaler.simulated import in_virtual_time, usher
 from tests.controller.program import states
 from tests.fakes.gate_cluster import FAILOVER
 from tests.fakes.hold_cluster import HoldWorld

@@ -11,8 +11,8 @@ from collections import defaultdict
 from contextlib import contextmanager, suppress
 from datetime import datetime
 
+from tests.controller.add_ons.surge.bed import is_ready
 from tests.e2e.waiting import eventually
-from tests.surge.bed import is_ready
 
 _MARKER = "test.usher.dev/marker"
 

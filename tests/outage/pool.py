@@ -15,11 +15,11 @@ import yaml
 from controller.add_ons.surge.registration import NAME, PRIORITY
 from rules.model.api import RESPONDERS_ANNOTATION
 from tests.cli.check.pools import Pool
+from tests.controller.add_ons.surge.bed import is_ready
 from tests.controller.program import now_timestamp
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.tools import KubectlDrain, UsherDrain
-from tests.surge.bed import is_ready
 from tools import ROOT
 from tools.controlplane.fake_kubelet import START_SECONDS
 

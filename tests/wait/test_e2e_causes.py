@@ -5,10 +5,10 @@ from itertools import product
 
 import pytest
 
+from tests.controller.add_ons.surge.bed import VALUES, Scheduler, Shop
 from tests.e2e.waiting import eventually
 from tests.gate.scene import Node, controlled, gated
 from tests.gate.tools import KubectlDrain, UsherDrain
-from tests.surge.bed import VALUES, Scheduler, Shop
 from tests.wait.scene import apply, policy_for
 from tools.controlplane import Mode
 

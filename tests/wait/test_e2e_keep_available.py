@@ -17,6 +17,7 @@ from rules.model.lifecycle.states import CANCELED
 from rules.model.policies import POLICY_API_VERSION
 from tests.chart.registration import registered
 from tests.chart.released import CHART_760A0B45
+from tests.controller.add_ons.surge.bed import VALUES, Scheduler, Shop
 from tests.controller.program import now_timestamp
 from tests.controller.rights import CONTROLLER
 from tests.docs.answer import Answer
@@ -25,7 +26,6 @@ from tests.fakes.programs import velero
 from tests.fakes.programs.faulty_proxy import Proxy
 from tests.gate.scene import FIRST, controlled, gated, set_ready
 from tests.gate.tools import KubectlDrain, UsherDrain
-from tests.surge.bed import VALUES, Scheduler, Shop
 from tests.wait.scene import BUSY, apply, hold_path, policy_for
 from tools import ROOT
 from tools.controlplane import Mode

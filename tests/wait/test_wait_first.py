@@ -10,8 +10,8 @@ from rules.model.api import EVICTOR, MAX_POD_RESPONDERS, MAX_PRIORITY, Eviction
 from rules.model.decode import decode_model
 from rules.model.lifecycle.states import sort_responders
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
-from tests.autoscaler.simulated import RUNNER, in_virtual_time, usher
 from tests.builders.served_objects import target_of
+from tests.controller.add_ons.cluster_autoscaler.simulated import RUNNER, in_virtual_time, usher
 from tests.controller.program import reasons, states
 from tests.fakes.hold_cluster import HoldWorld
 

@@ -703,7 +703,10 @@ def test_every_problem_that_check_can_report_has_a_test_of_its_remedy():
     elsewhere |= {"replacement-denied"}  # test_e2e_check.py
     elsewhere |= {"broken-registration", "admission-policy-missing"}  # in tests/chart
     elsewhere |= {"several-controllers"}  # tests/chart/test_e2e_second_release.py
-    elsewhere |= {"leftover-annotation", "leftover-taint"}  # tests/autoscaler removes them
+    elsewhere |= {
+        "leftover-annotation",
+        "leftover-taint",
+    }  # tests/controller/add_ons/cluster_autoscaler removes them
     elsewhere |= {"invalid-policy", "hold-not-stored", "outdated-crd"}  # test_e2e_degraded.py
     elsewhere |= {"eviction-quota"}  # tests/gate/test_e2e_outages.py
     elsewhere |= {"preventable-outage", "unchecked-replacement"}  # in own tests

@@ -5,8 +5,8 @@ from contextlib import contextmanager
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from tests.autoscaler.pool import BUSY, CANDIDATE, PAUSED, TO_BE_DELETED
 from tests.compat.recorder.scene import REFUSED_BY_PDB, Scene
+from tests.controller.add_ons.cluster_autoscaler.pool import BUSY, CANDIDATE, PAUSED, TO_BE_DELETED
 from tests.controller.program import now_timestamp
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST

@@ -2,7 +2,7 @@
 
 from rules.model.api import API_VERSION, RESPONDERS_ANNOTATION
 from rules.model.policies import POLICY_API_VERSION
-from tests.autoscaler.pool import Pool
+from tests.controller.add_ons.cluster_autoscaler.pool import Pool
 from tests.controller.program import now_timestamp
 from tests.e2e.waiting import eventually
 from tests.fakes.programs import keda

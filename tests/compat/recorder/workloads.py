@@ -3,13 +3,13 @@
 import json
 
 from tests.compat.recorder.scene import CONTAINERS, NEVER_STARTS, REFUSED_BY_PDB, Scene
+from tests.controller.add_ons.surge import bans
+from tests.controller.add_ons.surge.bed import MEMORY
 from tests.controller.rights import CONTROLLER
 from tests.e2e.api import APPLY
 from tests.e2e.waiting import eventually
 from tests.fakes.programs import keda
 from tests.fakes.programs.metrics_server import autoscaler_spec
-from tests.surge import bans
-from tests.surge.bed import MEMORY
 
 _JOB = {"job": "true"}
 _KARPENTER_NODE = {"karpenter.sh/nodepool": "default"}

@@ -7,7 +7,7 @@ annotation is not unneeded: it loses the soft taint, and its unneeded time start
 import time
 from collections import Counter
 
-from tests.autoscaler.pool import CANDIDATE, TO_BE_DELETED
+from tests.controller.add_ons.cluster_autoscaler.pool import CANDIDATE, TO_BE_DELETED
 from tests.e2e.waiting import eventually
 
 UNNEEDED_SCANS = 4

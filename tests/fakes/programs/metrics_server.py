@@ -3,10 +3,10 @@
 from datetime import UTC, datetime
 from typing import Final
 
+from tests.controller.add_ons.surge.bed import Shop
 from tests.e2e.api import Object
 from tests.e2e.cluster import Cluster
 from tests.e2e.waiting import eventually
-from tests.surge.bed import Shop
 
 _GROUP: Final = "metrics.k8s.io"
 _METRICS: Final = f"/apis/{_GROUP}/v1beta1"
