@@ -133,3 +133,11 @@ class UntrustedCertificate(Unreachable):
 
 class WatchStalled(Unreachable):
     """A watch has stopped delivering, as when a proxy buffers it or has lost its server."""
+
+
+class CredentialsUnavailable(Unreachable):
+    """The credentials were rejected, and new ones cannot be loaded, as when a plugin fails."""
+
+    @property
+    def metric_label(self) -> str:
+        return Unreachable.__name__

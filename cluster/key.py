@@ -1,4 +1,4 @@
-"""The namespace and name that identify a Kubernetes object."""
+"""What identifies a Kubernetes object: its namespace, and its name or UID."""
 
 from typing import NamedTuple
 
@@ -14,3 +14,10 @@ class Key(NamedTuple):
         if not (namespace and slash and name) or "/" in name:
             raise ValueError("must be <namespace>/<name>")
         return cls(namespace, name)
+
+
+class PodId(NamedTuple):
+    """Identifies one pod over time. Its name can be reused, and a restore copies its UID."""
+
+    namespace: str
+    uid: str

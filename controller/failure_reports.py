@@ -21,8 +21,7 @@ from cluster.failures import (
     TooManyRequests,
     TooManyRequestsCause,
 )
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from cluster.resources import EVICTION_REQUESTS
 from cluster.responses.missing_permissions import is_refusal_new
 from controller.add_on_base import AddOn, AddOnContext

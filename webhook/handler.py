@@ -28,14 +28,13 @@ from webhook.gate.access import GateAuthenticator
 from webhook.gate.decision import GateMode
 from webhook.gate.endpoint import DisabledGate, Gate
 from webhook.gate.lookup_queue import LookupQueue, lookup_seconds
-from webhook.limits import UID, ConnectionLimiter, OverloadedError
+from webhook.limits import SUBJECT, UID, ConnectionLimiter, OverloadedError
 from webhook.metrics import WebhookMetrics
 from webhook.oversized import HEAD_BYTES, deny_oversized
 from webhook.recording.entry import RequestAndResponse
 from webhook.recording.recorder import Recorder
 from webhook.responder_keeper import ResponderKeeper
 from webhook.review import Review, decode
-from webhook.review_subject import SUBJECT
 from webhook.settings import ANSWER_MARGIN_SECONDS, WebhookSettings
 
 PATH: Final = "/validate"

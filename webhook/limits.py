@@ -19,7 +19,6 @@ from typing import Final, cast
 import structlog
 from aiohttp import HttpVersion10, HttpVersion11, hdrs, web
 
-from webhook.review_subject import SUBJECT
 from webhook.settings import (
     HEADER_SECONDS,
     IDLE_SECONDS,
@@ -36,6 +35,10 @@ UID: Final = web.RequestKey("UID", str)
 """Request key of the review's uid, for logging."""
 
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
+
+
+SUBJECT: Final = web.RequestKey("SUBJECT", dict[str, str])
+"""The log fields that name the object. A request has them once its review is decoded."""
 
 
 class OverloadedError(web.HTTPInternalServerError):

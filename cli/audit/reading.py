@@ -18,8 +18,7 @@ from cluster.client import Cluster
 from cluster.failures import NotFound
 from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from rules.model.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.model.decode import KIND_SCHEMAS, KindSchema, load, read

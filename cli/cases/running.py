@@ -10,10 +10,14 @@ from cli.cases.manifests import load_manifests, load_with_sources
 from cli.cases.policy_effects import PolicyEffects, apply_policies
 from cli.cases.schema import Case, CaseTable
 from cli.manifests.stored import StoredObject, StoredObjects
-from cli.validation.objects.admission import ValidationSettings, report_malformed, validate_manifest
+from cli.validation.objects.admission import (
+    ValidationSettings,
+    fills_uids,
+    report_malformed,
+    validate_manifest,
+)
 from cli.validation.objects.patching import PatchType
 from cli.validation.objects.rbac.authorizer import with_implied_groups
-from cli.validation.objects.uid_mutation import fills_uids
 from cli.validation.report.findings import DocumentReport, Finding, Severity
 from cli.validation.report.skipped_guards import RBAC, USER, explain_skipped_guards
 from rules.evaluate import Policy

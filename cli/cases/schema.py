@@ -5,9 +5,10 @@ from typing import Annotated, Any, Final, Literal, Self
 from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
 from cli.cases.responders import NameOrResponder
+from cli.manifests.sources import Source
 from cli.terminal.suggestions import did_you_mean
 from cli.validation.objects.patching import PatchType
-from cluster.files.models import FileModel, Timestamp
+from cluster.files.models import FileModel, Timestamp, load_model
 from rules import FAMILIES
 from rules.catalog import RULES
 from rules.model.request import Operation
@@ -130,3 +131,9 @@ class CaseTable(FileModel):
             if case.selected_by is not None and case.policies is None and self.policies is None:
                 raise ValueError(f"cases[{index}].selectedBy: requires policies")
         return self
+
+
+def read_cases(source: Source) -> CaseTable:
+    """Read and validate a case file. Raises InputError with every error in it."""
+    with source.raise_as_input_error():
+        return load_model(CaseTable, source.name, source.read())

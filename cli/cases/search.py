@@ -7,8 +7,7 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from cli.cases.reading import read_cases
-from cli.cases.schema import CaseTable
+from cli.cases.schema import CaseTable, read_cases
 from cli.manifests.objects import Manifest, nested_value, read_manifest_file
 from cli.manifests.sources import Source, find_sources
 from cli.terminal.exits import InputError

@@ -12,7 +12,6 @@ import click
 from click.core import ParameterSource
 
 from cli.command_line.group import usher
-from cli.command_line.map_options import takes_nested_map
 from cli.terminal.exits import InputError
 from cli.terminal.log_lines import echo_inert
 from cli.terminal.suggestions import did_you_mean
@@ -143,3 +142,13 @@ def _flatten(maps: dict[str, Any]) -> dict[str, Any]:
         if not isinstance(inner, dict):
             raise click.BadParameter(f"the value of '{outer}' must be a map")
     return {f"{outer}/{key}": item for outer, inner in maps.items() for key, item in inner.items()}
+
+
+def takes_map(option: click.Option) -> bool:
+    """Whether its values are like ``KEY=VALUE``."""
+    return option.multiple and "=" in (option.metavar or "")
+
+
+def takes_nested_map(option: click.Option) -> bool:
+    """Whether its values are like ``OUTER/KEY=VALUE``."""
+    return takes_map(option) and "/" in (option.metavar or "")

@@ -10,7 +10,7 @@ from cli.conformance.scenario_run import NoHeartbeat, ResponderUnderTest, Scenar
 from cli.conformance.scenarios import SCENARIOS, Scenario
 from cli.conformance.simulated_controller import SimulatedController
 from cli.connection.leadership import Leadership, read_leader_status
-from cli.connection.pausing import find_lease
+from cli.connection.running_controller.search import find_lease
 from cli.connection.upstream import QUESTION, why_upstream_is_unknown
 from cli.terminal.exits import InputError
 from cli.terminal.progress import spinner

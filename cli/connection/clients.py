@@ -14,7 +14,6 @@ import click
 from cli.command_line.model import Option, Options
 from cli.command_line.namespace_names import describe_missing_namespace
 from cli.terminal.exits import ClusterError, InputError
-from cluster.connection.credential_failure import CredentialsUnavailable
 from cluster.connection.kubeconfig import (
     DEFAULT_NAMESPACE,
     ConfigurationError,
@@ -27,6 +26,7 @@ from cluster.connection.kubeconfig import (
 from cluster.failures import (
     ClusterFailure,
     Conflict,
+    CredentialsUnavailable,
     Forbidden,
     Gone,
     NotFound,

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from cli.connection.pausing import find_lease
+from cli.connection.running_controller.search import find_lease
 from cli.terminal.exits import InputError
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.connection.transport import HttpRequest

@@ -11,8 +11,13 @@ from math import inf
 from typing import Final, NamedTuple, TypeVar
 
 from cluster.backoff import TRANSIENT
-from cluster.connection.credential_failure import CredentialsUnavailable
-from cluster.failures import ClusterFailure, NotFound, Rejected, Unauthenticated
+from cluster.failures import (
+    ClusterFailure,
+    CredentialsUnavailable,
+    NotFound,
+    Rejected,
+    Unauthenticated,
+)
 from cluster.responses.denials import ADMISSION_NOT_READY
 from cluster.responses.missing_permissions import is_refusal_final, is_refusal_new
 from cluster.responses.verdict import is_denial

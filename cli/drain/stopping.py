@@ -17,8 +17,7 @@ from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.routing import target_uid

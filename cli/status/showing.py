@@ -13,8 +13,7 @@ from cli.status.changes import changes
 from cli.status.lines import change_line, overview_lines
 from cli.status.live import StatusCache
 from cli.status.overview import Overview, PodFilter
-from cli.status.scope import describe_scope
-from cli.status.summary import scope_of
+from cli.status.summary import describe_scope, scope_of
 from cli.status.table import render
 from cli.terminal.log_lines import echo_inert
 from rules.text.hazards import find_hazards

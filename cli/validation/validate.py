@@ -12,11 +12,10 @@ from cli.manifests.boundary import confined
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
 from cli.manifests.stored import StoredObjects
 from cli.terminal.log_lines import inert_with_position
-from cli.validation.objects.admission import ValidationSettings
+from cli.validation.objects.admission import ValidationSettings, fills_uids
 from cli.validation.objects.old_objects import read_old_objects
 from cli.validation.objects.rbac.authorizer import Authorizer, with_implied_groups
 from cli.validation.objects.rbac.reading import RbacManifests
-from cli.validation.objects.uid_mutation import fills_uids
 from cli.validation.report.acceptance import accept_unchecked
 from cli.validation.report.findings import Notice, Report, Severity
 from cli.validation.report.notices import notices

@@ -15,13 +15,13 @@ from usher_responder._apply import encode_apply
 
 from cluster import clock
 from cluster.connection.configuration import Configuration, ConnectionSettings
-from cluster.connection.credential_failure import CredentialsUnavailable
 from cluster.connection.kubeconfig import ConfigurationError, Kubeconfig
 from cluster.connection.pool import ConnectionPool
 from cluster.connection.renewal_priority import USES_RESERVED_CONNECTION
 from cluster.connection.server_time import SETTLING, ServerTime
 from cluster.connection.tls import make_connector
 from cluster.failures import (
+    CredentialsUnavailable,
     ServerFailure,
     TooManyRequests,
     Unreachable,

@@ -23,8 +23,6 @@ from rules.model.api import (
     ObservedGeneration,
     PodResponders,
 )
-from rules.model.policy_until import HttpGet as HttpGet  # noqa: PLC0414 - exported
-from rules.model.policy_until import WaitUntil as WaitUntil  # noqa: PLC0414 - exported
 
 POLICY_GROUP: Final = "usher.dev"
 POLICY_VERSION: Final = "v1alpha1"
@@ -85,6 +83,21 @@ class MaintenanceWindow(ApiType):
             force_setattr(self, "days", tuple(_DAYS.get(day.lower(), day) for day in self.days))
         if re.fullmatch("[0-9]:[0-5][0-9]", self.start):
             force_setattr(self, "start", f"0{self.start}")
+
+
+class HttpGet(ApiType):
+    """An endpoint on the pod's own IP. It has no host, scheme or headers, by design."""
+
+    port: Annotated[Int32 | str | None, Required()] = None
+    """The name or number of a port that the pod declares."""
+    path: str = ""
+    """The path, with an optional query. Empty means ``/``."""
+
+
+class WaitUntil(ApiType):
+    """A question to the pod, which is held until it answers yes."""
+
+    http_get: Annotated[HttpGet | None, Required()] = None
 
 
 class WaitSpec(ApiType):

@@ -15,8 +15,7 @@ import pytest
 from kubernetes_asyncio import client
 from usher_responder import Turn, _follower, _turn, respond, responder
 from usher_responder._client import ClusterEvictions
-from usher_responder._interface import ServerTime
-from usher_responder.evictions import ClusterError, MissingError
+from usher_responder.evictions import ClusterError, MissingError, ServerTime
 from usher_responder.protocol import Document
 from usher_responder.testing import FakeEvictions
 

@@ -19,8 +19,12 @@ from kubernetes_asyncio.config import incluster_config
 from usher_responder import _client, _connection, _election, connect
 from usher_responder._client import ClusterEvictions
 from usher_responder._election import LeaseElection, LeaseLostError
-from usher_responder._interface import UndecidedForbiddenError
-from usher_responder.evictions import ClusterError, ForbiddenError, MissingError
+from usher_responder.evictions import (
+    ClusterError,
+    ForbiddenError,
+    MissingError,
+    UndecidedForbiddenError,
+)
 from usher_responder.protocol import Pod
 
 

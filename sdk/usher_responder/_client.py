@@ -14,7 +14,8 @@ import aiohttp
 from kubernetes_asyncio import client, config, watch
 
 from usher_responder._apply import CONTENT_TYPE, encode_apply
-from usher_responder._interface import (
+from usher_responder._pages import list_in_pages
+from usher_responder.evictions import (
     REQUEST_SECONDS,
     ClusterError,
     ConflictError,
@@ -26,7 +27,6 @@ from usher_responder._interface import (
     ServerTime,
     UndecidedForbiddenError,
 )
-from usher_responder._pages import list_in_pages
 from usher_responder.protocol import (
     GROUP,
     PLURAL,

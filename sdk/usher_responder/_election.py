@@ -18,9 +18,8 @@ from uuid import uuid4
 from kubernetes_asyncio import client
 
 from usher_responder._client import raise_as_cluster_error
-from usher_responder._interface import ConflictError
 from usher_responder._permissions import RequiredPermission
-from usher_responder.evictions import ClusterError, MissingError
+from usher_responder.evictions import ClusterError, ConflictError, MissingError
 from usher_responder.protocol import Document
 
 _LEASE_SECONDS: Final = 15

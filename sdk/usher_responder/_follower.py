@@ -8,7 +8,6 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-from usher_responder._interface import UndecidedForbiddenError
 from usher_responder._metrics import ACTIVE, TURNS
 from usher_responder._responder import Responder
 from usher_responder._summary import (
@@ -20,7 +19,13 @@ from usher_responder._summary import (
     summarize,
 )
 from usher_responder._turn import GiveUp, Turn, Work, backoff_delays
-from usher_responder.evictions import ClusterError, Evictions, ForbiddenError, MissingError
+from usher_responder.evictions import (
+    ClusterError,
+    Evictions,
+    ForbiddenError,
+    MissingError,
+    UndecidedForbiddenError,
+)
 from usher_responder.protocol import SILENCE, Pod, State
 
 _HANDLER_ATTEMPTS: Final = 50

@@ -4,12 +4,11 @@ A cluster keeps ended Evictions for a day, and a decoded one takes tens of kilob
 """
 
 import sys
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from datetime import datetime
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from usher_responder._succession import Attempt, superseded_attempts
 from usher_responder.protocol import (
     Document,
     Pod,
@@ -131,6 +130,27 @@ def oldest_first(summaries: Iterable[Summary | Unreadable]) -> list[Summary]:
     """Return the readable Evictions in the order of their creation."""
     readable = (each for each in summaries if isinstance(each, Summary))
     return sorted(readable, key=attrgetter("creation_order"))
+
+
+class Attempt(NamedTuple):
+    """One Eviction of a pod."""
+
+    uid: str
+    pod: Hashable
+    is_turn_finished: bool
+    is_evicted: bool
+
+
+def superseded_attempts(newest_first: Iterable[Attempt]) -> set[str]:
+    """Return the UIDs of those after which the pod was evicted, or another turn has finished."""
+    superseded: set[str] = set()
+    pods: set[Hashable] = set()
+    for attempt in newest_first:
+        if attempt.pod in pods:
+            superseded.add(attempt.uid)
+        if attempt.is_turn_finished or attempt.is_evicted:
+            pods.add(attempt.pod)
+    return superseded
 
 
 def find_superseded(ordered: list[Summary]) -> set[str]:

@@ -9,13 +9,13 @@ from datetime import datetime, timedelta
 from itertools import islice
 from typing import Final, TypeAlias, cast
 
-from usher_responder._interface import OutcomeRecorder
 from usher_responder._summary import DELETED, end_cause
 from usher_responder._threads import call_handler
 from usher_responder.evictions import (
     ClusterError,
     Evictions,
     MissingError,
+    OutcomeRecorder,
     PodReader,
     RejectedError,
 )

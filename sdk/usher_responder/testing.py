@@ -22,10 +22,16 @@ from typing import Any, Final
 from uuid import uuid4
 
 from usher_responder._apply import encode_apply
-from usher_responder._interface import ConflictError
 from usher_responder._responder import Responder
 from usher_responder._turn import Turn
-from usher_responder.evictions import ClusterError, Event, Listing, MissingError, RejectedError
+from usher_responder.evictions import (
+    ClusterError,
+    ConflictError,
+    Event,
+    Listing,
+    MissingError,
+    RejectedError,
+)
 from usher_responder.protocol import (
     GROUP,
     VERSION,

@@ -18,9 +18,13 @@ from cryptography import x509
 from cluster.client import Cluster
 from cluster.connection import configuration as module
 from cluster.connection.configuration import Configuration
-from cluster.connection.credential_failure import CredentialsUnavailable
 from cluster.connection.kubeconfig import ConfigurationError, Impersonation, Kubeconfig
-from cluster.failures import Unauthenticated, Unreachable, UntrustedCertificate
+from cluster.failures import (
+    CredentialsUnavailable,
+    Unauthenticated,
+    Unreachable,
+    UntrustedCertificate,
+)
 from cluster.key import Key
 from cluster.resources import PODS
 from tests.cluster.authority import HOST, Signed, server_context, serving

@@ -8,7 +8,7 @@ from kubernetes_asyncio.client import ApiException
 from usher_responder import respond, responder
 from usher_responder._client import _WATCH_SECONDS
 from usher_responder._election import LeaseElection
-from usher_responder._interface import UndecidedForbiddenError
+from usher_responder.evictions import UndecidedForbiddenError
 from usher_responder.testing import FakeEvictions
 
 from tests.fakes import virtual_time

@@ -32,8 +32,8 @@ def test_wait_condition_added_by_the_contributor_guide_passes_type_import_and_te
 @pytest.mark.parametrize(
     ("file", "last_field", "name"),
     [
-        ("policies.py", "    keep_available: bool = False\n", "wait.forgotten"),
-        ("model/policy_until.py", "Required()] = None\n", "wait.until.forgotten"),
+        ("model/policies.py", "    keep_available: bool = False\n", "wait.forgotten"),
+        ("model/policies.py", "HttpGet | None, Required()] = None\n", "wait.until.forgotten"),
     ],
 )
 def test_new_wait_field_missing_from_the_condition_table_fails_a_test_that_names_it(

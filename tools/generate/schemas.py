@@ -8,9 +8,8 @@ from typing import Any, Final
 import click
 
 from cli.cases.schema import CaseTable
-from cli.command_line.configuration import configurable_options
+from cli.command_line.configuration import configurable_options, takes_map, takes_nested_map
 from cli.command_line.group import usher
-from cli.command_line.map_options import takes_map, takes_nested_map
 from cli.nodes.timeline import TimelineFile
 
 FOLDER: Final = Path(__file__).parents[2] / "docs" / "schemas"

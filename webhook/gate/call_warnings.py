@@ -3,9 +3,8 @@
 from cluster.drain.hold.events import HoldEvents
 from cluster.event import Event, pod_reference
 from cluster.recorder import Record
-from webhook.gate.decision import CallerKind, PodState
+from webhook.gate.decision import CallerKind, PodState, WaitState
 from webhook.gate.findings import EvictionCall, Findings
-from webhook.gate.wait_state import WaitState
 
 
 def emit_warnings(

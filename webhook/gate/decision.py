@@ -20,7 +20,6 @@ from rules.model.facts import PodToEvict
 from rules.model.request import User
 from rules.rule_parts.callers import classify_caller
 from rules.rule_parts.mutation import ApiMode
-from webhook.gate.wait_state import WaitState
 
 
 class GateMode(StrEnum):
@@ -137,6 +136,18 @@ _BY_EVICTION: Final[Mapping[EvictionState, Answer]] = {
     EvictionState.UNSERVED: Answer.WARN,
 }
 _HOLDS_EVICTORS: Final = frozenset({PodState.PAUSED, PodState.AWAITS_RETRY})
+
+
+class WaitState(StrEnum):
+    """What the ``wait`` of the pod's policies asks of the gate."""
+
+    CLEAR = "wait-clear"
+    HOLDS = "waiting"
+    """A policy holds the pod, or Usher would deny its replacement."""
+    OVERRIDDEN = "overridden"
+    """The pod's EvictionHold is annotated, so neither policies nor responders hold it."""
+    UNKNOWN = "wait-unknown"
+    """A policy may select the pod, which could not be checked."""
 
 
 def decide(

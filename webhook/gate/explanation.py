@@ -5,9 +5,8 @@ from rules.model.lifecycle.controller_failure import with_controller_failure
 from rules.text.texts import printable
 from rules.text.times import format_duration
 from webhook.gate import messages
-from webhook.gate.decision import Answer, Decision, EvictionState, PodState
+from webhook.gate.decision import Answer, Decision, EvictionState, PodState, WaitState
 from webhook.gate.findings import DRY_RUN_CAUSE, EvictionCall, Findings
-from webhook.gate.wait_state import WaitState
 
 
 def explain(call: EvictionCall, findings: Findings, decision: Decision) -> str:

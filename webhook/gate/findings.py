@@ -21,9 +21,8 @@ from rules.model.lifecycle.request_metadata import GATE_REQUESTER, RETRY_WINDOW
 from rules.model.policies import SURGE_RESPONDER
 from rules.model.request import User
 from rules.rule_parts.callers import EVICTORS
-from webhook.gate.decision import CallerKind, ClassifiedPod, EvictionState, PodState
+from webhook.gate.decision import CallerKind, ClassifiedPod, EvictionState, PodState, WaitState
 from webhook.gate.progress import GateEvictionRequest, GateProgress
-from webhook.gate.wait_state import WaitState
 
 HELD_STATES: Final = frozenset(
     {EvictionState.UNASKED, EvictionState.QUEUED, EvictionState.REQUESTED, EvictionState.RESPONDING}

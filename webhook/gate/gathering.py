@@ -44,7 +44,14 @@ from rules.model.policies import WAIT_RESPONDER, AnyPolicy
 from webhook.gate import messages
 from webhook.gate.cache import GateCache
 from webhook.gate.call_reads import CallReads
-from webhook.gate.decision import CallerKind, ClassifiedPod, GateMode, PodState, classify_pod
+from webhook.gate.decision import (
+    CallerKind,
+    ClassifiedPod,
+    GateMode,
+    PodState,
+    WaitState,
+    classify_pod,
+)
 from webhook.gate.findings import (
     HELD_STATES,
     EarlierCall,
@@ -59,7 +66,6 @@ from webhook.gate.findings import (
 from webhook.gate.live_state import UncachedReader
 from webhook.gate.replacements import ReplacementPredictor
 from webhook.gate.shared_pdbs import SharedPdbs
-from webhook.gate.wait_state import WaitState
 from webhook.gate.writes.background import WriteError
 from webhook.gate.writes.request_plan import can_skip_pod_lookup
 from webhook.limits import OverloadedError

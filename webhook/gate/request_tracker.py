@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 from cluster.drain.hold.events import HoldEvents
 from cluster.event import pod_reference
-from cluster.pod_id import PodId
+from cluster.key import PodId
 from cluster.recorder import Record
 from rules.model.api import PodReference
 from rules.model.lifecycle.states import EVICTION_INVALID

@@ -94,3 +94,13 @@ async def _list_registered_leases(cluster: Cluster) -> list[Key]:
     except ClusterFailure:
         return []
     return [key for page in pages for item in page.items if (key := registered_lease(item))]
+
+
+async def find_lease(cluster: Cluster, keys: Sequence[Key]) -> tuple[Key, Document]:
+    """Fetch the Lease of the controller that runs. Raises InputError or ClusterFailure.
+
+    One key in ``keys`` names the controller's Lease. Several keys are only places to look first.
+    """
+    found = await search_leases(cluster, keys)
+    key = found.choose().lease
+    return key, found.documents[key]

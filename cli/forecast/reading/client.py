@@ -53,7 +53,7 @@ from cluster.key import Key
 from cluster.reads import if_permitted
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, Resource
 from cluster.responses.decoding import RequestAttributes
-from controller.eviction.planning.deadline_failures import deadline_failure_time
+from controller.eviction.planning.deadline import deadline_failure_time
 from drain.disruption.pdbs import DisruptionBudget
 from rules.model.api import ApiType, Eviction, EvictionRequest
 from rules.model.decode import decode

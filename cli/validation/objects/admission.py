@@ -1,7 +1,7 @@
 """Turn a manifest into an admission request, run the rules, and collect the findings."""
 
 import dataclasses
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
@@ -35,10 +35,10 @@ from cli.validation.objects.responder_declarations import (
     find_responder_like_keys,
     pod_at_path,
     pod_template_paths,
+    steps_of,
 )
 from cli.validation.objects.status import ignored_status_warnings, status_update_warnings
 from cli.validation.objects.suppressions import suppress
-from cli.validation.objects.template_paths import steps_of
 from cli.validation.objects.yaml_flaws import yaml_flaw_findings
 from cli.validation.report import checks
 from cli.validation.report.checks import CHECKED_MENTIONS
@@ -59,6 +59,7 @@ from rules.model.decode import DecodeError, KindSchema, decode_model, decode_obj
 from rules.model.facts import NO_FACTS
 from rules.model.policies import AnyPolicy
 from rules.model.request import Operation, Request, User, ValidatedObject
+from rules.mutate import MUTATIONS
 from rules.mutations import fill_target_uid
 from rules.policy.conditions.table import is_duration
 from rules.rule import Enforcement
@@ -504,3 +505,10 @@ def _has_unvalidated_status(decoded: ValidatedObject | None, settings: Validatio
     if settings.standing or settings.subresource or settings.operation == Operation.DELETE:
         return False
     return has_status(decoded)
+
+
+def fills_uids(
+    *, is_stored: bool, has_webhook: bool = True, mutations: Container[str] = MUTATIONS
+) -> bool:
+    """A stored object is past the mutations. The defaults are those of an installation."""
+    return not is_stored and has_webhook and fill_target_uid.MUTATION.name in mutations

@@ -13,7 +13,6 @@ from cli.manifests.objects import Manifest, nested_value
 from cli.terminal.suggestions import did_you_mean
 from cli.validation.objects.misspellings import has_misspelling, has_similar_spelling, typo_message
 from cli.validation.objects.placeholders import ANY_PLACEHOLDER
-from cli.validation.objects.template_paths import PodTemplatePath, steps_of
 from cli.validation.report import checks
 from cli.validation.report.findings import Finding, Severity
 from cli.validation.report.reporting import field_finding
@@ -85,6 +84,16 @@ def pod_template_paths(manifest: Manifest) -> tuple[Path, ...]:
     if schema is not None:
         return (schema.root,) if schema.model is Pod else ()
     return tuple(_find_pod_templates(manifest.value, ()))
+
+
+class PodTemplatePath(Path):
+    """A pod template's field path. It also stores its segments, because keys may contain dots."""
+
+    steps: tuple[Step, ...]
+
+
+def steps_of(path: Path) -> tuple[Step, ...]:
+    return path.steps if isinstance(path, PodTemplatePath) else tuple(filter(None, path.split(".")))
 
 
 def _find_pod_templates(value: Any, steps: tuple[Step, ...]) -> Iterator[Path]:

@@ -7,7 +7,7 @@ from enum import Enum, auto
 from functools import cached_property, partial
 from typing import Final, NamedTuple
 
-from cli.manifests.objects import Manifest, nested_value
+from cli.manifests.objects import Manifest, nested_value, read_manifest_file
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cli.validation.objects.admission import ValidationSettings, validate_manifest
 from cli.validation.objects.embedded import as_chart_values
@@ -19,7 +19,7 @@ from cli.validation.objects.mentions import (
     unchecked,
     unparsed_lines,
 )
-from cli.validation.objects.parts import read_parts
+from cli.validation.objects.patching import PatchType
 from cli.validation.objects.placeholders import (
     ANY_PLACEHOLDER,
     Placeholder,
@@ -207,3 +207,14 @@ def _validate_in_role(
     errors = (each for each in as_values.findings if each.severity == Severity.ERROR)
     more = tuple(each for each in errors if (each.rule, each.message) not in known)
     return replace(report, findings=report.findings + more)
+
+
+def read_parts(
+    source: Source, terms: ValidationSettings, *, is_only: bool
+) -> tuple[list[Manifest | UnreadableDocument], bool]:
+    """Return the parts of a file, and whether it has the run's only object of a known kind."""
+    parts = list(read_manifest_file(source, nulls=terms.patch == PatchType.MERGE))
+    known_kinds = [
+        part for part in parts if isinstance(part, Manifest) and part.kind_schema is not None
+    ]
+    return parts, is_only and len(known_kinds) == 1

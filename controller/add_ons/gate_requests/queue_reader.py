@@ -13,8 +13,7 @@ from cachetools import TTLCache
 from cluster.caches.store import Entry, build_cache_entry
 from cluster.drain.hold.pdbs import read_pdbs
 from cluster.failures import ClusterFailure
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from cluster.reads import get_or_none
 from cluster.resources import PODS
 from controller.add_on_base import AddOnContext

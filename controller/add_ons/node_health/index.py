@@ -9,8 +9,7 @@ from datetime import datetime, timedelta
 
 from cluster.caches.store import Change, Entry, Store
 from cluster.event import ObjectReference
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from controller.add_ons.node_health.planning.outage import Outage
 from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.add_ons.node_health.planning.pods import (

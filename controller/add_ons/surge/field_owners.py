@@ -8,8 +8,7 @@ from copy import deepcopy
 from typing import Any
 
 from cluster.resources import Resource
-from controller.add_ons.surge.managed_fields import entries_owning
-from controller.add_ons.surge.ownership import metadata_without_own_manager
+from controller.add_ons.surge.ownership import entries_owning, metadata_without_own_manager
 from rules.model.api import ApiType
 
 

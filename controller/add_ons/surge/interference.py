@@ -10,7 +10,6 @@ from datetime import datetime
 from typing import Any, Final
 
 from controller.add_ons.surge.keda import ScaledObject, SetMinReplicaCount, hpa_min_replicas
-from controller.add_ons.surge.managed_fields import entries_owning
 from controller.add_ons.surge.model import (
     Deployment,
     FailureReason,
@@ -18,6 +17,7 @@ from controller.add_ons.surge.model import (
     SetMinReplicas,
     SetReplicas,
 )
+from controller.add_ons.surge.ownership import entries_owning
 from controller.add_ons.surge.reader import ObservedDeployment
 
 _MAX_REVERTS: Final = 3

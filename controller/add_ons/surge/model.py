@@ -391,3 +391,8 @@ class SurgePlan(NamedTuple):
     """A failure to remember for the Deployment, so that its other pods do not repeat it."""
     kept_replicas: int = 0
     """The added replicas that stay only because a rollout would lose a working pod."""
+
+
+def replicas_without_surge(surge: Surge | None, live: int) -> int:
+    """Return the count that the Deployment's owner wants, given its ``live`` replica count."""
+    return surge.replicas.adopt_live_replicas(live).users if surge else live

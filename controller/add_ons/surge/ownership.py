@@ -4,10 +4,8 @@ Changing a field makes Usher its only field manager, even after the old value is
 server-side apply that changes the field then conflicts, unless Usher removes its own entry.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
-
-from controller.add_ons.surge.managed_fields import entries_owning
 
 _MANAGER: Final = "usher-controller"
 """The API server names the manager of an update after the client's user agent."""
@@ -29,3 +27,10 @@ def metadata_without_own_manager(document: Mapping[str, Any]) -> dict[str, Any] 
     if kept == entries:
         return None
     return {"resourceVersion": metadata["resourceVersion"], "managedFields": kept}
+
+
+def entries_owning(metadata: Mapping[str, Any], name: str) -> Iterator[Mapping[str, Any]]:
+    """Yield the entries of ``managedFields`` that own ``spec.NAME``."""
+    for entry in metadata.get("managedFields", ()):
+        if f"f:{name}" in entry.get("fieldsV1", {}).get("f:spec", {}):
+            yield entry

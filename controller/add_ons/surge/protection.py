@@ -6,8 +6,7 @@ from functools import partial
 from typing import Final
 
 from cluster.client import Cluster
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from controller.add_ons.surge.deployments import ReplicaPod
 from controller.add_ons.surge.model import (
     PdbMargin,
@@ -15,8 +14,8 @@ from controller.add_ons.surge.model import (
     ReplacementPhase,
     Replica,
     Surge,
+    replicas_without_surge,
 )
-from controller.add_ons.surge.original_replicas import replicas_without_surge
 from controller.add_ons.surge.pdbs import without_surge
 from controller.add_ons.surge.pod_states import PodStates
 from controller.add_ons.surge.reader import ObservedDeployment, Reader

@@ -31,8 +31,7 @@ from controller.add_ons.surge.deployments import (
     summarize_deployment,
     unsupported_owner_problem,
 )
-from controller.add_ons.surge.model import FailureReason, ReplacementProblem
-from controller.add_ons.surge.original_replicas import replicas_without_surge
+from controller.add_ons.surge.model import FailureReason, ReplacementProblem, replicas_without_surge
 from controller.add_ons.surge.pdbs import desired_healthy
 from controller.add_ons.surge.replica_sets import with_replica_sets
 from controller.add_ons.surge.volumes import doubtful_claims, doubtful_volumes

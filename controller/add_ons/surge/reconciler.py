@@ -17,8 +17,7 @@ from msgspec.structs import replace
 from cluster.backoff import backoff_delays, retry_delay
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, TooManyRequests
-from cluster.key import Key
-from cluster.pod_id import PodId
+from cluster.key import Key, PodId
 from cluster.responses.missing_permissions import is_refusal_final, retry_until_decided
 from cluster.responses.verdict import is_denial
 from controller.add_on_base import AddOnContext
@@ -50,9 +49,9 @@ from controller.add_ons.surge.model import (
     Surge,
     SurgeInputs,
     SurgePlan,
+    replicas_without_surge,
 )
 from controller.add_ons.surge.observer import Basis, DeploymentObserver, Observation, has_pdb
-from controller.add_ons.surge.original_replicas import replicas_without_surge
 from controller.add_ons.surge.plan import plan
 from controller.add_ons.surge.pod_states import PodStates
 from controller.add_ons.surge.protection import ProtectionReader

@@ -8,7 +8,6 @@ from datetime import datetime, timedelta
 
 from cluster.key import Key
 from controller.eviction.planning import conditions
-from controller.eviction.planning.deadline_failures import deadline_failure_time
 from controller.eviction.planning.eviction import next_status, ordered_responders
 from controller.eviction.planning.progression import SUSPENDED_TIMEOUT_RECHECK, end_active_turn
 from controller.eviction.planning.request_deadlines import (
@@ -171,3 +170,11 @@ def _has_restarted_since(request: EvictionRequest, failed: Condition) -> bool:
 
 def _created_at(item: Eviction | EvictionRequest) -> datetime:
     return item.metadata.creation_timestamp or ZERO
+
+
+def deadline_failure_time(item: Eviction | EvictionRequest) -> datetime | None:
+    """Return when ``item`` failed with DeadlineExceeded, or None if it has not."""
+    failed = condition_of(item.status.conditions, ConditionType.FAILED)
+    if failed is None or failed.reason != conditions.DEADLINE_EXCEEDED:
+        return None
+    return failed.last_transition_time or ZERO

@@ -9,8 +9,7 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from cluster.key import Key
-from controller.eviction.planning.deadline import skip_retry_after_deadline
-from controller.eviction.planning.deadline_failures import deadline_failure_time
+from controller.eviction.planning.deadline import deadline_failure_time, skip_retry_after_deadline
 from controller.eviction.planning.request import plan_request
 from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.planning.snapshot import Snapshot

@@ -7,8 +7,13 @@ import pytest
 
 from cli.drain.options import DryRun
 from cli.terminal.exits import ClusterError
-from cluster.connection.credential_failure import CredentialsUnavailable
-from cluster.failures import ClusterFailure, Forbidden, Unauthenticated, Unreachable
+from cluster.failures import (
+    ClusterFailure,
+    CredentialsUnavailable,
+    Forbidden,
+    Unauthenticated,
+    Unreachable,
+)
 from tests.fakes.drain_api_server import (
     FORBIDDEN,
     UNAUTHORIZED,

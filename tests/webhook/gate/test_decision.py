@@ -17,11 +17,11 @@ from webhook.gate.decision import (
     EvictionState,
     GateMode,
     PodState,
+    WaitState,
     classify_caller_kind,
     classify_pod,
     decide,
 )
-from webhook.gate.wait_state import WaitState
 
 WAITING = {
     EvictionState.QUEUED,

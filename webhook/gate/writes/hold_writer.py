@@ -16,10 +16,9 @@ from cluster.failures import ClusterFailure
 from cluster.recorder import Record
 from drain.hold.phases import Attempt, Source, Step, decide_hold, record_attempt
 from rules.model.hold_record import EvictionHold
-from webhook.gate.decision import CallerKind
+from webhook.gate.decision import CallerKind, WaitState
 from webhook.gate.findings import DRY_RUN_CAUSE, EvictionCall, Findings
 from webhook.gate.metrics import GateMetrics
-from webhook.gate.wait_state import WaitState
 from webhook.gate.writes.background import WRITE_RETRY_SECONDS, BackgroundWrites
 
 _MAX_PROBLEMS: Final = 5000

@@ -31,10 +31,9 @@ from rules.model.lifecycle.request_metadata import (
 from rules.model.policies import SURGE_RESPONDER
 from rules.text.texts import truncate
 from rules.text.times import format_time
-from webhook.gate.decision import CallerKind
+from webhook.gate.decision import CallerKind, WaitState
 from webhook.gate.findings import EvictionCall, Findings
 from webhook.gate.progress import GateEvictionRequest, call_time_annotation
-from webhook.gate.wait_state import WaitState
 from webhook.trail import Action, RequestChange
 
 _RECORD_INTERVAL: Final = timedelta(seconds=30)

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from controller.add_ons.surge.managed_fields import entries_owning
+from controller.add_ons.surge.ownership import entries_owning
 from tests.controller.add_ons.surge.bed import NO_LEADER_ELECTION, VALUES
 from tests.controller.add_ons.surge.handover_scene import UNSCHEDULED, Scene
 from tests.controller.program import Program, Users, reasons, running
