@@ -24,7 +24,7 @@ NAME = "db.acme.io/failover"
 
 @responder(NAME)
 async def work(turn: Turn) -> None:
-    await _turn.report("failed over")
+    await turn.report("failed over")
 
 
 @pytest.fixture(autouse=True)

@@ -77,7 +77,7 @@ def _create_pods(users: Users) -> None:
 @contextmanager
 def _gate(cluster: Cluster, users: Users, checkout: Path) -> Iterator[None]:
     """Run the gate of ``checkout`` for one namespace, of the kind that its chart registers."""
-    is_mutating = (checkout / "webhook/gate/admitted.py").exists()
+    is_mutating = any(checkout.glob("webhook/gate/*admitted.py"))
     flags = ["--kubeconfig", str(cluster.plane.kubeconfig())] + ["--gate-mutating"] * is_mutating
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))

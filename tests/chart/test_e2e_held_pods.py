@@ -230,7 +230,7 @@ def _from_each_release_since(first):
 
 
 def _install_released(release, chart, source, values):
-    old_code = {"extraEnv": [{"name": "PYTHONPATH", "value": source}]}
+    old_code = {"extraEnv": [{"name": "PYTHONPATH", "value": f"{source}:{source}/sdk"}]}
     old_values = flags({**values, **SMALL, **_PATIENT, **old_code})
     release.helm("install", RELEASE, str(chart), "--create-namespace", *old_values)
     release.cluster.await_rollout()

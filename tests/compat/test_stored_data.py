@@ -10,8 +10,8 @@ Eviction. That of 472f305a is described in test_stored_holds.py, the later ones 
 test_stored_drains.py, and workloads.jsonl in test_stored_workloads.py. The generated gate secrets
 are replaced by a value of the same format.
 
-760a0b45 and later releases ran beside the imitation of KEDA in the tests of surge, and with the upstream
-controller's ClusterRole but without that controller, so their probes are unanswered.
+760a0b45 and later releases ran beside the imitation of KEDA in the tests of surge, and with the
+upstream controller's ClusterRole but without that controller, so their probes are unanswered.
 
 The package ``recorder`` wrote the files of 6dac9bea, which ran with ``--common-labels``.
 """
