@@ -299,7 +299,7 @@ class _BusyRunner(Pods):
         environment = {"KUBECONFIG": str(plane.kubeconfig()), "HOME": str(self.cluster.folder)}
         self._drain.start(
             [*program, "drain", self.namespace, "--force"],
-            {**os.environ, **environment, "PYTHONPATH": self._source},
+            {**os.environ, **environment, "PYTHONPATH": f"{self._source}:{self._source}/sdk"},
         )
         return self
 

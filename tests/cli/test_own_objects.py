@@ -31,7 +31,9 @@ def test_status_names_a_pod_field_of_the_wrong_type(usher):
 
 def test_validate_knows_the_annotations_of_every_package(usher):
     files = [
-        each for name in ("rules", "certs", "webhook") for each in ROOT.glob(f"{name}/**/*.py")
+        each
+        for name in ("rules", "drain", "certs", "webhook")
+        for each in ROOT.glob(f"{name}/**/*.py")
     ]
     source = "".join(each.read_text() for each in files)
     names = re.findall(r'_ANNOTATION: Final = "(usher\.dev/[a-z-]+)"', source)

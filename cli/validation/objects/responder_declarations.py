@@ -22,6 +22,7 @@ from rules.field import Path
 from rules.model.api import RESPONDERS_ANNOTATION, Pod
 from rules.model.decode import DecodeError, load
 from rules.model.hold_record import OWNER_ANNOTATION, RELEASE_ANNOTATION
+from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.model.lifecycle.request_metadata import (
     ANNOTATION_PREFIX,
     CACHED_ANNOTATIONS,
@@ -43,6 +44,7 @@ _ANNOTATIONS: Final = (
     UNBLOCK_ANNOTATION,
     RELEASE_ANNOTATION,
     OWNER_ANNOTATION,
+    DENIED_REPORT_ANNOTATION,
     f"{ANNOTATION_PREFIX}retry",  # on a pod, to prompt its controller
     f"{ANNOTATION_PREFIX}surge-failures",  # on the surge responder's ConfigMap
     f"{ANNOTATION_PREFIX}inject-gate-secret",  # on the gate's webhook configuration
