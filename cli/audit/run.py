@@ -15,14 +15,16 @@ from cli.terminal.exits import BAD_INPUT, CLEAN, VIOLATIONS
 from cli.terminal.progress import progress_counter, with_progress_bar
 from cli.validation.installation import InstallationOptions
 from cli.validation.objects.admission import ValidationSettings, validate_manifest
-from cli.validation.report.findings import DocumentReport, FileReport, Report
+from cli.validation.report.findings import DocumentReport, FileReport, Notice, Report
 from cli.validation.report.notices import notices
 from cli.validation.report.output.destinations import ReportOptions, write_report
 from cli.validation.report.reporting import report_unreadable
+from cli.validation.report.skipped_guards import explain_skipped_guards
 from cluster import clock
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import UnreadableDocument
+from rules.guards import allowed_responders
 
 
 class AuditOptions(
@@ -103,6 +105,8 @@ async def _audit_cluster(kubeconfig: Kubeconfig | None, options: AuditOptions) -
         settings = ValidationSettings(now=report.now, policy=options.policy(), standing=True)
         with progress_counter("Auditing") as count:
             report.files += await ClusterAudit(cluster, namespace, settings, count).run()
+        if (guard := allowed_responders.RULE.name) in report.skipped_guards:
+            report.notices.append(Notice(explain_skipped_guards([guard], [])))
         if not report.files:
             await confirm_namespace(cluster, namespace, quiet=options.quiet)
         if options.report:

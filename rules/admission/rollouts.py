@@ -1,4 +1,4 @@
-"""Warns of an admitted change to a pod template whose pods will be denied.
+"""Warns of an admitted change to a pod template or a policy whose pods will be denied.
 
 An update is not judged for the responders that it leaves unchanged, but each new pod is. So a
 rollout can remove a pod that nothing replaces.
@@ -9,9 +9,11 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from rules.catalog import GUARDS
 from rules.evaluate import Policy, Violation, evaluate
 from rules.field import Path
 from rules.model.decode import DecodeError, Encoded, decode
+from rules.model.policies import ResponderPolicy
 from rules.model.request import Operation, Request
 from rules.rule import Enforcement
 
@@ -20,6 +22,7 @@ _CONSEQUENCE: Final = (
     "new pods from this template will be denied unless they are exempt from validation, "
     "so correct it"
 )
+_POLICY_CONSEQUENCE: Final = "new pods that this policy selects will be denied, so correct it"
 
 
 def rollout_warnings(
@@ -29,14 +32,25 @@ def rollout_warnings(
 
     ``new`` and ``old`` are the whole objects, because ``request`` has only a part of the template.
     """
-    if not request.root or request.subresource or request.operation != Operation.UPDATE:
+    if request.subresource or request.operation != Operation.UPDATE:
+        return []
+    if not (request.root or _changes_selector(request)):
         return []
     # A controller creates the pods, so the writer's break-glass group does not count.
     creation = request._replace(operation=Operation.CREATE, old_object=None, user=None)
     denied = evaluate(creation, policy).denied
+    if not request.root:  # Any other violation makes the policy invalid, so it adds nothing.
+        return [_as_warning(each, _POLICY_CONSEQUENCE) for each in denied if each.rule in GUARDS]
     if not denied or _has_same_template(new, old, request.root):
         return []
-    return [_as_warning(each) for each in denied]
+    return [_as_warning(each, _CONSEQUENCE) for each in denied]
+
+
+def _changes_selector(request: Request) -> bool:
+    new, old = request.object, request.old_object
+    if not (isinstance(new, ResponderPolicy) and isinstance(old, ResponderPolicy)):
+        return False
+    return new.spec.pod_selector != old.spec.pod_selector
 
 
 def _has_same_template(new: Encoded, old: Encoded, root: Path) -> bool:
@@ -53,7 +67,7 @@ def _template(workload: Encoded, root: Path) -> object:
     return value
 
 
-def _as_warning(violation: Violation) -> Violation:
-    detail = "; ".join(filter(None, (violation.error.detail, _CONSEQUENCE)))
+def _as_warning(violation: Violation, consequence: str) -> Violation:
+    detail = "; ".join(filter(None, (violation.error.detail, consequence)))
     error = replace(violation.error, detail=detail)
     return replace(violation, error=error, enforcement=Enforcement.WARN)

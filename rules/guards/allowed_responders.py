@@ -14,6 +14,8 @@ Refused: the same with priority 50000
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
+from msgspec.structs import replace
+
 from rules.field import FieldError, Path, invalid
 from rules.model.api import EvictionResponder, Pod
 from rules.model.facts import (
@@ -37,6 +39,7 @@ _Declaring: TypeAlias = Pod | ResponderPolicy
 
 _BUILT_IN: Final = (SURGE_RESPONDER, WAIT_RESPONDER)
 _POLICY_LIST: Final = Path("spec.responders")
+_MAY_BE_ADDED: Final = "look for it in the namespace's ResponderPolicies"
 
 
 class _Misfit(NamedTuple):
@@ -64,7 +67,9 @@ def _check(new: _Declaring, *, old: _Declaring | None, context: Context) -> Iter
         yield from own_errors
     elif misfits:
         granted = set(_cluster_policy_responders(context))
-        yield from (each.error for each in misfits if each.responder not in granted)
+        for each in misfits:
+            if each.responder not in granted:
+                yield replace(each.error, detail=f"{each.error.detail}; {_MAY_BE_ADDED}")
 
 
 def _misfits(new: _Declaring, old: _Declaring | None, context: Context) -> Iterator[_Misfit]:
@@ -105,7 +110,7 @@ def _error(
     allowed = table[key]
     if priority is None or allowed.lowest <= priority <= allowed.highest:
         return None
-    detail = f'should be in the range {allowed}, which the cluster allows for the key "{key}"'
+    detail = f'should be in the range {allowed} for {name}, by the cluster\'s key "{key}"'
     return invalid(path.at(position).child("priority"), priority, detail)
 
 

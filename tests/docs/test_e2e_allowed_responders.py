@@ -95,6 +95,9 @@ def test_table_goes_from_an_audit_to_denials_with_an_exempt_namespace(cluster, r
     run_step(terminal, "Exempt a namespace")
     await_responses(cluster, legacy="a warning", store="a denial")
     assert_only_a_cluster_policy_may_add_any_responder(cluster)
+    assert "guards skipped" not in audit
+    assert create(cluster, pod("store", labels={"mesh": "true"})).returncode == 0
+    assert "guards skipped: allowed-responders" in run_step(terminal, "Find today's violators")
 
     terminal.files["responders.yaml"] = 'webhook: {allowedResponders: {"*": null}}'
     run_step(terminal, "Warn")

@@ -76,6 +76,7 @@ def test_most_specific_key_decides_and_the_message_names_it(build, name, priorit
         assert f"[0].priority: Invalid value: {priority}" in message
         assert str(BANDS[key]) in message
         assert f'"{key}"' in message
+        assert f"for {name}" in message
 
 
 def test_name_that_no_key_matches_is_a_violation():
@@ -118,6 +119,25 @@ def test_responder_policy_is_judged_when_it_is_created_or_its_list_changes():
     assert not denials(request("ResponderPolicy", annotated_again, bad))
 
 
+@pytest.mark.parametrize(
+    ("responder", "selector", "is_warned"),
+    [
+        (MESH, {"matchLabels": {"app": "kv"}}, True),
+        (MESH, {}, False),
+        (("mesh.acme.io/drain", 5000), {"matchLabels": {"app": "kv"}}, False),
+        (("surge.usher.dev/replace", 500), {"matchLabels": {"app": "kv"}}, False),
+    ],
+)
+def test_violating_policy_gets_a_warning_when_its_selector_changes(responder, selector, is_warned):
+    old, new = policy("mesh", responder), policy("mesh", responder, podSelector=selector)
+    asked = request("ResponderPolicy", new, old)
+    assert evaluate(asked, STRICT).allowed
+    warnings = rollout_warnings(asked, STRICT, new, old)
+    assert ["policy selects will be denied" in each.error.detail for each in warnings] == (
+        [True] if is_warned else []
+    )
+
+
 def test_cluster_responder_policy_is_not_judged():
     assert not denials(
         request("ClusterResponderPolicy", policy("mesh", MESH, namespaceSelector={}))
@@ -147,6 +167,7 @@ def test_only_what_a_cluster_policy_adds_is_exempt_and_the_prediction_agrees(
     assert [f"[{denied_position}].priority" in each for each in found] == (
         [] if denied_position is None else [True]
     )
+    assert any("ResponderPolicies" in each for each in found) is (denied_position == 1)
     policies = known.policies(PoliciesLookup(NAMESPACE)) + known.policies(CLUSTER_POLICIES)
     new = NewPod(decode_model(Pod, pod), policies, is_native=how is NATIVE)
     predicted = predict_denial(new, PodAdmission(STRICT, adds_responders=True), NOW)

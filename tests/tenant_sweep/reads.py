@@ -19,7 +19,7 @@ from tests.sweep.users import PROCESSES
 from tests.tenant_sweep.samples import SAMPLES, resource_of, uid_of
 from tests.tenant_sweep.trial import play
 
-PRODUCT = tuple(Path(sys.modules[name].__file__).parent for name in (*PACKAGES, "rules"))
+PRODUCT = tuple(Path(sys.modules[name].__file__).parent for name in (*PACKAGES, "drain", "rules"))
 """The directories of Usher's code."""
 _find_keys = re.compile(r'"((?:[a-z0-9-]+\.)+[a-z]+/[A-Za-z][\w.-]*[A-Za-z0-9])"').findall
 _is_time = re.compile(r"\d{4}-\d\d-\d\dT").match
