@@ -16,8 +16,8 @@ Refused: TODO
 
 from collections.abc import Iterator
 
-from rules.model.api import Eviction
 from rules.field import FieldError, invalid
+from rules.model.api import Eviction
 from rules.rule import Context, Rule
 
 
