@@ -16,11 +16,11 @@ from rules.evaluate import Verdict
 from rules.model.decode import KIND_SCHEMAS
 from rules.model.request import STATUS
 from rules.mutate import MutationResult
+from rules.text.formats import is_dns_label
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, resource_plural
 from webhook.tls import ServingCertificate
-from webhook.violation_counter import ViolationCounter
 
 BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 """Upper bounds in seconds."""
@@ -35,6 +35,38 @@ _RESOURCES: Final = frozenset(resource_plural(kind) for _, _, kind in KIND_SCHEM
 _SUBRESOURCES: Final = ("", STATUS, "eviction")
 
 MetricT = TypeVar("MetricT", Counter, Histogram)
+
+
+MAX_SERIES: Final = 2000
+OTHER_NAMESPACES: Final = "(other)"
+"""No namespace can have this name."""
+
+
+class ViolationCounter:
+    """Counts violations in each namespace, in a bounded number of series."""
+
+    def __init__(self, new: MetricFactory, name: str, subject: str, *labels: str) -> None:
+        """``subject`` begins the metric's description. ``labels`` must have few values."""
+        # Prometheus gives the label `namespace` to the pod that it scrapes.
+        self._counter = new.counter(
+            name,
+            f"{subject}, by the object's namespace. After {MAX_SERIES:,} "
+            f"series, further namespaces count as {OTHER_NAMESPACES}.",
+            *labels,
+            "resource_namespace",
+        )
+        self._series: dict[tuple[str, ...], Counter] = {}
+
+    def count(self, namespace: str, *labels: str) -> None:
+        """``namespace`` is "" for a cluster-scoped object."""
+        series = self._series.get((*labels, namespace)) or self._add_series(namespace, *labels)
+        series.inc()
+
+    def _add_series(self, namespace: str, *labels: str) -> Counter:
+        if len(self._series) >= MAX_SERIES or (namespace and not is_dns_label(namespace)):
+            namespace = OTHER_NAMESPACES
+        series = self._series[*labels, namespace] = self._counter.labels(*labels, namespace)
+        return series
 
 
 class WebhookMetrics:

@@ -11,8 +11,7 @@ from cli.cases.deployments import Deployed, Deployments
 from cli.cases.manifests import Sourced
 from cli.cases.policy_files import Definition
 from cli.cases.policy_index import PolicyIndex
-from cli.cases.responders import ExpectedResponder
-from cli.cases.schema import Case
+from cli.cases.schema import Case, ExpectedResponder
 from cli.terminal.suggestions import did_you_mean
 from cli.validation.objects.admission import ValidationSettings, violation_finding
 from cli.validation.objects.responder_declarations import pod_template_paths

@@ -1,10 +1,16 @@
 """The file format of ``usher test``."""
 
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self, TypeAlias
 
-from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    StrictInt,
+    WithJsonSchema,
+    model_validator,
+)
 
-from cli.cases.responders import NameOrResponder
 from cli.manifests.sources import Source
 from cli.terminal.suggestions import did_you_mean
 from cli.validation.objects.patching import PatchType
@@ -49,6 +55,23 @@ _PathOrObject = Annotated[
 _Labels = Annotated[dict[str, str], AfterValidator(_check_labels)]
 _RuleId = Annotated[
     str, AfterValidator(_check_rule_id), Field(json_schema_extra={"enum": [*_RULE_IDS]})
+]
+
+
+class ExpectedResponder(FileModel):
+    """A responder that a pod must have."""
+
+    name: str = Field(min_length=1)
+    priority: StrictInt | None = None
+    """If absent, any priority is accepted."""
+
+
+def _expand_name(value: Any) -> Any:
+    return {"name": value} if isinstance(value, str) else value
+
+
+NameOrResponder: TypeAlias = Annotated[
+    ExpectedResponder, BeforeValidator(_expand_name, json_schema_input_type=str | ExpectedResponder)
 ]
 
 

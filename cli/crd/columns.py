@@ -2,13 +2,32 @@
 
 from typing import Final
 
-from cli.crd.column_builder import AGE_COLUMN, column
+from cli.crd.type_hints import Schema
 from rules.model.api import ConditionType, Intent, ResponderState
 from rules.warnings.policy_status import EFFECTIVE
 
 _FAILED: Final = f'.status.conditions[?(@.type=="{ConditionType.FAILED}")]'
 _REPORT: Final = ".status.responders[0]"
 """The Active responder's entry, which the controller puts first."""
+
+
+def column(
+    name: str, path: str, description: str, *, type_: str = "string", wide: bool = False
+) -> Schema:
+    return {
+        "name": name,
+        "type": type_,
+        "description": description,
+        **({"priority": 1} if wide else {}),
+        "jsonPath": path,
+    }
+
+
+AGE_COLUMN: Final = column(
+    "Age", ".metadata.creationTimestamp", "Time since the object was created.", type_="date"
+)
+
+
 _TARGET_COLUMN: Final = column("Target", ".spec.target.pod.name", "The pod to evict.")
 _STATUS_COLUMN: Final = column(
     "Status",

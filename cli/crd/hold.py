@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from cli.crd.column_builder import AGE_COLUMN, column
+from cli.crd.columns import AGE_COLUMN, column
 from rules.model.api import ApiType
 from rules.model.hold_record import (
     RELEASE_ANNOTATION,

@@ -10,7 +10,7 @@ from typing import Any
 from cli.forecast.objects.pods import DrainedPod
 from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
-from cluster.drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster.drain.call_annotations import PERMISSION_CHECK_ANNOTATION
 from cluster.failures import ClusterFailure
 from cluster.responses.verdict import Verdict, verdict_of
 from rules.text.texts import printable

@@ -28,8 +28,8 @@ from cli.status.live import StatusCache
 from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
+from cluster.drain.call_annotations import THEN_EVICT_ANNOTATION
 from cluster.drain.hold.store import HoldStore
-from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
 from cluster.reads import list_decoded

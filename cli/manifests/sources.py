@@ -10,8 +10,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final
 
-from cli.manifests.globs import is_covered_by_glob, matches_any_glob
-from cli.manifests.searched import MANIFEST_SUFFIXES, is_skipped_folder
+from cli.manifests.searched import (
+    MANIFEST_SUFFIXES,
+    is_covered_by_glob,
+    is_skipped_folder,
+    matches_any_glob,
+)
 from cli.terminal.exits import InputError
 from cluster.files.content import MAX_BYTES, FileError, read_stream, size_limit_message
 from rules.text.texts import printable

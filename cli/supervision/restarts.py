@@ -2,8 +2,6 @@
 
 from typing import Final
 
-from cli.supervision.memory import is_out_of_memory
-
 _INITIAL_BACKOFF: Final = 10
 _MAX_BACKOFF: Final = 300
 _BACKOFF_RESET: Final = 600
@@ -15,6 +13,15 @@ SILENCE: Final = 120
 allow as long. A standby controller takes over after 15."""
 
 _MEBI: Final = 1024**2
+
+
+_THRESHOLD: Final = 0.9
+"""Fraction of the memory limit at which to kill. The rest covers kernel memory and growth between
+two checks."""
+_FASTEST_GROWTH: Final = 160 * 1024**2
+"""Bytes per second. Memory that grows faster may reach the limit between two checks."""
+_MIN_CHECK_SECONDS: Final = 0.1
+_MAX_CHECK_SECONDS: Final = 2.0
 
 
 def consecutive_crashes(lifetime: float, crashes: int) -> int:
@@ -42,3 +49,13 @@ def kill_reason(silence: float, used: int, limit: float) -> str:
     if silence > SILENCE:
         return f"unresponsive: /livez has failed for {SILENCE} s"
     return ""
+
+
+def is_out_of_memory(used: int, limit: float) -> bool:
+    return used > limit * _THRESHOLD
+
+
+def seconds_to_next_check(used: int, limit: float) -> float:
+    """Return how long memory can go unchecked: the less room is left, the shorter."""
+    seconds = (limit * _THRESHOLD - used) / _FASTEST_GROWTH
+    return min(max(seconds, _MIN_CHECK_SECONDS), _MAX_CHECK_SECONDS)

@@ -10,8 +10,12 @@ from pathlib import Path
 from threading import Thread
 from typing import Final
 
-from cli.supervision.memory import seconds_to_next_check
-from cli.supervision.restarts import consecutive_crashes, kill_reason, restart_delay
+from cli.supervision.restarts import (
+    consecutive_crashes,
+    kill_reason,
+    restart_delay,
+    seconds_to_next_check,
+)
 
 Report = Callable[[str, float, int], None]
 """Called after each exit with the reason, the lifetime and the backoff in seconds."""

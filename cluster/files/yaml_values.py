@@ -21,8 +21,7 @@ from yaml.events import (
 )
 
 from cluster.files.positions import SourcePosition, Step, format_field_path
-from cluster.files.scalars import parse_yaml_scalar
-from cluster.files.tags import MERGE_TAG, is_custom_tag, parse_tagged_scalar
+from cluster.files.scalars import MERGE_TAG, is_custom_tag, parse_tagged_scalar, parse_yaml_scalar
 from rules.model.decode import MAX_DEPTH
 
 MAX_VALUES: Final = 1_000_000

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
+from cluster.drain.call_annotations import THEN_EVICT_ANNOTATION
 from rules.model.lifecycle.request_metadata import DRAIN_REQUESTER
 from tests.builders.served_objects import target_of
 from tests.controller.add_ons.cluster_autoscaler.simulated import in_virtual_time, usher

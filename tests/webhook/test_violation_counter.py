@@ -7,7 +7,7 @@ from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.builders.reviews import eviction_request, review
 from tests.webhook.running import running
-from webhook.violation_counter import MAX_SERIES, OTHER_NAMESPACES, ViolationCounter
+from webhook.metrics import MAX_SERIES, OTHER_NAMESPACES, ViolationCounter
 
 METRIC = "usher_webhook_guard_violations_total"
 BY_MODE = "usher_webhook_namespace_violations_total"

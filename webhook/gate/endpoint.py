@@ -11,9 +11,8 @@ import structlog
 from cluster.admission.facts import CachingStateFinder
 from cluster.caches.policy_cache import PolicyCache
 from cluster.client import Cluster
-from cluster.drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster.drain.call_annotations import PERMISSION_CHECK_ANNOTATION, THEN_EVICT_ANNOTATION
 from cluster.drain.hold.nodes import NodeReader
-from cluster.drain.then_evict import THEN_EVICT_ANNOTATION
 from cluster.event import EventLevel
 from cluster.recorder import EventRecorder
 from rules.evaluate import Policy

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from cli.manifests.globs import is_covered_by_glob
+from cli.manifests.searched import is_covered_by_glob
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cli.terminal.exits import CLEAN
 from cli.validation.report.findings import DocumentReport, Notice, Report

@@ -8,9 +8,8 @@ from dataclasses import replace
 from functools import cache, cached_property
 from pathlib import Path
 
-from cli.manifests.globs import is_covered_by_glob
 from cli.manifests.objects import Manifest
-from cli.manifests.searched import MANIFEST_SUFFIXES, is_found_by_search
+from cli.manifests.searched import MANIFEST_SUFFIXES, is_covered_by_glob, is_found_by_search
 from cli.manifests.sources import Source
 from cli.validation.objects.admission import ValidationSettings
 from cli.validation.objects.mentions import concerns_usher, unchecked

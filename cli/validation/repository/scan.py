@@ -8,8 +8,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from cli.manifests.boundary import is_link_to_outside, real_path
-from cli.manifests.globs import is_covered_by_glob, matches_any_glob
-from cli.manifests.searched import MANIFEST_SUFFIXES
+from cli.manifests.searched import MANIFEST_SUFFIXES, is_covered_by_glob, matches_any_glob
 from cli.manifests.sources import STANDARD_INPUT, Source, is_directory
 from cli.validation.objects.mentions import Line, concerns_usher, lines_with_mentions, unchecked
 from cli.validation.report.findings import Finding

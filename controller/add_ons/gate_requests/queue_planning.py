@@ -25,11 +25,18 @@ from controller.add_ons.gate_requests.surge_line import (
     SurgeLine,
 )
 from drain.disruption.pdb_outlook import needs_always_allow
-from drain.disruption.pdbs import DisruptionBudget, PdbDenial, find_pdb_denial, pdbs_for_pod
+from drain.disruption.pdbs import (
+    DisruptionBudget,
+    PdbDenial,
+    find_pdb_denial,
+    pdb_selects_pod,
+    pdbs_for_pod,
+)
 from drain.disruption.slots import EvictionBlocker, EvictionCandidate, find_blocker
 from drain.hold.clock import LONGEST_SILENCE
 from drain.hold.drain import drain_of_request, give_up_cause
 from drain.hold.limits import NOT_HELD, WaitDecision
+from drain.hold.responders import may_disrupt
 from drain.node import NodeDrainState
 from rules.model.api import EvictionRequest, Intent
 from rules.model.lifecycle.request_metadata import (
@@ -404,3 +411,21 @@ def _drain_annotations(held: GatedPod) -> dict[str, str | None]:
     }
     stored = held.request.metadata.annotations
     return {name: value for name, value in wanted.items() if stored.get(name) != value}
+
+
+def grants_to_confirm(state: QueueSnapshot, updates: Iterable[GateRequestUpdate]) -> dict[str, str]:
+    """Return the pod's name for each request whose grant no later check could correct.
+
+    The gate, the API server and surge check again before a pod is removed. They cannot undo what a
+    responder has done, nor do they count a started pod that is still ready.
+    """
+    granted = {each.request.metadata.name for each in updates if each.action is QueueAction.GRANT}
+    pods = (*(each.pod for each in state.held), *state.requested.values())
+    disruptive = [pod for pod in pods if may_disrupt(pod.responders)] if granted else []
+    names = {}
+    for held in (each for each in state.held if each.request.metadata.name in granted):
+        pdbs = pdbs_for_pod(held.pod.pod, state.budgets or ())
+        shares_pdb = any(pdb_selects_pod(pdb, pod.pod) for pdb in pdbs for pod in disruptive)
+        if shares_pdb or may_disrupt(held.pod.responders):
+            names[held.request.metadata.name] = held.pod.name
+    return names

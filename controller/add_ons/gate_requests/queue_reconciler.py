@@ -15,12 +15,12 @@ from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller.add_on_base import AddOnContext
-from controller.add_ons.gate_requests.grants import grants_to_confirm
 from controller.add_ons.gate_requests.queue_planning import (
     GateRequestUpdate,
     QueueAction,
     QueueSnapshot,
     dequeue_request,
+    grants_to_confirm,
     plan_queue_updates,
 )
 from controller.add_ons.gate_requests.queue_reader import FreshFacts, QueueReader

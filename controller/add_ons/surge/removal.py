@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from cluster.client import Cluster
-from cluster.drain.dry_run_eviction import PERMISSION_CHECK_ANNOTATION
+from cluster.drain.call_annotations import PERMISSION_CHECK_ANNOTATION
 from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.responses.denials import reports_denial

@@ -3,8 +3,13 @@ from itertools import accumulate
 
 import pytest
 
-from cli.supervision.memory import seconds_to_next_check
-from cli.supervision.restarts import SILENCE, consecutive_crashes, kill_reason, restart_delay
+from cli.supervision.restarts import (
+    SILENCE,
+    consecutive_crashes,
+    kill_reason,
+    restart_delay,
+    seconds_to_next_check,
+)
 
 _MEBI = 1024**2
 
