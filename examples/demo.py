@@ -113,8 +113,12 @@ def _spawn(stack: ExitStack, port: int, health_port: int) -> "subprocess.Popen[s
         "--bind", _HOST, "--port", str(port),
         "--health-bind", _HOST, "--health-port", str(health_port), "--drain-seconds", "0",
     ]  # fmt: skip
+    # `make run` installs only the dependencies, and the webhook's client uses the SDK.
+    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1] / "sdk")}
     with LOG.open("w") as log:
-        process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)  # noqa: S603
+        process = subprocess.Popen(  # noqa: S603
+            command, env=environment, stdout=subprocess.PIPE, stderr=log, text=True
+        )
     stack.enter_context(process)
     stack.callback(process.terminate)
     return process
