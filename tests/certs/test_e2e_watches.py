@@ -36,9 +36,9 @@ def site(started):
 def start_agent(site, *flags, skipped_passes=NEVER):
     """Start a quick agent. Once it is idle, by default only a watch makes it read again."""
     prelude = f"""
-from certs import _watches, agent
+from certs import watches, agent
 agent.POLL_SECONDS, agent._MAX_SKIPPED_PASSES = {POLL_SECONDS}, {skipped_passes}
-_watches._FIRST_BACKOFF_SECONDS = _watches._MAX_BACKOFF_SECONDS = 1
+watches._FIRST_BACKOFF_SECONDS = watches._MAX_BACKOFF_SECONDS = 1
 """
     return site.agent(*flags, prelude=prelude)
 

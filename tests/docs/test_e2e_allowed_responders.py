@@ -3,7 +3,6 @@
 import json
 
 import pytest
-import yaml
 
 from rules.pod.responder_lists import OWN_RESPONDERS
 from tests.builders.policy_manifests import FAILOVER, workload
@@ -77,6 +76,7 @@ def test_table_goes_from_an_audit_to_denials_with_an_exempt_namespace(cluster, r
     terminal.files["responders.yaml"] = table
     assert table.partition("\n")[2] in (ROOT / "README.md").read_text()
     release.install(SMALL | {"registration.pods.policies": True})
+    release.await_verdicts()
     for name, own in (("legacy", AHEAD), ("store", FAILOVER)):
         create_namespace(cluster, name)
         stored = workload("PodTemplate", name="db", namespace=name, own=[own])
@@ -125,11 +125,12 @@ def test_onboarded_tenant_sees_evictions_and_runs_its_own_responder(cluster, rel
 
     terminal = Terminal(cluster, tmp_path)
     release.install(SMALL)
+    release.await_verdicts()
     create_namespace(cluster, "shop")
     bind_admin(cluster)
     example = (ROOT / "examples/rbac/responder.yaml").read_text()
     role = example.replace("namespace: db", "namespace: shop")
-    own_policy = yaml.safe_dump(policy("db", (FAILOVER["name"], 10000)))
+    own_policy = policy("db", wait={"atMost": "30m", "keepAvailable": True})
     eventually(lambda: may("get", "pods"), "the team administers its namespace")
     assert not may("get", "evictions")
     assert not may_grant(role)
@@ -138,6 +139,7 @@ def test_onboarded_tenant_sees_evictions_and_runs_its_own_responder(cluster, rel
     eventually(lambda: may_grant(role), "the team creates its responder's Role")
     assert not may_grant(role.replace("db.acme.io", "platform.acme.io"))
     assert may("get", "evictions")
-    assert may("create", "-f", "-", stdin=own_policy)
+    created = create(cluster, own_policy, "-n", "shop", *TEAM)
+    assert created.returncode == 0, created.stderr
     assert may("get", "resourcequota", "-o=jsonpath={.items[0].metadata.name}")
     assert "No evictions" in terminal.run(f"usher status -n shop {' '.join(TEAM)}")
