@@ -6,20 +6,20 @@ from contextlib import suppress
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from rules.evaluate import evaluate
 from rules.model.api import MAX_POD_RESPONDERS, MAX_REQUESTERS
 from rules.model.decode import DecodeError, decode_responders
-from rules.model.facts import Facts, LivePod
+from rules.model.facts import NATIVE_RESPONDERS, Facts, LivePod
 from rules.model.request import Request
 from rules.mutate import MUTATIONS, MutationPolicy
 from rules.rule_parts.mutation import ApiMode
 from rules.rule_parts.patch import render
 from tests.property.strategies import DOCUMENTS
 from tests.rules.json_patch import apply_patch
-from tests.rules.revising import ANNOTATION, UID, Json, facts, policy, read, request, revise
+from tests.rules.revising import ANNOTATION, CRD, UID, Json, facts, policy, read, request, revise
 from tests.vectors import BUILT_IN_ONLY
 
 pytestmark = pytest.mark.slow
@@ -102,14 +102,39 @@ def test_valid_pod_stays_valid_after_mutation(pod: Json, known: Facts, how: Muta
         assert is_valid(request("Pod", read(created)))
 
 
+def names(entries):
+    return [entry["name"] for entry in entries]
+
+
+def has_native_api(known, how):
+    if how.mode is ApiMode.AUTO:
+        return known.has_native_api(NATIVE_RESPONDERS)
+    return how.mode is ApiMode.NATIVE
+
+
+POD_WITH_BOTH_LISTS = {
+    "metadata": {"annotations": {ANNOTATION: '[{"name": "c.acme.io/x", "priority": 3000}]'}},
+    "spec": {"evictionResponders": [{"name": "a.acme.io/x", "priority": 1000}]},
+}
+
+
 @given(pods(), clusters(), SETTINGS)
-def test_mutation_only_appends_to_one_responder_list(
+@example(POD_WITH_BOTH_LISTS, facts(policy("p", ("a.acme.io/x", 1000))), CRD)
+@example(POD_WITH_BOTH_LISTS, facts(policy("p", ("b.acme.io/x", 2000))), CRD)
+def test_mutation_only_appends_to_one_responder_list_and_copies_a_field_that_is_dropped(
     pod: Json, known: Facts, how: MutationPolicy
 ) -> None:
     created = create(pod, known, how)
     native, annotated = lists(pod)
+    new_native, new_annotated = lists(created)
     own = native or annotated
     grown = [(old, new) for old, new in zip(lists(pod), lists(created), strict=True) if old != new]
+    if native and new_annotated != annotated:
+        grown.pop()
+        assert not has_native_api(known, how)
+        only_annotated = [name for name in names(annotated) if name not in names(new_native)]
+        assert new_annotated[: len(new_native)] == new_native
+        assert names(new_annotated[len(new_native) :]) == only_annotated
     assert len(grown) <= 1
     for _, new in grown:
         assert new[: len(own)] == own
