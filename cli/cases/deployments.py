@@ -12,11 +12,10 @@ from cli.manifests.boundary import repository_of
 from cli.manifests.objects import Manifest
 from cli.manifests.sources import Source
 from cli.validation.repository.build import Builder, BuildError, describe_output, find_written
-from cli.validation.repository.changes import changing_fields
 from cli.validation.repository.discovery import Discovery
 from cli.validation.repository.focus import Focus
 from cli.validation.repository.kustomizations import Reader
-from cli.validation.repository.listed import RENAMING_FIELDS, Lister, renamed
+from cli.validation.repository.listed import RENAMING_FIELDS, Lister, changing_fields, renamed
 from cli.validation.repository.placement import Placement
 from cli.validation.repository.policies.groups import Group, groups_of
 from cli.validation.repository.selection import source_paths

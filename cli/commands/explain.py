@@ -10,8 +10,7 @@ from msgspec import to_builtins
 
 from cli.command_line.options import CONTEXT_SETTINGS, common_options, output_option
 from cli.explain.findings import finding_docs
-from cli.explain.reference import TIERS, rule_docs
-from cli.explain.tiers import HEADINGS, INTRODUCTIONS
+from cli.explain.reference import HEADINGS, INTRODUCTIONS, TIERS, rule_docs
 from cli.forecast.catalog import FINDINGS
 from cli.terminal.exits import InputError
 from cli.terminal.suggestions import did_you_mean

@@ -8,8 +8,7 @@ import click
 
 from cli.command_line.options import CONTEXT_SETTINGS, PORT, common_options
 from cli.servers.process import Server, run_server
-from cli.supervision.restart_log import log_restart
-from cli.supervision.running import supervise
+from cli.supervision.running import log_restart, supervise
 
 _EPILOG: Final = """\b
 Examples:

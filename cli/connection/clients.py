@@ -35,7 +35,7 @@ from cluster.failures import (
     Unauthenticated,
 )
 from cluster.responses.denials import is_from_webhook
-from cluster.responses.hidden_crds import HIDDEN_CRDS
+from cluster.responses.missing_api import HIDDEN_CRDS
 from rules.model.api import API_VERSION
 from rules.text.formats import is_dns_label
 from rules.text.texts import printable

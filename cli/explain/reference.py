@@ -1,13 +1,31 @@
-"""The entries of ``usher explain``: rules, mutations, checks and the reasons of a drain."""
+"""The sections and entries of ``usher explain``: rules, mutations, checks and a drain's reasons."""
 
 from functools import cache
 from typing import Final
 
-from cli.explain.tiers import HEADINGS, INTRODUCTIONS
 from cli.forecast.preflight.catalog import REASONS
 from cli.forecast.preflight.check import PreflightCheck
 from cli.validation.report.rule_docs import RuleDoc, parse_rule_doc, validation_docs
 
+HEADINGS: Final = {
+    "built-in": "Built-in rules",
+    "guard": "Guards",
+    "mutation": "Mutations",
+    "check": "Checks of 'usher validate'",
+    "reason": "Reasons of 'usher drain'",
+    "finding": "Findings of 'usher check'",
+}
+
+
+INTRODUCTIONS: Final = {
+    "built-in": "Validation of Kubernetes' and Usher's fields. They always deny.",
+    "guard": "Usher's own. The flag --enforce sets each to deny, warn, audit or off.",
+    "mutation": "Changes that /mutate makes before validation. The flag --mutations selects them.",
+    "check": "Problems in a file that no rule covers. The webhook repeats the warnings about "
+    "ineffective policies and workloads.",
+    "reason": "Why a pod is skipped (leave), cannot be evicted now (block), aborts the drain "
+    "(refuse), or causes a warning (warn).",
+}
 TIERS: Final = {tier: f"{HEADINGS[tier]}: {text}" for tier, text in INTRODUCTIONS.items()}
 
 

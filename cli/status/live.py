@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from prometheus_client import Counter
 
-from cli.connection.missing_api import MISSING_API
 from cli.connection.running_controller.search import refresh_leases, search_leases
 from cli.connection.unreadable import UnreadableObject, try_read
 from cli.connection.upstream import QUESTION, why_upstream_is_unknown
@@ -23,6 +22,7 @@ from cluster.drain.hold.store import HOLDS
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
+from cluster.responses.missing_api import MISSING_API
 from cluster.responses.missing_permissions import is_permission_missing
 from drain.hold.decoding import decode_hold
 from rules.model.api import Eviction, EvictionRequest

@@ -2,29 +2,31 @@
 
 import atexit
 import gc
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
 import click
 
 from cli.command_line.options import is_on_command_line
 from cli.manifests.boundary import confined
+from cli.manifests.objects import read_manifest_file
 from cli.manifests.sources import STANDARD_INPUT, NoManifests, Source, find_sources, is_directory
-from cli.manifests.stored import StoredObjects
+from cli.manifests.stored import StoredObject, StoredObjects
 from cli.terminal.log_lines import inert_with_position
-from cli.validation.objects.admission import ValidationSettings, fills_uids
-from cli.validation.objects.old_objects import read_old_objects
+from cli.validation.objects.admission import ValidationSettings, fills_uids, report_malformed
 from cli.validation.objects.rbac.authorizer import Authorizer, with_implied_groups
 from cli.validation.objects.rbac.reading import RbacManifests
 from cli.validation.report.acceptance import accept_unchecked
-from cli.validation.report.findings import Notice, Report, Severity
+from cli.validation.report.findings import FileReport, Notice, Report, Severity
 from cli.validation.report.notices import notices
 from cli.validation.report.output.destinations import write_report
+from cli.validation.report.reporting import report_unreadable
 from cli.validation.repository.inputs import find_inputs
 from cli.validation.repository.old import without_fragments
 from cli.validation.repository.run import RepositoryRun
 from cli.validation.settings import ValidateOptions
 from cluster import clock
+from cluster.files.documents import UnreadableDocument
 from rules.model.request import Operation, User
 
 
@@ -124,7 +126,7 @@ def _read_old_objects(old: str | None, report: Report) -> StoredObjects:
         return StoredObjects(())
     if not is_file:
         sources = without_fragments(sources)
-    return read_old_objects(sources, report, is_file=is_file)
+    return _read_old_objects(sources, report, is_file=is_file)
 
 
 def _log_skipped_objects(report: Report, options: ValidateOptions) -> None:
@@ -140,3 +142,24 @@ def _log_skipped_objects(report: Report, options: ValidateOptions) -> None:
                 log.debug(
                     "skipped", file=file.name, document=document.number, kind=document.object.kind
                 )
+
+
+def _read_old_objects(sources: Iterable[Source], report: Report, *, is_file: bool) -> StoredObjects:
+    """Read the existing objects that ``--old`` names, and add their errors to ``report``.
+
+    ``is_file`` means that --old named one file, whose single object may then have any name.
+    """
+    objects: list[StoredObject] = []
+    for source in sources:
+        documents = []
+        for part in read_manifest_file(source):
+            if isinstance(part, UnreadableDocument):
+                documents.append(report_unreadable(part))
+            elif part.kind_schema is not None or part.value is None:  # None: it exceeded a limit.
+                found = report_malformed(part)
+                objects.append(StoredObject(part, sound=not found.findings))
+                documents.append(found)
+        broken = tuple(document for document in documents if document.findings)
+        if broken:
+            report.files.append(FileReport(source.name, broken))
+    return StoredObjects(objects, is_file=is_file)

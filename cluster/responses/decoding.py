@@ -25,8 +25,7 @@ from cluster.failures import (
 )
 from cluster.resources import Resource
 from cluster.responses.denials import ADMISSION_NOT_READY, is_admission_denial, is_from_other_rule
-from cluster.responses.nesting import without_deep_values
-from rules.model.decode import DecodeError, read
+from rules.model.decode import MAX_DEPTH, DecodeError, read
 
 _TERMINATING: Final = "NamespaceTerminating"
 _DISRUPTION_BUDGET: Final = "DisruptionBudget"
@@ -42,6 +41,9 @@ _BY_CODE: Final[Mapping[int, type[ClusterFailure]]] = {
 }
 
 _ModelT = TypeVar("_ModelT")
+_find_tokens: Final = re.compile(rb'"(?:[^"\\]++|\\.)*+"|([\[{])|([\]}])').finditer
+_OPENING: Final = 1
+_CLOSING: Final = 2
 
 
 class RequestAttributes(NamedTuple):
@@ -134,3 +136,25 @@ def _classify_429(message: str, causes: Sequence[Mapping[str, Any]]) -> TooManyR
     if any(cause.get("reason") == _DISRUPTION_BUDGET for cause in causes):
         return TooManyRequestsCause.BUDGET
     return TooManyRequestsCause.SERVER
+
+
+def without_deep_values(text: bytes) -> bytes:
+    """Empty each object and list at the deepest level that ``rules.model.decode.load`` allows.
+
+    An API server accepts 10,000 levels, and a client can write them into ``managedFields``. A
+    decoder that gives up on them fails the whole page or watch, and not only that object.
+    """
+    parts: list[bytes] = []
+    depth, start = 0, 0
+    for token in _find_tokens(text):
+        if token.lastindex == _OPENING:
+            depth += 1
+            if depth == MAX_DEPTH:
+                parts.append(text[start : token.end()])
+        elif token.lastindex == _CLOSING:
+            if depth == MAX_DEPTH:
+                start = token.start()
+            depth -= 1
+    if depth < MAX_DEPTH:  # otherwise the text is truncated, and stays so
+        parts.append(text[start:])
+    return b"".join(parts)

@@ -18,7 +18,7 @@ from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings, LeaderElector
 from cluster.resources import PODS
 from cluster.responses import paging, watch
-from cluster.responses.nesting import without_deep_values
+from cluster.responses.decoding import without_deep_values
 from rules.model.decode import load
 from tests.patience import PATIENCE
 

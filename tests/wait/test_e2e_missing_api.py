@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from cli.connection.missing_api import MISSING_API
+from cluster.responses.missing_api import MISSING_API
 from tests.e2e.quick_usher import usher_command
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, gated

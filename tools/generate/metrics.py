@@ -13,7 +13,7 @@ from prometheus_client.metrics import MetricWrapperBase
 from prometheus_client.registry import Collector
 
 from certs.metrics import AgentMetrics as CertificateMetrics
-from controller.add_ons.gate_requests.metrics import withdrawals_counter
+from controller.add_ons.gate_requests.reconciler import withdrawals_counter
 from controller.add_ons.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.add_ons.surge.metrics import SurgeMetrics
 from controller.add_ons.wait_responder.add_on import waiting_pods_gauge

@@ -9,8 +9,8 @@ from pydantic import Field
 from certs.agent import AgentSettings
 from certs.handshake import Address
 from cli.certs.agent import AgentProcess
-from cli.certs.errors import explain_error
 from cli.certs.options import ADDRESS, LifetimeOptions, SubjectNameOptions
+from cli.certs.running import explain_error
 from cli.certs.storage import StorageOptions
 from cli.command_line.common_labels import CommonLabelsOptions
 from cli.command_line.model import Option, typed_command

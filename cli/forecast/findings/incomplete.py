@@ -1,18 +1,21 @@
 """What the report could not check."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final
 
 from cli.connection.unreadable import UnreadableObject
 from cli.forecast.finding import Findings, Occurrence
+from cli.forecast.objects.pdb_index import pdb_key
 from cli.forecast.objects.pods import DrainedPod
-from cli.forecast.prediction.awaited import awaited_pods
+from cli.forecast.prediction.delays import delayed_pods
 from cli.forecast.prediction.forecast import Forecast
-from cli.forecast.prediction.pods import subject_of
+from cli.forecast.prediction.pods import PodForecast, is_kept_by_pdb, subject_of
 from cli.forecast.prediction.webhooks import covers_pod, required_pod_webhooks, subject_of_webhook
 from cli.forecast.preflight.denials import UNKNOWN_SETTINGS
 from cli.forecast.scheduling.replacements import Shortage
 from cli.forecast.state import ClusterState
+from cluster.key import Key
 
 _REPORT: Final = "This report"
 ROOM: Final = "Free room"
@@ -100,7 +103,7 @@ def _unchecked_awaited_replacements(forecast: Forecast) -> Iterator[Occurrence]:
     another node, and then pass `--ignore unchecked-replacement=SUBJECT`.
     See docs/check.md#pods-that-fit-no-other-node.
     """
-    awaited = awaited_pods(forecast)
+    awaited = _awaited_pods(forecast)
     remedy = f"{_MAKE_SURE}, and then pass --ignore unchecked-replacement"
     for pod, reason in forecast.room.doubts:
         if pod.key in awaited:
@@ -119,7 +122,7 @@ def _missing_for_replacement(pod: DrainedPod, state: ClusterState) -> str:
 
 
 def _unchecked_replacements(forecast: Forecast) -> Iterator[Occurrence]:
-    awaited = awaited_pods(forecast)
+    awaited = _awaited_pods(forecast)
     for pod, reason in forecast.room.doubts:
         if pod.key not in awaited:
             yield Occurrence(subject_of(pod), reason, _MAKE_SURE)
@@ -177,3 +180,20 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
                 "its own replacements",
                 "if it runs on these nodes, make sure that it does not cover its own pods",
             )
+
+
+def _awaited_pods(forecast: Forecast) -> dict[Key, PodForecast]:
+    """Return the pods for whose replacements a PDB, ``keepAvailable`` or surge holds the drain."""
+    context, is_pool = forecast.state.context, bool(forecast.selection)
+    found = list(delayed_pods(forecast.evictions, forecast.state, is_pool=is_pool))
+    sharing_pdb = defaultdict[tuple[Key, str], list[PodForecast]](list)
+    for each in forecast.evictions:
+        if each.has_surge and not context.surge_gives_up_early(each.pod.workload_key):
+            found.append(each)
+        if each.waits_for_replacements and not each.pod.is_unready:
+            drain = "" if is_pool else each.pod.spec.node_name
+            for pdb in each.result.budgets:
+                sharing_pdb[pdb_key(pdb), drain].append(each)
+    for pods in filter(is_kept_by_pdb, sharing_pdb.values()):
+        found += pods
+    return {each.pod.key: each for each in found}

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli.connection.leadership import describe_leader
-from cli.connection.missing_api import MISSING_API
 from cli.connection.running_controller.choice import lease_name
 from cli.forecast.finding import Findings, Occurrence, finding_of
 from cli.forecast.prediction.forecast import Forecast
@@ -15,7 +14,7 @@ from cluster.installation.patch_limits import REMEDY
 from cluster.installation.registration.faults import NO_ANSWER, WRONG_SECRET
 from cluster.installation.registration.probe import Probe
 from cluster.installation.registration.webhooks import START_WEBHOOK
-from cluster.responses.hidden_crds import HIDDEN_CRDS
+from cluster.responses.missing_api import HIDDEN_CRDS, MISSING_API
 
 GATE: Final = "The gate"
 CONTROLLER: Final = "The controller"

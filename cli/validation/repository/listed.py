@@ -1,5 +1,6 @@
-"""List a kustomization's objects without Kustomize: as written, but with their final names.
+"""List a kustomization's objects without Kustomize, and name the fields that this leaves out.
 
+The objects are as written, but have their final names.
 Source: sigs.k8s.io/kustomize, api/internal/builtins, the namespace, prefix and suffix transformers.
 """
 
@@ -7,15 +8,27 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from cli.manifests.objects import Manifest
+from cli.validation.objects.mentions import concerns_usher
 from cli.validation.repository.build import Built
 from cli.validation.repository.files import parsable_manifests, read_text
 from cli.validation.repository.kustomizations import Kustomization
 from cli.validation.repository.placement import Placement
 
 RENAMING_FIELDS: Final = frozenset({"namespace", "nameprefix", "namesuffix"})
+_HARMLESS_FIELDS: Final = frozenset(
+    name.casefold()
+    for name in (
+        *("apiVersion", "kind", "metadata", "resources", "bases", "components"),
+        *("configMapGenerator", "secretGenerator", "generatorOptions", "generators"),
+        *("helmCharts", "helmGlobals", "buildMetadata", "sortOptions", "images", "replicas"),
+        # These are in own_patches, with the kinds that they change.
+        *("patches", "patchesJson6902", "patchesStrategicMerge", "replacements"),
+    )
+)
+_NOT_DEPLOYED: Final = "config.kubernetes.io/local-config"
 
 
 class Lister:
@@ -44,3 +57,32 @@ def renamed(found: Kustomization, manifest: Manifest) -> Manifest:
 
 def _read_manifests(path: Path) -> list[Manifest]:
     return list(parsable_manifests(path.name, read_text(path) or ""))
+
+
+def changing_fields(found: Kustomization, manifest: Manifest) -> set[str]:
+    """Return the fields that can change a policy's effect on a pod, in lower case.
+
+    Consider the components, but not the bases.
+    """
+    fields = _unsafe_fields(found.document)
+    if any(each.may_change(manifest.name.kind) for each in found.own_patches):
+        fields.add("patches")
+    if _NOT_DEPLOYED in manifest.annotations:
+        fields.add("resources")
+    components = {each.parent for each in found.own_files & found.kustomizations}
+    documents = (
+        document
+        for path, values in found.documents.items()
+        for document in values
+        if path.parent in components and document is not found.document
+    )
+    if found.has_unread_changes or any(map(_unsafe_fields, documents)):
+        fields.add("components")
+    return fields
+
+
+def _unsafe_fields(document: dict[str, Any]) -> set[str]:
+    fields = {name.casefold(): value for name, value in document.items() if value}
+    if not concerns_usher(str(fields.get("commonannotations"))):
+        fields.pop("commonannotations", None)
+    return fields.keys() - _HARMLESS_FIELDS

@@ -5,15 +5,16 @@ from datetime import timedelta
 from typing import Final
 
 import structlog
+from prometheus_client import CollectorRegistry, Counter
 
 from cluster.caches.store import Change, Entry
 from cluster.drain.hold.events import HoldEvents
 from cluster.event import involved_objects
 from cluster.key import Key
+from cluster.process.metrics import MetricFactory
 from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS, PODS
 from controller.add_on_base import AddOnContext
-from controller.add_ons.gate_requests.metrics import withdrawals_counter
 from controller.add_ons.gate_requests.planning import GateRequestPlan, plan_gate_request
 from controller.eviction.caches import read_request
 from controller.eviction.loop import Handler
@@ -21,6 +22,7 @@ from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import request_write
 from controller.eviction.routing import GATE_REQUEST, WorkItem, target_uid
+from controller.metrics import PREFIX
 from controller.workloads.pdb_inputs import cached_target_pod
 from drain.hold.drain import WithdrawalCause, describe_withdrawal
 from drain.node import NodeDrainState
@@ -151,3 +153,16 @@ class GateReconciler:
         eviction = self._cache.relevant_eviction(namespace, pod.uid)
         if eviction is not None:
             self._events.withdrawn(reason, involved_objects(eviction))
+
+
+def withdrawals_counter(registry: CollectorRegistry) -> Counter:
+    """Register the counter of withdrawn requests, by :class:`WithdrawalCause`."""
+    counter = MetricFactory(registry, PREFIX).counter(
+        "gate_evictions_withdrawn",
+        "Requests withdrawn by the controller, by cause: silence (no retry), uncordoned, preempted "
+        "(another caller needed the slot), or refused (a PDB refused the unready pod).",
+        "cause",
+    )
+    for cause in WithdrawalCause:
+        counter.labels(cause)
+    return counter

@@ -9,10 +9,14 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from cluster.key import Key
-from controller.eviction.plan import ReconcileKind
+from controller.eviction.plan import ReconcileKind, plan
 from controller.eviction.planning.conditions import NO_FURTHER_RESPONDER
 from controller.eviction.planning.deadline import enforce_deadline, skip_retry_after_deadline
-from controller.eviction.planning.request_outcomes import fail_overdue_request
+from controller.eviction.planning.owners import cap_owner_references_in_plan
+from controller.eviction.planning.request_outcomes import (
+    fail_overdue_request,
+    without_earlier_outcome,
+)
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.target import ResolvedTarget
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Plan
@@ -162,3 +166,16 @@ def _expiry_from_conditions(
         return TtlExpiry()
     left = ttl - (now - end.last_transition_time)
     return TtlExpiry(is_due=True) if left <= _OFF else TtlExpiry(after=left)
+
+
+def plan_with_extensions(
+    sync: ReconcileKind, key: Key, snapshot: Snapshot, now: datetime, options: PlanningOptions
+) -> Plan:
+    """Plan as the upstream controller does, then apply Usher's deadlines and retries."""
+    planned = plan(sync, key, snapshot, now, counts_silence=options.counts_silence)
+    planned = apply_deadline_and_retry_delay(sync, planned, key, snapshot, now, options)
+    if sync == ReconcileKind.REQUEST:
+        return without_earlier_outcome(planned, key, snapshot, now)
+    if sync == ReconcileKind.METADATA:
+        return cap_owner_references_in_plan(planned, key, snapshot)
+    return planned

@@ -11,10 +11,9 @@ from typing import Final, TypeAlias
 
 from cli.validation.report.findings import Notice
 from cli.validation.repository.build import Builder, BuildError
-from cli.validation.repository.changes import changing_fields
 from cli.validation.repository.files import is_own_file, read_text
 from cli.validation.repository.kustomizations import Kustomization
-from cli.validation.repository.listed import RENAMING_FIELDS, Lister
+from cli.validation.repository.listed import RENAMING_FIELDS, Lister, changing_fields
 from cli.validation.repository.policies.groups import Group, groups_of
 from cli.validation.repository.policies.labels import ANY_VALUE, requirements
 from cli.validation.repository.policies.matching import GivenPolicy, PolicySet, policy_model

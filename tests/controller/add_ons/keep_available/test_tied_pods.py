@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.failures import Forbidden
-from controller.add_ons.keep_available import other_nodes
+from controller.add_ons.keep_available import ties
 from controller.add_ons.keep_available.ties import TiedPods
 from tests.wait.parts import JUST_REFUSED, NEVER_GRANTED, Clock, Objects, cached_pod
 
@@ -72,7 +72,7 @@ async def test_unbound_claim_causes_no_read_of_a_volume():
 
 
 async def test_constraints_are_read_once_and_a_new_node_ends_the_tie(monkeypatch):
-    clock, pods = Clock(monkeypatch, other_nodes), pods_on("node-2")
+    clock, pods = Clock(monkeypatch, ties), pods_on("node-2")
     cluster = cluster_with(disk=volume("rack", "left"))
     tied = tied_pods(cluster, pods)
     assert await is_tied(tied)

@@ -1,6 +1,8 @@
-"""What the commands say about a cluster that does not serve ``lifecycle.k8s.io``."""
+"""What the messages say about a cluster that does not serve ``lifecycle.k8s.io``."""
 
 from typing import Final
+
+from rules.model.api import GROUP
 
 MISSING_API: Final = (
     "does not serve lifecycle.k8s.io, so no responder runs: the gate skips them, or denies their "
@@ -8,3 +10,7 @@ MISSING_API: Final = (
     "probes no endpoint, pauses no scale-down and deletes no EvictionHold"
 )
 """The rest of a sentence about a cluster that lacks the API."""
+HIDDEN_CRDS: Final = (
+    f"If the CRDs are installed, Kubernetes may serve another version of {GROUP}, which hides them"
+)
+"""The second cause of a 404 for the eviction API, for every message that advises the CRDs."""
