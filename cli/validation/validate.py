@@ -126,7 +126,7 @@ def _read_old_objects(old: str | None, report: Report) -> StoredObjects:
         return StoredObjects(())
     if not is_file:
         sources = without_fragments(sources)
-    return _read_old_objects(sources, report, is_file=is_file)
+    return _read_stored_objects(sources, report, is_file=is_file)
 
 
 def _log_skipped_objects(report: Report, options: ValidateOptions) -> None:
@@ -144,7 +144,9 @@ def _log_skipped_objects(report: Report, options: ValidateOptions) -> None:
                 )
 
 
-def _read_old_objects(sources: Iterable[Source], report: Report, *, is_file: bool) -> StoredObjects:
+def _read_stored_objects(
+    sources: Iterable[Source], report: Report, *, is_file: bool
+) -> StoredObjects:
     """Read the existing objects that ``--old`` names, and add their errors to ``report``.
 
     ``is_file`` means that --old named one file, whose single object may then have any name.
