@@ -93,7 +93,7 @@ layers: setup ## Check the import contracts
 # test_reads.py evaluates every rule thousands of times and runs without it.
 fast-tests: unit-tests rule-tests ## All quick tests that need no cluster
 
-PURE_TESTS := tests/rules tests/drain tests/cli/test_crd.py
+PURE_TESTS := tests/rules tests/drain tests/cli/crd/test_crd.py
 
 unit-tests: setup ## Those outside the next target
 	$(BIN)/pytest -n auto --dist worksteal -m "not e2e and not slow and not real_nodes" \

@@ -97,8 +97,8 @@ _LONGEST_FIRST = (
 """Files that take a minute or more, longest first. If started last, one would prolong the run."""
 
 _ONE_MODE: Final = {
-    "cli/test_e2e_status.py": "crd-1.34",
-    "cli/test_nodes_live.py": "crd-1.34",
+    "cli/status/test_e2e_status.py": "crd-1.34",
+    "cli/nodes/test_nodes_live.py": "crd-1.34",
     "controller/test_e2e_admission.py": "crd-1.34",
     "controller/add_ons/node_health/test_e2e_node_health.py": "crd-1.34",
     "controller/test_e2e_pause.py": "crd-1.34",

@@ -25,7 +25,7 @@ def test_wait_condition_added_by_the_contributor_guide_passes_type_import_and_te
     tree = Tree(tmp_path)
     tree.follow(RECIPE)
     tree.check_types_and_layers()
-    tree.run("pytest", VERIFY, "tests/chart/test_files.py", "tests/cli/test_crd.py")
+    tree.run("pytest", VERIFY, "tests/chart/test_files.py", "tests/cli/crd/test_crd.py")
 
 
 @pytest.mark.exhaustive

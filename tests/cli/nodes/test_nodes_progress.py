@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 FILE: Final = "x[/tmp]/cluster [prod].json"
 """As markup, this name would be invalid."""
 COMMAND: Final = [sys.executable, "-m", "cli.main", "nodes", FILE, *NOW]
-ROOT: Final = Path(__file__).parents[2]
+ROOT: Final = Path(__file__).parents[3]
 
 
 @pytest.fixture

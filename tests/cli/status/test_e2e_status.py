@@ -35,7 +35,7 @@ from tests.examples.shell import role_example
 __all__ = ["cluster", "controller", "users"]
 pytestmark = pytest.mark.e2e
 
-ROOT: Final = Path(__file__).parents[2]
+ROOT: Final = Path(__file__).parents[3]
 FIRST, SECOND = "db.acme.io/failover", "mesh.example.com/drain"
 GUARDED: Final = {"app": "guarded"}
 

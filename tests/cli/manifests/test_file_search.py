@@ -123,7 +123,7 @@ def test_exclude_patterns_can_be_set_in_the_config_file(usher: Usher) -> None:
 def test_closed_standard_input_exits_2_in_every_command(arguments: str) -> None:
     run = subprocess.run(
         ["sh", "-c", f"{shlex.quote(sys.executable)} -m cli.main {arguments} <&-"],
-        cwd=Path(__file__).parents[2],
+        cwd=Path(__file__).parents[3],
         capture_output=True,
         text=True,
         check=False,

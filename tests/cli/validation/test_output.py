@@ -19,7 +19,7 @@ from tests.cli.conftest import NOW, Usher
 from tests.cli.gitops.runs import write
 from tests.cli.output_schemas import SCHEMAS
 
-ROOT: Final = Path(__file__).parents[2]
+ROOT: Final = Path(__file__).parents[3]
 
 MANIFESTS: Final = {
     "clean.yaml": """\

@@ -295,5 +295,5 @@ def test_encrypted_value_is_unchecked(usher):
 
 
 def test_own_charts_are_valid(usher, kustomize):
-    code, _, report = validate(usher, Path(__file__).parents[2] / "charts")
+    code, _, report = validate(usher, Path(__file__).parents[3] / "charts")
     assert (code, report["summary"]["warnings"]) == (0, 0)

@@ -21,12 +21,12 @@ from tests.fakes.programs.scripts import write_launcher
 
 pytestmark = pytest.mark.slow
 
-ROOT: Final = Path(__file__).parents[2]
+ROOT: Final = Path(__file__).parents[3]
 PAGE: Final = "".join(
     (ROOT / "docs" / name).read_text("utf-8")
     for name in ("validate-and-audit.md", "file-formats.md")
 )
-SCHEMAS: Final = Path(__file__).parent / "schemas"
+SCHEMAS: Final = Path(__file__).parents[1] / "schemas"
 
 
 def _blocks(language: str) -> list[str]:

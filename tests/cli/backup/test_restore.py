@@ -1,6 +1,6 @@
 """What ``usher export`` and ``usher restore`` carry over, and how they handle errors.
 
-tests/cli/test_e2e_migration.py runs them on a real cluster.
+tests/cli/backup/test_e2e_migration.py runs them on a real cluster.
 """
 
 import json
@@ -214,7 +214,7 @@ def test_an_export_may_go_to_standard_output(usher: Usher) -> None:
 
 
 def test_every_flag_that_the_page_names_exists() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "migration-and-backup.md").read_text(
+    page = (Path(__file__).parents[3] / "docs" / "migration-and-backup.md").read_text(
         encoding="utf-8"
     )
     context = click.Context(group)

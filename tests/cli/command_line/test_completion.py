@@ -15,7 +15,7 @@ from tests.cli.conftest import Usher
 from tests.fakes.programs.scripts import write_launcher
 from tests.needs import needs_bash
 
-ROOT: Final = Path(__file__).parents[2]
+ROOT: Final = Path(__file__).parents[3]
 PLUGIN: Final = "import sys; sys.argv[0] = '/usr/bin/kubectl-usher'; import cli.main as m; m.main()"
 
 Complete = Callable[..., list[str]]

@@ -14,7 +14,7 @@ from tests.cli.conftest import NOW
 from tests.needs import needs_linux
 from tools.bench.large_inputs import dump, pod
 
-INPUTS = Path(__file__).parent / "inputs"
+INPUTS = Path(__file__).parents[1] / "inputs"
 REQUEST = (INPUTS / "request.yaml").read_text()
 
 
