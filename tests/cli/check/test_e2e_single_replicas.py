@@ -120,7 +120,10 @@ def build(cluster, case):
     if "volume" in case:
         pool.add_volume("data", node_terms("team", "In", pool.namespace), **case["volume"])
         pod["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-    labels = {"app": "web"}
+    if "volume without a claim" in case:
+        pod["volumes"] = [{"name": "data"} | case["volume without a claim"]]
+        pod["containers"][0]["volumeMounts"] = [{"name": "data", "mountPath": "/data"}]
+    labels = {"app": "web"} | case.get("labels", {})
     annotations = {START_SECONDS: "3"} | case.get("annotations", {})
     template = {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod}
     spec = {
@@ -236,13 +239,18 @@ def test_single_replicas_go_down_only_as_predicted(usher, tmp_path):
 LISTS_SURGE = {RESPONDERS_ANNOTATION: json.dumps(ranked(SURGE_RESPONDER))}
 """``keepAvailable`` adds no surge to a Deployment that has two pods, as in a rollout."""
 OBSTACLES = {
-    None: [{}, {"volume": NFS | {"mode": "ReadWriteMany"}}],
+    None: [
+        {},
+        {"volume": NFS | {"mode": "ReadWriteMany"}},
+        {"volume without a claim": NFS, "labels": {"usher.dev/surge": "true"}},
+    ],
     ObstacleReason.PAUSED: [{"paused": True}],
     ObstacleReason.STRATEGY: [{"strategy": each} for each in TRAITS["strategy"]],
     ObstacleReason.ROLLOUT: [{"stuck rollout": True, "annotations": LISTS_SURGE}],
     ObstacleReason.AUTOSCALER_OWNER: [{"autoscaler": OWNED_AUTOSCALER}],
     ObstacleReason.VOLUME: [{"volume": each} for each in ({}, NFS, {"mode": "ReadWriteOncePod"})],
     ObstacleReason.SHARED_VOLUME: [{"volume": NFS, "replicas": 2, "annotations": LISTS_SURGE}],
+    ObstacleReason.VOLUME_WITHOUT_CLAIM: [{"volume without a claim": NFS}],
     ObstacleReason.QUOTA: [{"quota": {"hard": {"pods": "1"}}}],
     ObstacleReason.PLACEMENT: [{"affinity": apart("web", ZONE)}],
     ObstacleReason.OWNER: [{"owner": "tolerates"}],
