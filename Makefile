@@ -6,7 +6,7 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 INSTALL := pip install --quiet --disable-pip-version-check
 # Dependabot reads these flags from each lock file's header.
-LOCK := uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
+LOCK := uv pip compile --quiet --universal --python-version 3.15 --generate-hashes \
 	--no-strip-extras --no-emit-index-url
 CODE := kube_usher.py rules drain cluster webhook controller certs cli sdk tests examples tools
 
@@ -35,8 +35,8 @@ help: ## Show this help
 setup: $(READY) ## Create the virtual environment from the hash-locked requirements
 
 $(BIN)/python:
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-		{ echo "Python 3.11 or newer is needed; try make PYTHON=python3.13"; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' || \
+		{ echo "Python 3.15 or newer is needed; try make PYTHON=python3.15"; exit 1; }
 	$(PYTHON) -m venv --clear $(VENV)
 
 # An environment that uv has made lacks pip.
@@ -105,8 +105,6 @@ rule-tests: setup ## Those of rules/, drain/ and cli/crd/, which must cover ever
 		--ignore tests/rules/test_reads.py --cov=rules --cov=drain --cov=cli/crd --cov-report=
 	$(BIN)/coverage report --include='rules/*,drain/*,cli/crd/*' --fail-under=100 --skip-covered
 
-# The SDK allows lower versions than the rest, so its tests run a second time. Its aiohttp is too old
-# for a newer pytest-aiohttp.
 LOWEST := build/lowest
 INSTALL_LOWEST := $(BIN)/uv pip install --quiet --python $(LOWEST) --resolution lowest-direct
 test-lowest: setup ## The quick tests on the oldest Python, with the lowest versions in pyproject.toml
@@ -114,9 +112,6 @@ test-lowest: setup ## The quick tests on the oldest Python, with the lowest vers
 	$(BIN)/uv venv --quiet --clear --python build/python/oldest/bin/python3 $(LOWEST)
 	$(INSTALL_LOWEST) --editable '.[dev]'
 	$(LOWEST)/bin/pytest -n auto --dist worksteal
-	$(INSTALL_LOWEST) --upgrade --requirements sdk/pyproject.toml
-	$(INSTALL_LOWEST) --no-deps pytest-aiohttp==1.0.5
-	$(LOWEST)/bin/pytest sdk/tests
 
 # These tests mostly wait, so there are more processes than cores. On two cores, eight were slower
 # than five. GOMAXPROCS=1 halves the CPU time of an idle API server, and GOGC=800 shortens each

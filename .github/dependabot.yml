@@ -7,7 +7,7 @@ updates:
     groups:
       base-images: {patterns: ["*"]}
     ignore:
-      # The build must use the minor version of Python that the distroless image has.
+      # The Dockerfile's paths and pyproject.toml name the minor version of Python.
       - dependency-name: "*python"
         update-types: ["version-update:semver-major", "version-update:semver-minor"]
 

@@ -125,7 +125,7 @@ def is_valid(certificate: x509.Certificate, now: datetime) -> bool:
 def is_issuer_of(authority: x509.Certificate, certificate: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(authority)  # Usher's CAs all have the same name
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return False
     return True
 
@@ -162,7 +162,7 @@ def _parse_key(files: Files, name: str, errors: list[str]) -> ec.EllipticCurvePr
         return None
     try:
         key = serialization.load_pem_private_key(content, None)
-    except (ValueError, TypeError):  # TypeError: it is encrypted
+    except ValueError, TypeError:  # TypeError: it is encrypted
         key = None
     if isinstance(key, ec.EllipticCurvePrivateKey):
         return key

@@ -89,7 +89,7 @@ def _current_generation(directory: Path) -> str:
 
 
 def _create_subdirectory(directory: Path, prefix: str) -> Path:
-    # Since Python 3.12, mkdtemp returns an absolute path, which is wrong for "link/../certs".
+    # mkdtemp returns an absolute path, which is wrong for "link/../certs".
     return directory / Path(tempfile.mkdtemp(prefix=prefix, dir=directory)).name
 
 
@@ -172,5 +172,5 @@ def _read_all(directory: Path, names: Iterable[str]) -> Files:
 def _read(path: Path) -> bytes:
     try:
         return path.read_bytes()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return b""

@@ -20,7 +20,7 @@ class Address(NamedTuple):
         return f"{host}:{self.port}"
 
     @classmethod
-    def parse(cls, text: str) -> "Address":
+    def parse(cls, text: str) -> Address:
         """Parse ``host:port`` or ``[host]:port``. Raises ValueError."""
         host, colon, port = text.rpartition(":")
         host = host[1:-1] if host.startswith("[") and host.endswith("]") else host
@@ -57,7 +57,7 @@ async def fetch_certificate(
         leaf = await _handshake(address, verifying, name or address.host)
     except ssl.SSLCertVerificationError as error:
         return PresentedCertificate(leaf, error.verify_message)
-    except (ssl.SSLError, ValueError):
+    except ssl.SSLError, ValueError:
         return PresentedCertificate(leaf, "the CAs to trust must be certificates in PEM")
     return PresentedCertificate(leaf)
 

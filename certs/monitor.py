@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 import structlog
 
@@ -39,7 +39,6 @@ from cluster.responses.missing_permissions import is_refusal_final, retry_until_
 from rules.model.decode import decode
 
 _log = structlog.get_logger()
-_T = TypeVar("_T")
 
 _CHECK_SECONDS: Final = 60.0
 _RECHECK_SECONDS: Final = 10.0
@@ -134,7 +133,7 @@ class RegistrationMonitor:
         faults = (NO_ANSWER, WRONG_SECRET)
         return next((each for each in faults if str(key) in self._reported.get(each, ())), None)
 
-    async def _if_permitted(self, call: Callable[[], Awaitable[_T]]) -> _T | None:
+    async def _if_permitted[T](self, call: Callable[[], Awaitable[T]]) -> T | None:
         try:
             return await retry_until_decided(call)
         except Forbidden as denied:

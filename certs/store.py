@@ -141,5 +141,5 @@ class DirectoryStore:
 def _decode_base64(value: Any) -> bytes:
     try:
         return base64.b64decode(value or "")
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return b""

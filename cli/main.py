@@ -49,7 +49,7 @@ def _run(args: Sequence[str] | None, **extra: Any) -> int:
         sys.stdout.flush()
     except click.Abort:
         return INTERRUPTED
-    except (OutputClosed, BrokenPipeError):
+    except OutputClosed, BrokenPipeError:
         # Discard buffered output, or Python reports the broken pipe again at exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return OUTPUT_CLOSED

@@ -4,7 +4,7 @@ import re
 from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import aclosing, suppress
 from http import HTTPStatus
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import aiohttp
 from msgspec import Raw, field
@@ -31,10 +31,9 @@ _PROTOBUF: Final = "application/vnd.kubernetes.protobuf"
 _VERSION: Final = Resource("", "", "version")
 PROBE: Final = "usher-probe"
 """The object name that :meth:`Cluster.is_built_in` requests, and the pod of the gate's probe."""
-ItemT = TypeVar("ItemT")
 
 
-class Page(NamedTuple, Generic[ItemT]):
+class Page[ItemT](NamedTuple):
     items: list[ItemT]
     version: str
     """The resource version of the whole list, from which a watch can start."""
@@ -67,7 +66,7 @@ class Cluster(Transport):
         selector: str = "",
         *,
         is_metadata_enough: bool = False,
-    ) -> AsyncGenerator[Page[Document], None]:
+    ) -> AsyncGenerator[Page[Document]]:
         """List objects page by page, in one namespace or all. Raises Gone if the list expires.
 
         ``selector`` is a label selector. ``is_metadata_enough`` requests only metadata.
@@ -87,7 +86,7 @@ class Cluster(Transport):
         fields: str = "",
         accept: str = JSON,
         is_cache_enough: bool = False,
-    ) -> AsyncGenerator[Page[Raw], None]:
+    ) -> AsyncGenerator[Page[Raw]]:
         """List objects without decoding them, so that the caller can keep only what it needs.
 
         ``fields`` is a field selector. ``is_cache_enough`` lets the API server respond from its
@@ -138,7 +137,7 @@ class Cluster(Transport):
         selector: str = "",
         namespace: str = "",
         fields: str = "",
-    ) -> AsyncGenerator[WatchEvent, None]:
+    ) -> AsyncGenerator[WatchEvent]:
         """Yield watch events after the resourceVersion ``version``, until the watch ends.
 
         ``selector`` and ``fields`` are label and field selectors. ``opened`` is called once the API

@@ -8,7 +8,7 @@ class Key(NamedTuple):
     name: str
 
     @classmethod
-    def parse(cls, text: str) -> "Key":
+    def parse(cls, text: str) -> Key:
         """Parse ``<namespace>/<name>``. Raises ValueError."""
         namespace, slash, name = text.partition("/")
         if not (namespace and slash and name) or "/" in name:

@@ -1,7 +1,7 @@
 """Decoded lists, and reads that tolerate a missing object or permission."""
 
 from collections.abc import Awaitable
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
@@ -9,9 +9,6 @@ from cluster.key import Key
 from cluster.resources import Resource
 from rules.model.api import ApiType
 from rules.model.decode import decode
-
-_T = TypeVar("_T")
-_ModelT = TypeVar("_ModelT", bound=ApiType)
 
 
 async def get_or_none(
@@ -24,7 +21,7 @@ async def get_or_none(
         return None
 
 
-async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | None:
+async def if_permitted[T](read: Awaitable[T], denials: list[Forbidden]) -> T | None:
     """Return the result of ``read``, or add its missing permission to ``denials``."""
     try:
         return await read
@@ -35,9 +32,9 @@ async def if_permitted(read: Awaitable[_T], denials: list[Forbidden]) -> _T | No
         return None
 
 
-async def list_decoded(
-    cluster: Cluster, resource: Resource, model: type[_ModelT], namespace: str = "", **options: Any
-) -> tuple[_ModelT, ...]:
+async def list_decoded[ModelT: ApiType](
+    cluster: Cluster, resource: Resource, model: type[ModelT], namespace: str = "", **options: Any
+) -> tuple[ModelT, ...]:
     """Decode all that :meth:`Cluster.encoded_pages` lists with these ``options``."""
     pages = cluster.encoded_pages(resource, namespace, **options)
     return tuple([decode(model, item) async for page in pages for item in page.items])

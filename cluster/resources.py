@@ -25,7 +25,7 @@ class Resource:
         return "/".join((prefix, *filter(None, parts)))
 
     @property
-    def discovery_endpoint(self) -> "Resource":
+    def discovery_endpoint(self) -> Resource:
         return Resource(self.group, self.version, "")
 
     def path_of(self, key: Key, subresource: str = "") -> str:

@@ -13,7 +13,7 @@ from functools import partial
 from math import inf
 from time import monotonic
 from types import MappingProxyType
-from typing import Final, Generic, NamedTuple, Protocol, TypeVar
+from typing import Final, NamedTuple, Protocol
 
 FIRST_BACKOFF: Final = 0.25
 LONGEST_BACKOFF: Final = 300.0
@@ -41,17 +41,14 @@ class QueueItem(Protocol):
         """The name of the worker pool that processes the item."""
 
 
-ItemT = TypeVar("ItemT", bound=QueueItem)
-
-
-class DequeuedItem(NamedTuple, Generic[ItemT]):
+class DequeuedItem[ItemT: QueueItem](NamedTuple):
     """A dequeued item and the seconds that it waited after becoming due."""
 
     item: ItemT
     waited: float
 
 
-class _NamespaceRoundRobin(Generic[ItemT]):
+class _NamespaceRoundRobin[ItemT: QueueItem]:
     """The items that a worker pool can run next, round-robin by namespace and then by priority."""
 
     def __init__(self) -> None:
@@ -79,7 +76,7 @@ class _NamespaceRoundRobin(Generic[ItemT]):
         return None
 
 
-class _MutuallyExclusiveItems(Generic[ItemT]):
+class _MutuallyExclusiveItems[ItemT: QueueItem]:
     """The ready items that share a ``flow`` key, and so must run one at a time."""
 
     def __init__(self) -> None:
@@ -90,7 +87,7 @@ class _MutuallyExclusiveItems(Generic[ItemT]):
         """Pool → the priority of this flow's current candidate."""
 
 
-class QueueState(Generic[ItemT]):
+class QueueState[ItemT: QueueItem]:
     """The work queue's state, without I/O. Callers pass in monotonic times in seconds.
 
     Each operation costs one heap operation, however many items wait in a flow.
@@ -220,7 +217,7 @@ class QueueState(Generic[ItemT]):
         by_pool[pool].push(item, number)
 
 
-class WorkQueue(Generic[ItemT]):
+class WorkQueue[ItemT: QueueItem]:
     """An asyncio queue that hands scheduled items to pools of workers."""
 
     def __init__(

@@ -41,7 +41,7 @@ _START_ATTEMPTS: Final = 3
 
 
 class _Webhook(NamedTuple):
-    process: "subprocess.Popen[str]"
+    process: subprocess.Popen[str]
     port: int
     health_port: int
     certificate: Path
@@ -107,7 +107,7 @@ def _is_in_use(port: int) -> bool:
     return True
 
 
-def _spawn(stack: ExitStack, port: int, health_port: int) -> "subprocess.Popen[str]":
+def _spawn(stack: ExitStack, port: int, health_port: int) -> subprocess.Popen[str]:
     command = [
         sys.executable, "-m", "cli.main", "serve", "--self-signed", "--offline",
         "--bind", _HOST, "--port", str(port),
@@ -124,7 +124,7 @@ def _spawn(stack: ExitStack, port: int, health_port: int) -> "subprocess.Popen[s
     return process
 
 
-def _read_announcement(process: "subprocess.Popen[str]") -> tuple[Path, str] | None:
+def _read_announcement(process: subprocess.Popen[str]) -> tuple[Path, str] | None:
     """Wait for the webhook's curl example. Return its CA file and review, or None if it exits."""
     output = ""
     for line in process.stdout or ():

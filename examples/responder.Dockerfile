@@ -1,7 +1,7 @@
 # An image with the SDK and the example responders. Build it from the repository's root:
 #
 #   docker build -f examples/responder.Dockerfile -t db-responder:1 .
-FROM python:3.13-slim
+FROM python:3.15-slim
 
 COPY sdk /src/sdk
 RUN pip install --no-cache-dir /src/sdk/

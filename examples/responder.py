@@ -86,7 +86,7 @@ async def _pod_ip(turn: Turn) -> str:
     """Return the pod's IP, or "" if it has none or this account may not get pods."""
     try:
         return (await turn.get_pod()).ip or ""
-    except (ForbiddenError, MissingError):
+    except ForbiddenError, MissingError:
         return ""
 
 

@@ -46,13 +46,13 @@ class Path(str):
 
     __slots__ = ()
 
-    def child(self, name: str) -> "Path":
+    def child(self, name: str) -> Path:
         return Path(f"{self}.{name}" if self else name)
 
-    def at(self, position: int) -> "Path":
+    def at(self, position: int) -> Path:
         return Path(f"{self}[{position}]")
 
-    def key(self, key: str) -> "Path":
+    def key(self, key: str) -> Path:
         return Path(f"{self}[{key}]")
 
 

@@ -5,7 +5,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, Protocol
 
 from msgspec import Struct
 
@@ -76,23 +76,20 @@ class Context(Struct, gc=False):
     """The results of the rule's lookups; empty during ``asks``."""
 
 
-ModelT_contra = TypeVar("ModelT_contra", contravariant=True)
-
-
-class Check(Protocol[ModelT_contra]):
+class Check[ModelT](Protocol):
     """A generator of field errors, one for each way in which a write breaks a rule."""
 
-    def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[FieldError]:
+    def __call__(self, new: ModelT, *, old: Any, context: Context) -> Iterator[FieldError]:
         """Validate a write. ``old`` is None on CREATE and equals ``new`` on DELETE."""
         ...
 
 
-class RuleLookups(Protocol[ModelT_contra]):
-    def __call__(self, new: ModelT_contra, *, old: Any, context: Context) -> Iterator[Lookup]: ...
+class RuleLookups[ModelT](Protocol):
+    def __call__(self, new: ModelT, *, old: Any, context: Context) -> Iterator[Lookup]: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Rule(Generic[ModelT_contra]):
+class Rule[ModelT]:
     """An admission rule, with one optional check per operation.
 
     ``create`` and ``update`` validate the main resource and ignore ``status``. ``update_status``
@@ -109,11 +106,11 @@ class Rule(Generic[ModelT_contra]):
     """The field paths whose change triggers the rule on update. Defaults to ``reads``."""
     standing: bool = False
     """Whether the rule runs on every update, because Kubernetes validates unchanged values too."""
-    create: Check[ModelT_contra] | None = None
-    update: Check[ModelT_contra] | None = None
-    update_status: Check[ModelT_contra] | None = None
-    delete: Check[ModelT_contra] | None = None
-    asks: RuleLookups[ModelT_contra] | None = None
+    create: Check[ModelT] | None = None
+    update: Check[ModelT] | None = None
+    update_status: Check[ModelT] | None = None
+    delete: Check[ModelT] | None = None
+    asks: RuleLookups[ModelT] | None = None
     """Lists the lookups that must succeed before the checks run."""
     guard: bool = False
     """Whether this is a guard, whose enforcement is configurable."""

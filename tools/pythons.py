@@ -44,7 +44,7 @@ async def install(version: str, prefix: Path) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.pythons", description=__doc__)
-    parser.add_argument("version", help="oldest, image, newest, or a minor version such as 3.12")
+    parser.add_argument("version", help="oldest, image, newest, or a minor version such as 3.15")
     parser.add_argument("prefix", type=Path, help="the directory to install into")
     arguments = parser.parse_args()
     try:

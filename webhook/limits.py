@@ -54,19 +54,19 @@ class ConnectionBuffers(dict["Connection", tuple[float, int]]):
         self._max_bytes = most_bytes
         self._bytes = 0
 
-    def add(self, connection: "Connection", size: int = 0) -> None:
+    def add(self, connection: Connection, size: int = 0) -> None:
         """Count ``size`` more buffered bytes for ``connection``; the first call starts a timer."""
         since, buffered = self.get(connection) or (monotonic(), 0)
         self[connection] = since, buffered + size
         self._bytes += size
 
-    def remove(self, connection: "Connection") -> int:
+    def remove(self, connection: Connection) -> int:
         """Stop tracking ``connection`` and return its byte count."""
         _, buffered = self.pop(connection, (0, 0))
         self._bytes -= buffered
         return buffered
 
-    def timed_out_connections(self, seconds: float) -> list["Connection"]:
+    def timed_out_connections(self, seconds: float) -> list[Connection]:
         """Return the connections whose transfer started more than ``seconds`` ago."""
         cutoff = monotonic() - seconds
         return [each for each, (since, _) in self.items() if since < cutoff]
@@ -245,7 +245,7 @@ class ConnectionLimiter:
         for connection in self.unread.timed_out_connections(IDLE_SECONDS):
             connection.drop_request()
 
-    def remove_connection(self, connection: "Connection", protocol: web.RequestHandler) -> None:
+    def remove_connection(self, connection: Connection, protocol: web.RequestHandler) -> None:
         """Stop tracking a closed connection."""
         del self.open[protocol]
         for each in (self.heads, self.bodies, self.gate_bodies, self.unread):

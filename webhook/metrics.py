@@ -4,7 +4,7 @@ Label cardinality is bounded: unknown resources and subresources are counted as 
 """
 
 from functools import cache
-from typing import Final, TypeVar
+from typing import Final
 
 from aiohttp.web import HTTPException
 from prometheus_client import Counter, Histogram, disable_created_metrics
@@ -33,8 +33,6 @@ _LABELS: Final = ("webhook", "operation", "resource", "subresource", "decision",
 _OTHER: Final = "other"
 _RESOURCES: Final = frozenset(resource_plural(kind) for _, _, kind in KIND_SCHEMAS)
 _SUBRESOURCES: Final = ("", STATUS, "eviction")
-
-MetricT = TypeVar("MetricT", Counter, Histogram)
 
 
 MAX_SERIES: Final = 2000
@@ -196,6 +194,6 @@ class WebhookMetrics:
 
 
 @cache
-def _cached_labeled_metric(metric: MetricT, *labels: str) -> MetricT:
+def _cached_labeled_metric[MetricT: (Counter, Histogram)](metric: MetricT, *labels: str) -> MetricT:
     """Cache the series for ``labels``: looking it up costs more than incrementing it."""
     return metric.labels(*labels)

@@ -166,5 +166,5 @@ def _parse_leaf(path: Path, content: bytes) -> x509.Certificate:
 def _load_client_ca(context: ssl.SSLContext, path: Path | None, content: bytes) -> None:
     try:
         context.load_verify_locations(cadata=content.decode("ascii", errors="ignore"))
-    except (ssl.SSLError, ValueError):
+    except ssl.SSLError, ValueError:
         raise CertificateError(f"{path}: must be certificates in PEM") from None

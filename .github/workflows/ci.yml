@@ -33,7 +33,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13" # only starts .ci/run, which installs each stage's Python
+          python-version: "3.15" # only starts .ci/run, which installs each stage's Python
       - uses: actions/cache@v5
         with:
           path: ~/.cache/usher-tests
@@ -55,7 +55,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - uses: helm/kind-action@v1
         with:
           install_only: true

@@ -42,7 +42,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: make setup
       - uses: docker/setup-qemu-action@v4 # the Dockerfile runs commands on arm64 too
         with:

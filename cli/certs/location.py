@@ -24,7 +24,7 @@ class StoreLocation:
     targets: tuple[ConfigurationRef, ...] = ()
 
     @asynccontextmanager
-    async def open(self) -> AsyncIterator["OpenCertificateStore"]:
+    async def open(self) -> AsyncIterator[OpenCertificateStore]:
         """Open the certificate Secret or directory, connecting to the cluster only if needed."""
         if self.secret is None and not self.targets:
             yield OpenCertificateStore(

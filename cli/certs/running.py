@@ -3,18 +3,17 @@
 import asyncio
 import errno
 from collections.abc import Coroutine
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from cli.connection.clients import explain_failure
 from cli.terminal.exits import ClusterError, InputError
 from cluster.connection.kubeconfig import ConfigurationError
 from cluster.failures import ClusterFailure, Conflict, NotFound
 
-ResultT = TypeVar("ResultT")
 _DOCS_PAGE: Final = "docs/certificates.md"
 
 
-def run(work: Coroutine[Any, Any, ResultT]) -> ResultT:
+def run[ResultT](work: Coroutine[Any, Any, ResultT]) -> ResultT:
     """Run a ``usher certs`` coroutine, converting its failures to InputError or ClusterError."""
     try:
         return asyncio.run(work)

@@ -67,7 +67,7 @@ def configurable_options(command: click.Command) -> Iterator[tuple[str, str, cli
                     yield "", flag.removeprefix("--"), option
 
 
-def _apply_as_defaults(ctx: click.Context, file: str, document: "Document") -> None:
+def _apply_as_defaults(ctx: click.Context, file: str, document: Document) -> None:
     from cluster.files.models import field_error, file_error  # noqa: PLC0415 - see above
 
     content = document.value or {}

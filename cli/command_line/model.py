@@ -20,7 +20,7 @@ from functools import wraps
 from itertools import islice
 from pathlib import Path
 from types import UnionType
-from typing import Any, Final, Literal, Self, TypeVar, Union, get_args, get_origin
+from typing import Any, Final, Literal, Self, Union, get_args, get_origin
 
 import click
 from pydantic import BaseModel, ConfigDict, TypeAdapter, ValidationError, model_validator
@@ -99,10 +99,7 @@ class Options(BaseModel):
         )
 
 
-OptionsT = TypeVar("OptionsT", bound=Options)
-
-
-def typed_command(
+def typed_command[OptionsT: Options](
     name: str, model: type[OptionsT], **attributes: Any
 ) -> Callable[[Callable[[OptionsT], int | None]], click.Command]:
     """Return a decorator that builds a click command whose flags are the fields of ``model``."""

@@ -5,7 +5,7 @@ Precedence: flag > environment (``USHER_PORT`` for ``--port``) > file > default.
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 from click.core import ParameterSource
@@ -14,7 +14,6 @@ from cli.command_line.configuration import read_configuration
 
 ENVIRONMENT_PREFIX: Final = "USHER"
 
-CommandT = TypeVar("CommandT", bound=Callable[..., Any])
 
 CONTEXT_SETTINGS: Final[dict[str, Any]] = {
     "auto_envvar_prefix": ENVIRONMENT_PREFIX,
@@ -25,7 +24,9 @@ CONTEXT_SETTINGS: Final[dict[str, Any]] = {
 """For ``@click.command(context_settings=…)`` of every command."""
 
 
-def combine_options(*options: Callable[[CommandT], CommandT]) -> Callable[[CommandT], CommandT]:
+def combine_options[CommandT: Callable[..., Any]](
+    *options: Callable[[CommandT], CommandT],
+) -> Callable[[CommandT], CommandT]:
     """Combine option decorators into one. Help lists them in this order."""
 
     def add_options(command: CommandT) -> CommandT:
@@ -66,7 +67,9 @@ def is_on_command_line(name: str) -> bool:
     return click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE
 
 
-def output_option(text: str, *formats: str) -> Callable[[CommandT], CommandT]:
+def output_option[CommandT: Callable[..., Any]](
+    text: str, *formats: str
+) -> Callable[[CommandT], CommandT]:
     """Declare ``--output`` with the help ``text``. The first format is the default."""
     return click.option("-o", "--output", type=click.Choice(formats), default=formats[0], help=text)
 

@@ -45,7 +45,7 @@ class EvictionRevision(NamedTuple):
     managers: tuple[_ManagedFieldsEntry, ...]
 
     @classmethod
-    def read(cls, document: Encoded) -> "EvictionRevision":
+    def read(cls, document: Encoded) -> EvictionRevision:
         """Decode an Eviction and its managedFields. Raises DecodeError."""
         return cls(
             decode(Eviction, document),

@@ -7,7 +7,7 @@ import asyncio
 import os
 from collections.abc import Coroutine, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any
 
 import click
 
@@ -42,8 +42,6 @@ from rules.text.texts import printable
 
 if TYPE_CHECKING:
     from cluster.client import Cluster
-
-ResultT = TypeVar("ResultT")
 
 
 def _complete_context_flag(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
@@ -128,14 +126,14 @@ class AllNamespacesOptions(NamespaceOptions):
         return "" if self.all_namespaces else super().resolve_namespace(kubeconfig)
 
 
-def connect(kubeconfig: Kubeconfig | None, agent: str) -> "Cluster":
+def connect(kubeconfig: Kubeconfig | None, agent: str) -> Cluster:
     """Create an API server client. Like kubectl, it honors ``Retry-After`` up to ten times."""
     from cluster.client import Cluster  # noqa: PLC0415 - offline commands skip importing aiohttp
 
     return Cluster(kubeconfig, agent, retries=10)
 
 
-def run(work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
+def run[ResultT](work: Coroutine[Any, Any, ResultT], *, page: str) -> ResultT:
     """Run a coroutine, and convert cluster failures to CLI errors that suggest a fix.
 
     ``page`` is the documentation page that lists the command's RBAC permissions.

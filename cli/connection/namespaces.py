@@ -51,7 +51,7 @@ async def _find_namespace(
     return await if_permitted(_has_items(pages), denials)
 
 
-async def _has_items(pages: AsyncGenerator[Page[Any], None]) -> bool:
+async def _has_items(pages: AsyncGenerator[Page[Any]]) -> bool:
     async with aclosing(pages):
         async for page in pages:
             if page.items:

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from cli.terminal.log_lines import echo_inert
 from cluster.caches.store import decode_metadata
@@ -17,9 +17,6 @@ from cluster.resources import Resource
 from rules.model.api import ApiType
 from rules.model.decode import DecodeError, Encoded, decode
 from rules.text.texts import printable
-
-_T = TypeVar("_T")
-_ModelT = TypeVar("_ModelT", bound=ApiType)
 
 
 class UnreadableObject(NamedTuple):
@@ -37,9 +34,9 @@ class UnreadableObject(NamedTuple):
         return printable(f"{self.subject} cannot be read: {self.error}")
 
 
-def try_read(
-    resource: Resource, read: Callable[[Encoded], _T], document: Encoded
-) -> _T | UnreadableObject:
+def try_read[T](
+    resource: Resource, read: Callable[[Encoded], T], document: Encoded
+) -> T | UnreadableObject:
     try:
         return read(document)
     except DecodeError as error:
@@ -65,13 +62,13 @@ def collect_unreadable() -> Iterator[list[UnreadableObject]]:
         _report.reset(token)
 
 
-async def read_each(
+async def read_each[T](
     cluster: Cluster,
     resource: Resource,
-    read: Callable[[Encoded], _T],
+    read: Callable[[Encoded], T],
     namespace: str = "",
     **options: Any,
-) -> AsyncIterator[_T]:
+) -> AsyncIterator[T]:
     """Yield what ``read`` returns for each listed object, unless it raises DecodeError."""
     async for page in cluster.encoded_pages(resource, namespace, **options):
         for item in page.items:
@@ -82,9 +79,9 @@ async def read_each(
                 yield value
 
 
-async def list_readable(
-    cluster: Cluster, resource: Resource, model: type[_ModelT], namespace: str = "", **options: Any
-) -> tuple[_ModelT, ...]:
+async def list_readable[ModelT: ApiType](
+    cluster: Cluster, resource: Resource, model: type[ModelT], namespace: str = "", **options: Any
+) -> tuple[ModelT, ...]:
     """Decode what :meth:`Cluster.encoded_pages` lists with these ``options``."""
     listed = read_each(cluster, resource, partial(decode, model), namespace, **options)
     return tuple([each async for each in listed])

@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from math import inf
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from cluster.backoff import TRANSIENT
 from cluster.failures import (
@@ -21,8 +21,6 @@ from cluster.failures import (
 from cluster.responses.denials import ADMISSION_NOT_READY
 from cluster.responses.missing_permissions import is_refusal_final, is_refusal_new
 from cluster.responses.verdict import is_denial
-
-_T = TypeVar("_T")
 
 INVALID_CREDENTIALS: Final = (Unauthenticated, CredentialsUnavailable)
 _RETRY_SECONDS: Final = 1.0
@@ -83,7 +81,7 @@ class FailureTracker:
         return {call: streak.failure for call, streak in self._streaks.items()}
 
 
-async def retry_during_startup(call: Callable[[], Awaitable[_T]]) -> _T:
+async def retry_during_startup[T](call: Callable[[], Awaitable[T]]) -> T:
     """Repeat a call for as long as a starting API server could explain its refusal."""
     start = _now()
     while True:

@@ -1,7 +1,7 @@
 """Read ``kubectl get -o yaml|json`` output as a controller snapshot."""
 
 from collections import defaultdict
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -29,9 +29,6 @@ _RECONCILE_KINDS: Final = {
 }
 
 
-_ModelT = TypeVar("_ModelT")
-
-
 class DumpedSnapshot(NamedTuple):
     """The pods, Evictions, EvictionRequests, EvictionHolds and PDBs in a kubectl dump."""
 
@@ -41,7 +38,7 @@ class DumpedSnapshot(NamedTuple):
     due: tuple[tuple[str, str], ...]
     """Each sync to plan, with the ``namespace/name`` of its object."""
 
-    def decode(self, model: type[_ModelT]) -> _ModelT:
+    def decode[ModelT](self, model: type[ModelT]) -> ModelT:
         """Decode the lists into the fields of ``model``. Raises InputError."""
         try:
             return read(model, msgspec.json.encode(self.lists))

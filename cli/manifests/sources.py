@@ -65,7 +65,7 @@ class Source:
             raise OSError(errno.EFBIG, size_limit_message(limit))
         return read_stream(file, limit)
 
-    def loaded(self) -> "Source":
+    def loaded(self) -> Source:
         """Return a source that can be read several times, even if this one is a pipe."""
         try:
             return Source(self.path, content=self.read())

@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from datetime import datetime, timedelta
 from functools import cache
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from cli.plan.as_json import PlanInput
 from cluster.key import Key
@@ -20,8 +20,6 @@ from rules.text.times import ZERO
 _NAME_PREFIX: Final = 200
 """How much of a pod's name survives in an Eviction's name, which is cut to 253 characters."""
 _generated_name = re.compile(r"pod-[0-9]+-(.*)", re.DOTALL).fullmatch
-
-_ObjectT = TypeVar("_ObjectT", TargetPod, Eviction, EvictionRequest)
 
 
 class DumpIndex:
@@ -66,9 +64,9 @@ def _active_first(request: EvictionRequest) -> tuple[bool, timedelta, datetime]:
     return not wants_eviction(request), latest_deadline_first(request), created
 
 
-class _ObjectIndex(Generic[_ObjectT]):
-    def __init__(self, objects: Sequence[_ObjectT]) -> None:
-        self._objects: Sequence[_ObjectT] = objects
+class _ObjectIndex[ObjectT: (TargetPod, Eviction, EvictionRequest)]:
+    def __init__(self, objects: Sequence[ObjectT]) -> None:
+        self._objects: Sequence[ObjectT] = objects
         self._positions: defaultdict[Hashable, list[int]] = defaultdict(list)
         for position, item in enumerate(objects):
             terms: list[Hashable] = [("name", item.metadata.name), ("uid", item.metadata.uid)]
@@ -79,7 +77,7 @@ class _ObjectIndex(Generic[_ObjectT]):
             for term in terms:
                 self._positions[item.metadata.namespace, term].append(position)
 
-    def find_objects(self, namespace: str, *terms: Hashable) -> tuple[_ObjectT, ...]:
+    def find_objects(self, namespace: str, *terms: Hashable) -> tuple[ObjectT, ...]:
         """Return the objects that match any name, UID or target pod in ``terms``, in dump order."""
         found = {each for term in terms for each in self._positions.get((namespace, term), ())}
         return tuple(self._objects[position] for position in sorted(found))

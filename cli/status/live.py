@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from prometheus_client import Counter
 
@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from cli.connection.leadership import Leadership
     from cli.connection.running_controller.choice import FoundLeases
 
-ValueT = TypeVar("ValueT")
-PodT = TypeVar("PodT")
 
 _LEASE_SECONDS: Final = 5.0
 """The Lease polling interval. Leaders renew it every 2 s."""
@@ -42,7 +40,7 @@ _WATCH_POLL_SECONDS: Final = 0.05
 """How often to check whether all watches are established."""
 
 
-class StatusCache(Generic[PodT]):
+class StatusCache[PodT]:
     """Caches pods, Evictions, EvictionRequests, holds and the controller's Lease."""
 
     def __init__(
@@ -87,7 +85,7 @@ class StatusCache(Generic[PodT]):
             HOLDS, lambda document: decode_hold(document, cluster.time.now())
         )
 
-    def _new_informer(
+    def _new_informer[ValueT](
         self, resource: Resource, read: Callable[[Encoded], ValueT], **options: Any
     ) -> Informer[ValueT | UnreadableObject]:
         return Informer(
@@ -260,7 +258,7 @@ class StatusCache(Generic[PodT]):
         self._requests.cache_response(request)
 
 
-def _readable(informer: Informer[ValueT | UnreadableObject]) -> dict[Key, ValueT]:
+def _readable[ValueT](informer: Informer[ValueT | UnreadableObject]) -> dict[Key, ValueT]:
     values = ((entry.key, entry.value) for entry in informer.store)
     return {key: value for key, value in values if not isinstance(value, UnreadableObject)}
 

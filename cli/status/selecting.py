@@ -42,6 +42,6 @@ async def _is_node(cluster: Cluster, name: str) -> bool:
         return name.startswith(NODE)
     try:
         await cluster.get(NODES, Key("", name))
-    except (NotFound, Forbidden):
+    except NotFound, Forbidden:
         return False
     return True

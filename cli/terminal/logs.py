@@ -57,7 +57,7 @@ def _json_processors() -> list[Any]:
     def render_json(logger: Any, name: str, event: MutableMapping[str, Any]) -> str:
         try:
             line = encode_fast(event).decode("ascii")
-        except (ValueError, OverflowError):  # non-ASCII text, or a number that is too large
+        except ValueError, OverflowError:  # non-ASCII text, or a number that is too large
             line = encode(event)
         return (
             line if len(line) <= _MAX_UNTRUNCATED else encode(_truncate_event(logger, name, event))

@@ -4,12 +4,9 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Sized
 from contextlib import contextmanager
 from functools import partial
-from typing import TypeVar
-
-ItemT = TypeVar("ItemT")
 
 
-def with_progress_bar(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
+def with_progress_bar[ItemT](items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
     if not sys.stderr.isatty() or (isinstance(items, Sized) and len(items) == 1):
         return items
     # rich is imported lazily here and below: loading it takes longer than validating a file.
@@ -20,7 +17,7 @@ def with_progress_bar(items: Iterable[ItemT], description: str) -> Iterable[Item
     return bar(items, escape(description), console=Console(stderr=True), transient=True)
 
 
-def progress_bar_if_piped(items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
+def progress_bar_if_piped[ItemT](items: Iterable[ItemT], description: str) -> Iterable[ItemT]:
     """Iterate over ``items``, with a progress bar only if standard output is redirected."""
     return items if sys.stdout.isatty() else with_progress_bar(items, description)
 

@@ -15,7 +15,7 @@ from hashlib import blake2b
 from itertools import count
 from math import inf
 from time import monotonic
-from typing import Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar, cast
+from typing import Any, Final, NamedTuple, Protocol, TypeAlias, cast
 
 import msgspec
 import structlog
@@ -82,7 +82,6 @@ MAX_CACHED: Final = 8192
 """Maximum number of cached results: about 8 MB, as keys are bounded in size."""
 _UNKNOWN: Final[Any] = object()
 """Marks a missing result, because None is a result too."""
-_T = TypeVar("_T")
 _log = structlog.get_logger()
 
 
@@ -404,7 +403,7 @@ class CachingStateFinder:
         self._metrics.asked(failed=False)
 
 
-async def _retry(batch: _LookupBatch, attempt: Callable[[], Awaitable[_T]]) -> _T:
+async def _retry[T](batch: _LookupBatch, attempt: Callable[[], Awaitable[T]]) -> T:
     """Lookups have no side effects, so transient failures are retried until the deadline."""
     for wait in backoff_delays():
         try:

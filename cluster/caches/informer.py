@@ -5,7 +5,7 @@ from asyncio import sleep
 from collections.abc import Callable, Iterable
 from contextlib import aclosing, suppress
 from time import monotonic
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import structlog
 from cachetools import LRUCache
@@ -41,9 +41,7 @@ from cluster.responses.watch import WatchEvent
 from rules.model.api import GROUP
 from rules.model.decode import DecodeError, Encoded
 
-ValueT = TypeVar("ValueT")
-
-Read = Callable[[Encoded], ValueT | CompactCachedObject[Any]]
+type Read[ValueT] = Callable[[Encoded], ValueT | CompactCachedObject[Any]]
 """Decodes an object into the value to cache. Raises DecodeError."""
 
 _log = structlog.get_logger()
@@ -62,7 +60,7 @@ _MAX_UNDECODABLE: Final = 16_384
 _STALLED: Final = "the watch of {resource} has stalled"
 
 
-class Informer(Generic[ValueT]):
+class Informer[ValueT]:
     """Lists and watches one resource, in one namespace or in all.
 
     An error in decoding an object, or in a callback, is logged once and affects no other object.

@@ -10,7 +10,7 @@ from itertools import chain
 from math import inf
 from operator import attrgetter
 from time import monotonic
-from typing import Any, Final, Generic, NamedTuple, Self, TypeVar
+from typing import Any, Final, NamedTuple, Self
 
 import structlog
 from cachetools import LRUCache, TTLCache
@@ -40,7 +40,6 @@ _MAX_NAMESPACES: Final = 256
 _FALLBACK_SECONDS: Final = 2.0
 """How long a direct list is reused while a watch fails."""
 
-_T = TypeVar("_T")
 _log = structlog.get_logger()
 
 
@@ -98,12 +97,12 @@ class PolicyList:
         return tuple(sorted(valid, key=attrgetter("metadata.name")))
 
 
-class Reading(NamedTuple, Generic[_T]):
+class Reading[T](NamedTuple):
     time: float
     """The monotonic time at which the value was read."""
-    value: _T
+    value: T
 
-    def unless_older(self, seconds: float) -> _T | None:
+    def unless_older(self, seconds: float) -> T | None:
         return self.value if monotonic() - self.time < seconds else None
 
 
@@ -292,9 +291,9 @@ def _read_labels(document: Encoded) -> Mapping[str, str]:
     return decode(_Namespace, document).metadata.labels
 
 
-def _newest(
-    informer: Informer[Any], watched: _T | None, direct: Reading[_T] | None, max_age: float
-) -> _T | None:
+def _newest[T](
+    informer: Informer[Any], watched: T | None, direct: Reading[T] | None, max_age: float
+) -> T | None:
     """Return what a healthy watch shows, or else the newer value, unless that is too old."""
     if watched is not None and informer.synced.is_set():
         if informer.not_ready_reason is None:

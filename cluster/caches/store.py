@@ -9,14 +9,12 @@ from bisect import bisect_left, insort
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import islice
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from cluster.key import Key
 from cluster.process.containment import FailureLog
 from rules.model.api import ApiType
 from rules.model.decode import Encoded, decode
-
-ValueT = TypeVar("ValueT")
 
 MAX_DELETED: Final = 16_384
 """Maximum number of deleted UIDs to keep (3 MB), enough for several minutes of deletions. Callers
@@ -24,7 +22,7 @@ check older UIDs with the API server.
 """
 
 
-class CompactCachedObject(Generic[ValueT]):
+class CompactCachedObject[ValueT]:
     """The compact form of a cached value that is rarely read."""
 
     __slots__ = ()
@@ -33,7 +31,7 @@ class CompactCachedObject(Generic[ValueT]):
         raise NotImplementedError
 
 
-class Entry(NamedTuple, Generic[ValueT]):
+class Entry[ValueT](NamedTuple):
     key: Key
     uid: str
     version: int
@@ -49,7 +47,7 @@ class Entry(NamedTuple, Generic[ValueT]):
         return value
 
 
-class Change(NamedTuple, Generic[ValueT]):
+class Change[ValueT](NamedTuple):
     """An object was added (no ``old``), changed, or removed (no ``new``)."""
 
     old: Entry[ValueT] | None
@@ -77,7 +75,9 @@ def decode_metadata(document: Encoded) -> Metadata:
     return decode(_MetadataOnly, document).metadata
 
 
-def build_cache_entry(document: Encoded, kept: ValueT | CompactCachedObject[Any]) -> Entry[ValueT]:
+def build_cache_entry[ValueT](
+    document: Encoded, kept: ValueT | CompactCachedObject[Any]
+) -> Entry[ValueT]:
     """Build a cache entry from an object's metadata and the value ``kept``. Raises DecodeError."""
     return Entry(*decode_metadata(document).identity, kept)
 
@@ -90,7 +90,7 @@ def parse_resource_version(text: str) -> int:
     return int(text) if text.isdecimal() and text.isascii() else -1
 
 
-class Index(Generic[ValueT]):
+class Index[ValueT]:
     """An ordered secondary index of cache entries.
 
     Most index values have one entry, which is stored without a list to save memory. Several entries
@@ -147,7 +147,7 @@ class Index(Generic[ValueT]):
             return None
 
 
-class Store(Generic[ValueT]):
+class Store[ValueT]:
     """Caches the latest state of each object of one resource."""
 
     def __init__(self, **indexes: Index[ValueT]) -> None:

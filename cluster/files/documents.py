@@ -217,7 +217,7 @@ def _json_end_offset(text: str, start: int) -> int | None:
     """Return the end offset of the JSON value at ``start``, or None if it is invalid."""
     try:
         return json.JSONDecoder().raw_decode(text, start)[1]
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

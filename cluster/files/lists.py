@@ -53,7 +53,7 @@ class _Cursor:
         self._data, self._offset = data, 0
         self.line = self.column = 1
 
-    def move_to(self, offset: int) -> "_Cursor":
+    def move_to(self, offset: int) -> _Cursor:
         passed = self._data[self._offset : offset]
         _, line_break, last_line = passed.rpartition(b"\n")
         self.line += passed.count(b"\n")
@@ -66,7 +66,7 @@ def read_item_by_item(data: bytes) -> Iterator[Document]:
     """Yield each document, and a List once for each item. Raises NeedsWholeText at any point."""
     try:
         yield from _read_pieces(as_utf8(data, "strict"))
-    except (UnicodeError, RecursionError, DecodeError, msgspec.DecodeError, yaml.YAMLError):
+    except UnicodeError, RecursionError, DecodeError, msgspec.DecodeError, yaml.YAMLError:
         raise NeedsWholeText from None
 
 

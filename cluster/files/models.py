@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
-from typing import Annotated, Any, Final, TypeVar, get_args
+from typing import Annotated, Any, Final, get_args
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, ValidationError, model_validator
 from pydantic.alias_generators import to_camel
@@ -14,8 +14,6 @@ from cluster.files.positions import Step, position_of_field
 from cluster.files.yaml_values import DocumentError
 from rules.text.texts import closest_match
 from rules.text.times import parse_time
-
-ModelT = TypeVar("ModelT", bound=BaseModel)
 
 _MAX_ERRORS: Final = 100
 _MESSAGES: Final = {
@@ -47,7 +45,9 @@ class FileModel(BaseModel):
         return value
 
 
-def load_model(model: type[ModelT], name: str, data: bytes, *, lenient: bool = False) -> ModelT:
+def load_model[ModelT: BaseModel](
+    model: type[ModelT], name: str, data: bytes, *, lenient: bool = False
+) -> ModelT:
     """Parse and validate the content of the file ``name``. Raises FileError with all errors.
 
     ``lenient`` tolerates YAML tags and duplicate keys.

@@ -26,7 +26,7 @@ class SourcePosition:
 
     line: int
     column: int
-    members: "dict[str, SourcePosition] | list[SourcePosition] | None" = None
+    members: dict[str, SourcePosition] | list[SourcePosition] | None = None
     text: str | None = None
     """The content of a literal block scalar, or None for other values."""
     text_line: int = 0
@@ -49,7 +49,7 @@ def position_of_field(place: SourcePosition, steps: Iterable[Step]) -> SourcePos
         members: Any = place.members
         try:
             place = members[step]
-        except (LookupError, TypeError):
+        except LookupError, TypeError:
             break
     return place
 
@@ -89,12 +89,12 @@ def _first_key_of_path(members: dict[str, SourcePosition], path: str) -> str:
 
 def _embedded_json_positions(
     position: SourcePosition,
-) -> "dict[str, SourcePosition] | list[SourcePosition] | None":
+) -> dict[str, SourcePosition] | list[SourcePosition] | None:
     if position.text is None:
         return None
     try:
         json.loads(position.text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return json_positions(position.text, position.text_line).members
 

@@ -10,7 +10,7 @@ def parse_lease_time(text: str | None) -> datetime | None:
     """Parse a timestamp from the Lease, or return None if it is missing or invalid."""
     try:
         return datetime.fromisoformat(text or "").astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -5,7 +5,7 @@ import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from http import HTTPStatus
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import aiohttp
 import msgspec
@@ -40,7 +40,6 @@ _BY_CODE: Final[Mapping[int, type[ClusterFailure]]] = {
     HTTPStatus.GONE: Gone,
 }
 
-_ModelT = TypeVar("_ModelT")
 _find_tokens: Final = re.compile(rb'"(?:[^"\\]++|\\.)*+"|([\[{])|([\]}])').finditer
 _OPENING: Final = 1
 _CLOSING: Final = 2
@@ -61,7 +60,7 @@ class RequestAttributes(NamedTuple):
         return f'{self.verb} {self.name} of API group "{self.resource.group}"{scope}'
 
 
-def decode(model: type[_ModelT], text: bytes | Raw) -> _ModelT:
+def decode[ModelT](model: type[ModelT], text: bytes | Raw) -> ModelT:
     with suppress(DecodeError):
         return read(model, text)
     try:

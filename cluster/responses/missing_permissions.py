@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from math import inf
 from time import monotonic
-from typing import Final, TypeVar
+from typing import Final
 
 from cachetools import LRUCache
 
@@ -21,8 +21,6 @@ _MOMENT_SECONDS: Final = 5.0
 _REVOKED_SECONDS: Final = 60.0
 _RETRY_SECONDS: Final = 0.5
 _MAX_PERMISSIONS: Final = 16_384
-
-_T = TypeVar("_T")
 
 
 class AuthorizerFailure(ServerFailure):
@@ -50,7 +48,7 @@ class PermissionHistory:
             if not failure.is_terminating:
                 self._record_refusal(call, failure)
             raise
-        except (NotFound, Conflict):  # the API server authorizes before it looks for the object
+        except NotFound, Conflict:  # the API server authorizes before it looks for the object
             self._record_grant(call)
             raise
         self._record_grant(call)
@@ -92,7 +90,7 @@ def is_refusal_new(failure: BaseException | None) -> bool:
     return isinstance(failure, Forbidden) and failure.refused_seconds < _MOMENT_SECONDS
 
 
-async def retry_until_decided(read: Callable[[], Awaitable[_T]]) -> _T:
+async def retry_until_decided[T](read: Callable[[], Awaitable[T]]) -> T:
     """Repeat ``read`` while its refusal is new. Raises ClusterFailure."""
     while True:
         try:

@@ -43,7 +43,7 @@ class _RawWatchEvent(ApiType):
 
 async def read_events(
     content: aiohttp.StreamReader, call: RequestAttributes, overdue_seconds: float | None = None
-) -> AsyncGenerator[WatchEvent, None]:
+) -> AsyncGenerator[WatchEvent]:
     """Yield the events of a watch until it ends or stalls.
 
     An ERROR event is raised as a ClusterFailure. Raises WatchStalled if the end is overdue.

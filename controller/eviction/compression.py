@@ -6,7 +6,7 @@ about 15 µs to unpack.
 
 import zlib
 from functools import lru_cache
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -18,8 +18,6 @@ from rules.model.api import EVICTOR, Eviction, EvictionRequest, EvictionStatus
 from rules.model.decode import read
 from rules.model.lifecycle.request_metadata import is_done, wants_eviction
 from rules.model.lifecycle.states import FINAL_CONDITIONS, is_condition_true
-
-ModelT = TypeVar("ModelT", Eviction, EvictionRequest)
 
 _FAILURES: Final = (
     conditions.invalid_target_outcome("Target pod not found.").failed,
@@ -79,7 +77,7 @@ _shared_summary: Final = lru_cache(maxsize=1024)(MetricsSummary)
 """Shares the few distinct summaries between all objects."""
 
 
-class CompressedObject(CompactCachedObject[ModelT]):
+class CompressedObject[ModelT: (Eviction, EvictionRequest)](CompactCachedObject[ModelT]):
     __slots__ = ("_data", "_model", "summary")
 
     def __init__(self, model: ModelT, summary: MetricsSummary) -> None:
@@ -100,7 +98,7 @@ class CompressedObject(CompactCachedObject[ModelT]):
 
 
 @lru_cache(maxsize=64)
-def _decompress(data: bytes, model: type[ModelT]) -> ModelT:
+def _decompress[ModelT: (Eviction, EvictionRequest)](data: bytes, model: type[ModelT]) -> ModelT:
     """Decompress an object. Cached, because one reconciliation reads it several times."""
     return read(model, zlib.decompressobj(-_WINDOW_BITS, zdict=_PRESET_DICTIONARY).decompress(data))
 

@@ -1,7 +1,7 @@
 """Map cache changes to work queue items."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from cluster.caches.store import Change, Entry
 from cluster.key import Key
@@ -41,8 +41,6 @@ _PRIORITIES: Final = {
     ReconcileKind.REQUEST: 2,
 }
 """All other work, including Evictions and the evictor, has priority 0."""
-
-ValueT = TypeVar("ValueT", Eviction, EvictionRequest)
 
 
 class WorkItem(NamedTuple):
@@ -84,7 +82,7 @@ def target_uid(value: Eviction | EvictionRequest) -> str:
     return value.spec.target.pod.uid if value.spec.target.pod else ""
 
 
-def _work_item(work: str, entry: Entry[ValueT]) -> WorkItem:
+def _work_item[ValueT: (Eviction, EvictionRequest)](work: str, entry: Entry[ValueT]) -> WorkItem:
     return WorkItem(work, entry.key, target_uid(entry.value))
 
 
@@ -182,7 +180,9 @@ class ChangeRouter:
         if active_evictor_status(entry.value) is not None:
             yield _work_item(EVICTOR, entry)
 
-    def _eviction_items(self, entry: Entry[ValueT], work: ReconcileKind) -> Iterator[WorkItem]:
+    def _eviction_items[ValueT: (Eviction, EvictionRequest)](
+        self, entry: Entry[ValueT], work: ReconcileKind
+    ) -> Iterator[WorkItem]:
         for eviction in self._cache.evictions_of(entry.key.namespace, target_uid(entry.value)):
             yield _work_item(work, eviction)
 

@@ -71,7 +71,7 @@ class AttemptResult(Enum):
     """Inconclusive: throttled, not found, or a conflict."""
 
     @classmethod
-    def at_stage(cls, stage: EvictionStage) -> "AttemptResult | None":
+    def at_stage(cls, stage: EvictionStage) -> AttemptResult | None:
         """Return the rejection that has left an Eviction at this stage, if any."""
         return {EvictionStage.BLOCKED: cls.REFUSED, EvictionStage.DEFERRED: cls.NOT_YET}.get(stage)
 
@@ -101,7 +101,7 @@ class EvictionAttempts:
         answer: AttemptResult,
         words: str = "",
         retry_after: timedelta = timedelta(),
-    ) -> "EvictionAttempts":
+    ) -> EvictionAttempts:
         """Record a ``pods/eviction`` call made at ``now``, counting it unless inconclusive."""
         count = self.count if answer is AttemptResult.NONE else self.count + 1
         return EvictionAttempts(count, now, answer, words, retry_after)

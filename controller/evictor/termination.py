@@ -18,7 +18,7 @@ async def termination_cause(cluster: Cluster, key: Key, nodes: NodeReader) -> st
         pod = await cluster.get(PODS, key, is_cache_enough=True)
         node = pod["spec"].get("nodeName", "")
         causes = await _node_problems(nodes, node) if node else []
-    except (ClusterFailure, DecodeError):
+    except ClusterFailure, DecodeError:
         return ""  # the evictor's heartbeat must not depend on this diagnosis
     if finalizers := pod["metadata"].get("finalizers"):
         causes.append(f"it has the finalizer {', '.join(finalizers)}")

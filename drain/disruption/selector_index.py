@@ -2,21 +2,20 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Generic, TypeAlias, TypeVar
+from typing import TypeAlias
 
 from rules.model.policies import LabelSelector, Operator
 
-_ItemT = TypeVar("_ItemT")
 _Term: TypeAlias = tuple[str, ...]
 """A namespace, optionally followed by a label's key, optionally followed by its value."""
 
 
-class SelectorIndex(Generic[_ItemT]):
+class SelectorIndex[ItemT]:
     """Files each item under the rarest label that its selector requires."""
 
-    def __init__(self, entries: Iterable[tuple[str, LabelSelector | None, _ItemT]]) -> None:
+    def __init__(self, entries: Iterable[tuple[str, LabelSelector | None, ItemT]]) -> None:
         """Index (namespace, selector, item). An empty namespace stands for all namespaces."""
-        self._items: list[_ItemT] = []
+        self._items: list[ItemT] = []
         requirements = []
         for namespace, selector, item in entries:
             self._items.append(item)
@@ -27,7 +26,7 @@ class SelectorIndex(Generic[_ItemT]):
             for term in min(each, key=lambda terms: sum(uses[term] for term in terms)):
                 self._positions[term].append(position)
 
-    def candidates(self, namespace: str, labels: Mapping[str, str]) -> tuple[_ItemT, ...]:
+    def candidates(self, namespace: str, labels: Mapping[str, str]) -> tuple[ItemT, ...]:
         """Return the items that select a pod, and possibly some that do not, in their order."""
         suffixes = [(), *((key,) for key in labels), *labels.items()]
         terms = ((scope, *suffix) for scope in (namespace, "") for suffix in suffixes)

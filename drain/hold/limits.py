@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from heapq import nlargest
 from operator import attrgetter, itemgetter
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -26,8 +26,6 @@ _LOOK_AHEAD_CHECKS: Final = 2000
 """How many policies and windows one search for the end of a hold may check, over all its steps."""
 _MIN_LOOK_AHEAD_STEPS: Final = 3
 """Enough for any number of policies, unless their windows take turns."""
-
-_EndT = TypeVar("_EndT", datetime, timedelta)
 
 
 class WaitDecision(NamedTuple):
@@ -91,11 +89,11 @@ class WaitDecision(NamedTuple):
         """What to append to a message about the replacement, if ``atMost`` limits it."""
         return limit_text(self.shown_surge_limit)
 
-    def released(self, cause: str) -> "WaitDecision":
+    def released(self, cause: str) -> WaitDecision:
         """Return the decision for a pod that goes for ``cause``, although a condition is unmet."""
         return WaitDecision(f"{cause} ({self.reason})", reason=self.reason) if self.holds else self
 
-    def without_limit(self, cause: str) -> "WaitDecision":
+    def without_limit(self, cause: str) -> WaitDecision:
         """Return the decision to show if its clocks were not stored, for ``cause``."""
         if not (self.is_provisional and self.is_limit):
             return self
@@ -191,7 +189,7 @@ def longest_wait(policies: Iterable[AnyPolicy], cap: timedelta) -> timedelta:
     return min(cap, max(ends.values(), default=timedelta()))
 
 
-def _latest_two(ends: Mapping[int, _EndT]) -> list[tuple[int, _EndT]]:
+def _latest_two[EndT: (datetime, timedelta)](ends: Mapping[int, EndT]) -> list[tuple[int, EndT]]:
     """Return the positions and ends of the two policies that end last.
 
     For any policy, one of them is the latest of the others.

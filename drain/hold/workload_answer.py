@@ -89,7 +89,7 @@ class WorkloadAnswer(NamedTuple):
     def may_go_last(self) -> bool:
         return self.may_go_down or self.is_tied
 
-    def with_causes(self, causes: Sequence[str]) -> "WorkloadAnswer":
+    def with_causes(self, causes: Sequence[str]) -> WorkloadAnswer:
         """Add why replacements are missing or unready, if the pod waits for one."""
         if self.is_replaced or not (self.problem or self.protection is Protection.SURGE):
             return self

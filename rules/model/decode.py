@@ -12,7 +12,7 @@ from datetime import datetime
 from functools import cache, lru_cache
 from operator import attrgetter
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
+from typing import Any, Final, NamedTuple, TypeAlias
 
 import jiter
 import msgspec
@@ -43,8 +43,6 @@ MAX_DEPTH: Final = 100
 """Maximum JSON nesting. Valid objects have about 10 levels, or 20 with managedFields."""
 _MAX_INTEGER_BITS: Final = 64
 """The size of the largest integers that an API server stores."""
-
-ModelT = TypeVar("ModelT")
 
 
 class DecodeError(ValueError):
@@ -159,7 +157,7 @@ def _unwrap_template(schema: KindSchema, document: Any) -> ValidatedObject:
     return decoded
 
 
-def read(model: type[ModelT], data: bytes | msgspec.Raw) -> ModelT:
+def read[ModelT](model: type[ModelT], data: bytes | msgspec.Raw) -> ModelT:
     """Decode UTF-8 JSON into ``model``.
 
     Raises DecodeError for invalid JSON or a field of the wrong type.
@@ -194,7 +192,7 @@ def _read_time(_: type[Any], value: object) -> datetime:
     raise ValueError(TIME_HELP)
 
 
-def decode_model(model: type[ModelT], document: Any, root: Path = Path()) -> ModelT:
+def decode_model[ModelT](model: type[ModelT], document: Any, root: Path = Path()) -> ModelT:
     """Convert parsed JSON to ``model``. Raises DecodeError with a path below ``root``."""
     try:
         return msgspec.convert(document, model, dec_hook=_read_time)
@@ -206,7 +204,7 @@ Encoded: TypeAlias = bytes | msgspec.Raw | Mapping[str, Any]
 """An API object, as JSON bytes or already parsed."""
 
 
-def decode(model: type[ModelT], document: Encoded) -> ModelT:
+def decode[ModelT](model: type[ModelT], document: Encoded) -> ModelT:
     """Decode JSON bytes or parsed JSON into ``model``. Raises DecodeError."""
     if isinstance(document, Mapping):
         return decode_model(model, document)

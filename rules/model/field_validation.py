@@ -41,7 +41,7 @@ class Field:
     """The model that the field holds, directly, optionally, or as list items."""
 
     @classmethod
-    def from_field_info(cls, info: structs.FieldInfo) -> "Field":
+    def from_field_info(cls, info: structs.FieldInfo) -> Field:
         bare, *markers = get_args(info.type) if get_origin(info.type) is Annotated else (info.type,)
         constraints = [marker for marker in markers if isinstance(marker, Constraint)]
         return cls(

@@ -227,10 +227,10 @@ class EvictionHold(ApiType):
     def is_overridden(self) -> bool:
         return self.metadata.annotations.get(RELEASE_ANNOTATION) == "true"
 
-    def with_status(self, **changes: Any) -> "EvictionHold":
+    def with_status(self, **changes: Any) -> EvictionHold:
         return replace(self, status=replace(self.status, **changes))
 
-    def without_override(self) -> "EvictionHold":
+    def without_override(self) -> EvictionHold:
         annotations = self.metadata.annotations.items()
         kept = {name: value for name, value in annotations if name != RELEASE_ANNOTATION}
         return replace(self, metadata=replace(self.metadata, annotations=kept))

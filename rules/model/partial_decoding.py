@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -16,8 +16,6 @@ FIELD_TYPES: Final = "field-types"
 _MAX_ITEMS: Final = 100
 """A longer list with an undecodable item is left out as a whole, which bounds the work."""
 
-_ModelT = TypeVar("_ModelT", bound=ApiType)
-
 
 class UndecodableField(NamedTuple):
     error: FieldError
@@ -25,9 +23,9 @@ class UndecodableField(NamedTuple):
     """The parsed JSON that was left out."""
 
 
-def decode_partially(
-    model: type[_ModelT], document: Encoded
-) -> tuple[_ModelT, list[UndecodableField]]:
+def decode_partially[ModelT: ApiType](
+    model: type[ModelT], document: Encoded
+) -> tuple[ModelT, list[UndecodableField]]:
     """Decode an object without its undecodable fields, and list those.
 
     Raises DecodeError if ``document`` is not a JSON object that an API server could send.

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from rules.model.facts import NO_FACTS, Facts, Lookup
 from rules.model.request import Operation
@@ -37,11 +37,7 @@ class FieldChange(NamedTuple):
     note: str
 
 
-ModelT = TypeVar("ModelT")
-ModelT_contra = TypeVar("ModelT_contra", contravariant=True)
-
-
-class Mutator(Protocol[ModelT_contra]):
+class Mutator[ModelT](Protocol):
     """A function that decides which field of an admitted object to set, and to what.
 
     ``new`` is the decoded ``document``. Copy values from the document, because models omit unknown
@@ -49,17 +45,17 @@ class Mutator(Protocol[ModelT_contra]):
     """
 
     def __call__(
-        self, new: ModelT_contra, document: Document, *, old: Any, setting: MutationContext
+        self, new: ModelT, document: Document, *, old: Any, setting: MutationContext
     ) -> FieldChange | None:
         """Return the field to set in ``new``, if any. ``old`` is None on CREATE."""
 
 
-class MutationLookups(Protocol[ModelT_contra]):
-    def __call__(self, new: ModelT_contra, *, setting: MutationContext) -> Iterator[Lookup]: ...
+class MutationLookups[ModelT](Protocol):
+    def __call__(self, new: ModelT, *, setting: MutationContext) -> Iterator[Lookup]: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Mutation(Generic[ModelT]):
+class Mutation[ModelT]:
     name: str
     doc: str
     """The text for ``usher explain``."""

@@ -1,17 +1,15 @@
 """Memoizes pure functions of short strings: names and timestamps repeat in every write."""
 
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 _SIZE: Final = 2048
 """Maximum cache entries per function; a cluster has far fewer names and reasons."""
 _MAX_LENGTH: Final = 320
 """Longer strings are not cached, to bound memory. The longest valid key has 317 characters."""
 
-ResultT = TypeVar("ResultT")
 
-
-class _Cache(dict[str, ResultT]):
+class _Cache[ResultT](dict[str, ResultT]):
     """A dict that computes missing values with ``function``, so a hit runs no Python code."""
 
     def __init__(self, function: Callable[[str], ResultT]) -> None:
@@ -27,6 +25,6 @@ class _Cache(dict[str, ResultT]):
         return result
 
 
-def memoized(function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
+def memoized[ResultT](function: Callable[[str], ResultT]) -> Callable[[str], ResultT]:
     """Cache the results of ``function`` for short strings, using less than 2 MB of memory."""
     return _Cache(function).__getitem__  # called about 25 times per heartbeat review

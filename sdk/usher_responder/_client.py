@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, contextmanager
 from datetime import datetime
 from http import HTTPStatus
 from time import monotonic
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import aiohttp
 from kubernetes_asyncio import client, config, watch
@@ -113,7 +113,7 @@ class ClusterEvictions:
     @asynccontextmanager
     async def follow(
         self, responder: str, *, read: Callable[[Document], Any]
-    ) -> AsyncGenerator[Listing, None]:
+    ) -> AsyncGenerator[Listing]:
         """List and watch the Evictions that carry the responder's name as a label.
 
         The list has only what ``read`` returns for each Eviction.
@@ -172,13 +172,12 @@ class ClusterEvictions:
         )
 
     async def _request(self, send: Any, *path: str, **options: Any) -> Document:
-        document: Document
         options["_request_timeout"] = REQUEST_SECONDS
         async with self._turn_requests:
             with raise_as_cluster_error():
                 document, _, headers = await send(*path, **options)
         self._time.learn(headers.get("Date"))
-        return document
+        return cast("Document", document)
 
 
 def _as_event(event: object) -> Event:
@@ -187,7 +186,7 @@ def _as_event(event: object) -> Event:
     return Event(event["object"], event["type"] == "DELETED")
 
 
-async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event, None]:
+async def _watch_events(events: watch.Watch) -> AsyncGenerator[Event]:
     try:
         with raise_as_cluster_error():
             async for event in events:
@@ -225,6 +224,6 @@ def raise_as_cluster_error() -> Iterator[None]:
 def _status_message(error: client.ApiException) -> str:
     try:
         return str(json.loads(error.body or "")["message"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         body = error.body.decode(errors="replace") if isinstance(error.body, bytes) else error.body
         return str(body or error.reason)

@@ -28,7 +28,7 @@ _log = logging.getLogger("usher_responder")
 
 
 @asynccontextmanager
-async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client.ApiClient, None]:
+async def connect(kubeconfig: Path | str | None = None) -> AsyncGenerator[client.ApiClient]:
     """Open a kubernetes-asyncio client that handles tokens, TLS and proxies like client-go.
 
     Tries ``kubeconfig``, ``$KUBECONFIG``, ``~/.kube/config`` and the pod's service account, in that

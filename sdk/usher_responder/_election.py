@@ -12,7 +12,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from datetime import UTC, datetime
 from time import monotonic
-from typing import Any, Final
+from typing import Any, Final, cast
 from uuid import uuid4
 
 from kubernetes_asyncio import client
@@ -144,7 +144,6 @@ class LeaseElection:
         now = datetime.now(UTC).isoformat(timespec="microseconds")  # noqa: TID251 - never compared
         spec = {"holderIdentity": holder, "leaseDurationSeconds": _LEASE_SECONDS, "renewTime": now}
         body = lease | {"spec": spec}
-        stored: Document
         with raise_as_cluster_error():
             if "resourceVersion" in lease["metadata"]:
                 stored = await self._api.replace_namespaced_custom_object(
@@ -154,4 +153,4 @@ class LeaseElection:
                 stored = await self._api.create_namespaced_custom_object(
                     *self._path, body, _request_timeout=_REQUEST_SECONDS
                 )
-        return stored
+        return cast("Document", stored)

@@ -21,7 +21,7 @@ async def run_plugin(plugin: ExecProvider) -> dict[str, str]:
     try:
         credential = json.loads(output)
         version, status = credential["apiVersion"], dict(credential["status"])
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         raise ConfigException(f"{name} did not print an {KIND}") from None
     if version != plugin.api_version:
         raise ConfigException(f"{name} returned {version!r}, not {plugin.api_version!r}")

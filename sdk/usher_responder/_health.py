@@ -12,7 +12,7 @@ from usher_responder._metrics import REGISTRY
 @asynccontextmanager
 async def serve_health(
     problems: Callable[[], list[str]], host: str | None, port: int | None
-) -> AsyncGenerator[None, None]:
+) -> AsyncGenerator[None]:
     """Listen on ``port``, unless it is None. /readyz fails while there are ``problems``."""
     if port is None:
         yield

@@ -6,15 +6,12 @@ import inspect
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import TypeVar
 
 from usher_responder._returned_work import discard, finish
 
-_T = TypeVar("_T")
 
-
-async def call_handler(
-    handler: Callable[[_T], object], argument: _T, stopped: threading.Event
+async def call_handler[T](
+    handler: Callable[[T], object], argument: T, stopped: threading.Event
 ) -> None:
     """Call ``handler`` once, and finish the work that it returns."""
     if inspect.iscoroutinefunction(handler):

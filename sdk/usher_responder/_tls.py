@@ -13,10 +13,8 @@ def client_context(
 ) -> ssl.SSLContext:
     """Trust the given CAs, or else those of the system. Raises SSLError or another OSError."""
     context = ssl.create_default_context(cafile=ca_file, cadata=ca_data)
-    # Go accepts CAs without key identifiers (older EKS and RKE clusters), which Python 3.13
-    # rejects, and an intermediate CA without its root, which Python 3.11 rejects.
+    # Go accepts CAs without key identifiers (older EKS and RKE clusters), which Python rejects.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if certificate_file:
         context.load_cert_chain(certificate_file, key_file)
     if not is_verified:

@@ -46,7 +46,7 @@ class Listing(NamedTuple):
     """A responder's current Evictions, and the watch events that follow them."""
 
     evictions: list[Document]
-    events: AsyncGenerator[Event, None]
+    events: AsyncGenerator[Event]
 
 
 class Evictions(Protocol):

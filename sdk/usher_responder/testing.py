@@ -211,7 +211,7 @@ class FakeEvictions:
     @asynccontextmanager
     async def follow(
         self, responder: str, *, read: Callable[[Document], Any]
-    ) -> AsyncGenerator[Listing, None]:
+    ) -> AsyncGenerator[Listing]:
         """List and watch the responder's Evictions. The list has what ``read`` returns for each."""
         await self._simulate_request()
         watch: asyncio.Queue[Event] = asyncio.Queue()
@@ -222,7 +222,7 @@ class FakeEvictions:
         finally:
             self._watches.remove(watch)
 
-    async def _events(self, watch: asyncio.Queue[Event]) -> AsyncGenerator[Event, None]:
+    async def _events(self, watch: asyncio.Queue[Event]) -> AsyncGenerator[Event]:
         while True:
             event = await watch.get()
             if self.trouble:

@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import tempfile
 from pathlib import Path
 
 import pytest
@@ -14,17 +13,6 @@ from tests.cli.conftest import usher
 __all__ = ["usher"]
 
 FILES = ("ca.crt", "ca.key", "tls.crt", "tls.key")
-
-
-@pytest.fixture(autouse=True)
-def absolute_mkdtemp(monkeypatch):
-    """Give every Python the mkdtemp of 3.12, which normalizes the path that it returns."""
-    create = tempfile.mkdtemp
-    monkeypatch.setattr(
-        tempfile,
-        "mkdtemp",
-        lambda *args, **kwargs: os.path.abspath(create(*args, **kwargs)),  # noqa: PTH100
-    )
 
 
 @pytest.fixture

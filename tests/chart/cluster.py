@@ -154,8 +154,8 @@ class Cluster:
         while not seen.is_complete:
             seen = self._await_other(seen)
 
-    def _await_other(self, seen: "_Rollout") -> "_Rollout":
-        def other() -> "_Rollout | None":
+    def _await_other(self, seen: _Rollout) -> _Rollout:
+        def other() -> _Rollout | None:
             found = self._rollout()
             return found if found != seen else None
 
@@ -164,7 +164,7 @@ class Cluster:
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.why()}") from None
 
-    def _rollout(self) -> "_Rollout":
+    def _rollout(self) -> _Rollout:
         path = f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{RELEASE}"
         found = self.call("GET", path)
         status = found.get("status", {})

@@ -23,7 +23,7 @@ class Prober:
         try:
             async with asyncio.timeout(probe.get("timeoutSeconds", 1)):
                 return await self._ask(probe, ports)
-        except (OSError, TimeoutError, aiohttp.ClientError):
+        except OSError, TimeoutError, aiohttp.ClientError:
             return False
 
     async def _ask(self, probe: dict[str, Any], ports: dict[str, int]) -> bool:

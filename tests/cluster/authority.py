@@ -2,7 +2,7 @@
 
 import ssl
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
@@ -121,5 +121,4 @@ async def serving(
         await runner.cleanup()
         # A TLS connection closes only when its peer answers, which can outlast the event loop.
         for transport in transports:
-            with suppress(AttributeError):  # Python 3.11 raises it after a second close()
-                transport.abort()
+            transport.abort()

@@ -1,7 +1,6 @@
 """Which certificates the client accepts, and how it detects dead connections."""
 
 import asyncio
-import functools
 import os
 import shutil
 import socket
@@ -10,7 +9,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import aiohttp
 import pytest
@@ -67,20 +66,6 @@ def beside_others_and_comments() -> tuple[Chain, bytes]:
     return chain, "# Prüfstelle\n".encode() + other + b"# and\n" + authority
 
 
-@pytest.fixture
-def strict(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What Python 3.13 sets, on any Python."""
-    make = ssl.create_default_context
-
-    @functools.wraps(make)
-    def make_strict(*arguments: Any, **more: Any) -> ssl.SSLContext:
-        context = make(*arguments, **more)
-        context.verify_flags |= ssl.VERIFY_X509_STRICT
-        return context
-
-    monkeypatch.setattr(ssl, "create_default_context", make_strict)
-
-
 @pytest.mark.parametrize(
     "make",
     [
@@ -96,16 +81,14 @@ def strict(monkeypatch: pytest.MonkeyPatch) -> None:
     ids=lambda make: make.__name__,
 )
 async def test_cas_that_go_accepts_are_accepted(
-    strict: None, tmp_path: Path, make: Callable[[], tuple[Chain, bytes]]
+    tmp_path: Path, make: Callable[[], tuple[Chain, bytes]]
 ) -> None:
     chain, authorities = make()
     trust = TlsSettings(authorities.decode("ascii", "ignore"))
     assert await request_over_tls(tmp_path, chain, trust) == "ok"
 
 
-async def test_default_python_context_rejects_a_ca_without_key_identifiers(
-    strict: None, tmp_path: Path
-) -> None:
+async def test_default_python_context_rejects_a_ca_without_key_identifiers(tmp_path: Path) -> None:
     chain, authorities = without_identifiers()
     context = ssl.create_default_context(cadata=authorities.decode())
     with pytest.raises(aiohttp.ClientConnectorCertificateError, match="Key Identifier"):

@@ -157,9 +157,7 @@ class Cluster(SteadyConnection):
         self.time = ServerTime()
         self.clock_ahead = timedelta()
 
-    async def encoded_pages(
-        self, resource: Resource, *_: str, **__: str
-    ) -> AsyncGenerator[Page, None]:
+    async def encoded_pages(self, resource: Resource, *_: str, **__: str) -> AsyncGenerator[Page]:
         number = self._numbers.get(resource, 0)
         for first in range(0, number, PAGE_SIZE):
             made = [_MAKE[resource](each) for each in range(first, min(first + PAGE_SIZE, number))]

@@ -62,7 +62,7 @@ def _ended(users: Users) -> int:
     """Return the number of succeeded requests, or 0 while the API server is down."""
     try:
         answer = users.cluster.api("GET", users.path("evictionrequests"))
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return 0
     found = answer.body["items"] if answer.ok else []
     return sum(map(is_evicted, found))

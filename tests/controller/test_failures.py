@@ -259,13 +259,13 @@ class Script(SteadyConnection):
             raise step
         return step
 
-    async def encoded_pages(self, *_: Any, **__: str) -> AsyncGenerator[Page, None]:
+    async def encoded_pages(self, *_: Any, **__: str) -> AsyncGenerator[Page]:
         for page in await self._next("list"):
             yield page
 
     async def watch(
         self, _: Any, version: str, opened: Callable[[], None], **__: str
-    ) -> AsyncGenerator[WatchEvent, None]:
+    ) -> AsyncGenerator[WatchEvent]:
         if not self._steps:
             opened()  # and nothing happens
         for event in await self._next(f"watch {version}"):

@@ -22,7 +22,7 @@ def skip_or_fail(reason: str) -> NoReturn:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call() -> Generator[None, None, None]:
+def pytest_runtest_call() -> Generator[None]:
     try:
         return (yield)
     except NoToolchainError as error:

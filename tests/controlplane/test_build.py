@@ -13,7 +13,7 @@ from tools.binaries.cache import ASSETS_VARIABLE, CACHE_VARIABLE
 from tools.controlplane import BINARIES, BuildError, NoToolchainError, binary_path
 
 _FAKE_GO = """#!/bin/sh
-if [ "$1" = env ]; then echo "$GO_TEST_VERSION $GOTOOLCHAIN"; exit 0; fi
+if [ "$1" = env ]; then echo "$GO_TEST_VERSION"; exit 0; fi
 if [ "$1" = list ]; then echo "$GO_TEST_MODULE"; exit 0; fi
 echo "$HTTPS_PROXY" > "$GO_TEST_CALLS.proxy"
 echo "$@" >> "$GO_TEST_CALLS"

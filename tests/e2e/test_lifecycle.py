@@ -88,11 +88,11 @@ class Stage:
         document["spec"]["target"]["pod"]["uid"] = self._uid
         return document
 
-    def request(self) -> "Status":
+    def request(self) -> Status:
         """Ask for the eviction of the pod."""
         return self._create(self.aimed(request()), self.cast.drainer)
 
-    def eviction(self) -> "Status":
+    def eviction(self) -> Status:
         """Create an Eviction without a status."""
         return self._create(self.aimed(eviction()), "admin")
 
@@ -101,7 +101,7 @@ class Stage:
         answer = self.cluster.api("DELETE", f"{path}?gracePeriodSeconds=0")
         assert answer.ok, answer.message
 
-    def _create(self, document: Object, user: str) -> "Status":
+    def _create(self, document: Object, user: str) -> Status:
         answer = self.cluster.create(self.namespace, document, identity=user)
         assert answer.ok, answer.message
         return Status(self, document)

@@ -113,7 +113,7 @@ class Usher:
         except urllib.error.HTTPError as error:
             error.close()
             return False
-        except (urllib.error.URLError, OSError):
+        except urllib.error.URLError, OSError:
             return None
 
     @property

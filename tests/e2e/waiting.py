@@ -4,7 +4,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Final, TypeVar
+from typing import Final
 
 from tests.patience import PATIENCE
 
@@ -15,10 +15,8 @@ _PAUSE_PER_QUESTION: Final = 3
 _LATE: Final = 0.02
 """The pause as a fraction of the time waited so far, so that long waits poll less often."""
 
-T = TypeVar("T")
 
-
-def eventually(condition: Callable[[], T | None], what: str, patience: float = PATIENCE) -> T:
+def eventually[T](condition: Callable[[], T | None], what: str, patience: float = PATIENCE) -> T:
     """Poll until ``condition`` returns something true, and return it."""
     began = time.monotonic()
     while True:
@@ -45,7 +43,7 @@ def eventually_reach(goal: int, count: Callable[[], int], what: str) -> None:
 
 
 @contextmanager
-def repeatedly(ask: Callable[[], T], pause: float) -> Iterator[list[T]]:
+def repeatedly[T](ask: Callable[[], T], pause: float) -> Iterator[list[T]]:
     """Call ``ask`` every ``pause`` seconds during the block, and yield the list of its results."""
     answers: list[T] = []
     stop = threading.Event()

@@ -14,7 +14,7 @@ from dataclasses import replace
 from datetime import timedelta
 from email.utils import format_datetime
 from functools import cached_property, lru_cache
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import msgspec
 from msgspec import Raw
@@ -47,7 +47,6 @@ _SILENT_SECONDS: Final = 150.0
 _WATCH_SECONDS: Final = 300.0
 CALL_SECONDS: Final = 10.0
 """The client's timeout for a call that hangs."""
-ResultT = TypeVar("ResultT")
 
 
 class _Event(NamedTuple):
@@ -285,7 +284,9 @@ class Link(SteadyConnection):
     def clock_ahead(self) -> timedelta:
         return timedelta()
 
-    async def _call(self, work: Callable[[], ResultT], seconds: float | None = None) -> ResultT:
+    async def _call[ResultT](
+        self, work: Callable[[], ResultT], seconds: float | None = None
+    ) -> ResultT:
         chance, world = self._world.chance, self._world
         asked = world.seconds
         await asyncio.sleep(seconds / 2 if seconds else chance.uniform(0.001, 0.05))
@@ -326,7 +327,7 @@ class Link(SteadyConnection):
 
     async def encoded_pages(
         self, resource: Resource, namespace: str = "", selector: str = "", **_: str
-    ) -> AsyncGenerator[Page[Raw], None]:
+    ) -> AsyncGenerator[Page[Raw]]:
         assert selector == ""
         async with aclosing(self.pages(resource, namespace)) as pages:
             async for page in pages:
@@ -334,7 +335,7 @@ class Link(SteadyConnection):
 
     async def pages(
         self, resource: Resource, namespace: str = ""
-    ) -> AsyncGenerator[Page[Document], None]:
+    ) -> AsyncGenerator[Page[Document]]:
         assert namespace in ("", NAMESPACE)
         documents, version = await self._call(
             lambda: (self._world.listed(resource.name), self._world.version)
@@ -343,7 +344,7 @@ class Link(SteadyConnection):
 
     async def watch(
         self, resource: Resource, version: str, opened: Callable[[], None], **_: str
-    ) -> AsyncGenerator[WatchEvent, None]:
+    ) -> AsyncGenerator[WatchEvent]:
         world, name = self._world, resource.name
         await self._call(lambda: None)
         opened()

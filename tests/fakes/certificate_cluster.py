@@ -28,7 +28,7 @@ _NEARLY_OVER: Final = timedelta(hours=5)
 
 
 class _Pause:
-    def __await__(self) -> Generator[None, None, None]:
+    def __await__(self) -> Generator[None]:
         yield
 
 

@@ -79,7 +79,7 @@ class Model:
             raise NotFound("no such object")
         return self.document(resource.name, key.name)
 
-    async def pages(self, resource: Resource, _: str = "") -> AsyncGenerator[Page, None]:
+    async def pages(self, resource: Resource, _: str = "") -> AsyncGenerator[Page]:
         await self._work()
         documents = [
             self.document(resource.name, name) for name in self.store.stored[resource.name]

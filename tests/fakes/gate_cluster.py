@@ -212,7 +212,7 @@ class World(SteadyConnection):
 
     async def encoded_pages(
         self, resource: Resource, namespace: str = "", selector: str = "", **options: Any
-    ) -> AsyncGenerator[Page[Raw], None]:
+    ) -> AsyncGenerator[Page[Raw]]:
         if resource is PODS and namespace:
             self.asked.append(f"list pods {selector}")
             labels = dict(term.split("=") for term in selector.split(",")).items()
@@ -237,13 +237,13 @@ class World(SteadyConnection):
         found = [doc for (name, _), doc in self._objects.items() if name == resource.name]
         yield Page([Raw(json.dumps(each).encode()) for each in found], version)
 
-    async def pages(self, resource: Resource, namespace: str = "") -> AsyncGenerator[Page, None]:
+    async def pages(self, resource: Resource, namespace: str = "") -> AsyncGenerator[Page]:
         async for page in self.encoded_pages(resource, namespace):
             yield Page([json.loads(bytes(each)) for each in page.items], page.version)
 
     async def watch(
         self, resource: Resource, version: str, opened: Callable[[], None], **_: str
-    ) -> AsyncGenerator[WatchEvent, None]:
+    ) -> AsyncGenerator[WatchEvent]:
         if resource is POLICIES and not self.watches_policies:
             raise Forbidden("forbidden", f"watch {resource.name}")
         opened()

@@ -235,7 +235,7 @@ class Leader:
         asyncio.run(self.reconciler.start())
 
     @property
-    def time(self) -> "Leader":
+    def time(self) -> Leader:
         return self  # the estimated API server time
 
     def now(self) -> datetime:

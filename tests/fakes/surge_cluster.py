@@ -145,7 +145,7 @@ class World(SteadyConnection):
 
     async def pages(
         self, resource: Resource, _: str = "", selector: str = ""
-    ) -> AsyncGenerator[Page[Document], None]:
+    ) -> AsyncGenerator[Page[Document]]:
         await self._answer()
         found = [deepcopy(each) for (kind, _), each in self.stored.items() if kind is resource]
         if resource is PODS and selector:

@@ -10,11 +10,9 @@ import sys
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
 from types import SimpleNamespace
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
-
-ResultT = TypeVar("ResultT")
 
 _START = 1000.0
 """The start time in seconds. It is not zero, so that no code can treat it as special."""
@@ -70,7 +68,7 @@ def running(*packages: str) -> Iterator[asyncio.Runner]:
         yield runner
 
 
-def run(work: Coroutine[Any, Any, ResultT], *packages: str) -> ResultT:
+def run[ResultT](work: Coroutine[Any, Any, ResultT], *packages: str) -> ResultT:
     """Return the result of ``work``, with ``packages`` as for :func:`running`."""
     with running(*packages) as runner:
         return runner.run(work)

@@ -108,7 +108,7 @@ class HeldNode(Node):
     def _try_eviction(self, name):
         try:
             return self.evict(name)
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return None
 
     @staticmethod

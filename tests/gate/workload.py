@@ -4,7 +4,6 @@ import json
 import math
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 
 from rules.model.api import RESPONDERS_ANNOTATION
 from tests.controller.program import reasons, states
@@ -14,7 +13,6 @@ from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, Node
 from tools.controlplane.fake_kubelet import START_SECONDS, STOP_SECONDS
 
-T = TypeVar("T")
 LABELS = {"app": "db"}
 
 
@@ -119,14 +117,14 @@ class Workload(Node):
         )
 
 
-def run_both(cluster: Cluster, scenario: Callable[[Workload], T]) -> list[T]:
+def run_both[T](cluster: Cluster, scenario: Callable[[Workload], T]) -> list[T]:
     """Run a scenario twice at once: without a responder, as the control, and with one."""
     workloads = [Workload(cluster, has_responder=each) for each in (False, True)]
     with ThreadPoolExecutor() as pool:
         return list(pool.map(scenario, workloads))
 
 
-def compare(cluster: Cluster, scenario: Callable[[Workload], T]) -> T:
+def compare[T](cluster: Cluster, scenario: Callable[[Workload], T]) -> T:
     """Return the result of a scenario, which must equal that of its control."""
     control, gated = run_both(cluster, scenario)
     assert gated == control, f"with a responder: {gated}; control: {control}"

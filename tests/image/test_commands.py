@@ -33,10 +33,6 @@ class Image:
         self.tree = root / "opt" / "usher"
         # A stand-in for the base image: a private Python with pip.
         subprocess.run([_BASE, "-m", "venv", "--symlinks", root / "usr"], check=True)
-        # The Dockerfile creates python3.13, so the stand-in may not have or need that name.
-        for name in ("python3", "python3.13"):
-            (root / "usr/bin" / name).unlink(missing_ok=True)
-        (root / "usr/bin/python3").symlink_to(_BASE)
         (root / "tmp").mkdir()
         (root / "opt").mkdir()
 
@@ -62,10 +58,6 @@ class Image:
     def _moved(self, script: str) -> str:
         root = str(self.root)
         for old, new in (
-            # Links of a virtual environment lead to the Python behind it.
-            ("'home = /usr/bin'", f"'home = {_BASE.parent}'"),
-            ("/usr/local/bin/python3.13", f"{root}/usr/bin/python3"),
-            ("/usr/bin/", f"{root}/usr/bin/"),
             ("/opt/usher", str(self.tree)),
             ("/tmp/wheels", f"{root}/tmp/wheels"),
         ):

@@ -13,7 +13,7 @@ import pytest
 from tests.image.dockerfile import ROOT, read
 from webhook.settings import WebhookSettings
 
-BUILD, FINAL = read()
+BUILD, PYTHON, FINAL = read()
 PROJECT: Final[dict[str, Any]] = tomllib.loads((ROOT / "pyproject.toml").read_text())
 KIT: Final = "usher_responder"
 """Built from the same sources."""
@@ -26,22 +26,25 @@ def test_bases_have_a_tag_and_a_digest(stage: Any) -> None:
     assert re.fullmatch(r"[a-z0-9./-]+:[a-z0-9.-]+@sha256:[0-9a-f]{64}", stage.base)
 
 
-def test_both_bases_have_the_same_python() -> None:
+def test_the_image_has_the_python_that_the_project_requires() -> None:
     (release,) = re.findall(r"/python:(3\.\d+)\.\d+-slim-trixie@", BUILD.base)
-    assert "python3-debian13:" in FINAL.base  # Debian 13 is trixie, its Python 3.13
-    assert release == "3.13"
-    assert f"/usr/bin/python{release}" in BUILD.all("RUN")[0].words
+    assert PROJECT["project"]["requires-python"] == f">={release}"
+    assert PYTHON.base == BUILD.base
+    assert "-debian13:" in FINAL.base  # Debian 13 is trixie
 
 
-def test_final_stage_adds_only_usher_and_standard_library_bytecode() -> None:
-    assert json.loads(FINAL.one("RUN").value)[:4] == [
-        "/usr/bin/python3.13",
-        "-B",
-        "-m",
-        "compileall",
-    ]
+def test_final_stage_adds_only_usher_and_python() -> None:
     assert FINAL.all("ADD") == []
-    assert FINAL.one("COPY").words == ["--from=build", "/opt/usher", "/opt/usher"]
+    *python, usher = (copy.words for copy in FINAL.all("COPY"))
+    assert {words[0] for words in python} == {"--from=python"}
+    assert usher == ["--from=build", "/opt/usher", "/opt/usher"]
+    assert json.loads(FINAL.one("RUN").value)[:2] == ["/opt/usher/bin/python", "-c"]
+
+
+def test_python_has_bytecode_and_no_pip() -> None:
+    removal, compilation = PYTHON.one("RUN").value.split("&&")
+    assert {"site-packages", "ensurepip"} <= {path.rpartition("/")[2] for path in removal.split()}
+    assert "compileall" in compilation.split()
 
 
 def test_the_user_is_a_number_and_not_root() -> None:

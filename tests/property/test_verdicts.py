@@ -62,7 +62,7 @@ def test_verdict_is_unchanged_when_all_timestamps_shift(
     (case,) = Generator(chance).cases(1)
     delta = timedelta(seconds=seconds)
 
-    def shifted(match: "re.Match[str]") -> str:
+    def shifted(match: re.Match[str]) -> str:
         return format_time(parse_time(match.group()) + delta)
 
     moved = json.loads(TIME.sub(shifted, json.dumps(case)))

@@ -38,7 +38,7 @@ def test_lock_file_can_be_compiled_again(lock):
     source = lock.with_suffix(".in")
     assert source.read_text() == input_files()[source], "run `make lock`"
     command = lock.read_text().splitlines()[1]
-    for flag in ("--universal", "--python-version 3.11", "--no-strip-extras"):
+    for flag in ("--universal", "--python-version 3.15", "--no-strip-extras"):
         assert flag in command
     assert "://" not in command
     assert lock.stat().st_size <= 500_000

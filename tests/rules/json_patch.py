@@ -49,7 +49,7 @@ def _parent(document: Any, tokens: list[str]) -> tuple[Any, str]:
                 if isinstance(document, list)
                 else document[token]
             )
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             raise PatchError(f"no parent at {token!r}") from None
     return document, last
 

@@ -77,7 +77,7 @@ class Admission:
         try:
             async with asyncio.timeout(seconds):
                 response = await self.handlers[path](request)
-        except (web.HTTPException, TimeoutError):
+        except web.HTTPException, TimeoutError:
             return None
         answer = msgspec.json.decode(response.body)["response"]
         if not answer["allowed"]:

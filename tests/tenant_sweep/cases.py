@@ -115,7 +115,7 @@ def value_at(document, path):
     try:
         for step in path:
             document = document[step]
-    except (KeyError, IndexError, TypeError):
+    except KeyError, IndexError, TypeError:
         return ABSENT
     return document
 

@@ -64,7 +64,7 @@ def request(seed: int) -> bytes:
 class Client(asyncio.Protocol):
     """One connection that asks until ``seeds`` are used up."""
 
-    def __init__(self, seeds: Iterator[int], statuses: "Counter[int]") -> None:
+    def __init__(self, seeds: Iterator[int], statuses: Counter[int]) -> None:
         self._seeds = seeds
         self._statuses = statuses
         self._asked: list[int] = []
@@ -113,7 +113,7 @@ class Client(asyncio.Protocol):
             self.done.set_exception(FailureError(text))
 
 
-async def ask(program: Served, seeds: range, connections: int) -> "Counter[int]":
+async def ask(program: Served, seeds: range, connections: int) -> Counter[int]:
     """Send the requests of ``seeds``; raise FailureError for the first wrong answer."""
     left, statuses = iter(seeds), Counter[int]()
     loop = asyncio.get_running_loop()
@@ -135,7 +135,7 @@ async def ask(program: Served, seeds: range, connections: int) -> "Counter[int]"
 
 
 async def _watched(
-    everyone: "asyncio.Future[Any]", statuses: "Counter[int]", show: Callable[[int], None]
+    everyone: asyncio.Future[Any], statuses: Counter[int], show: Callable[[int], None]
 ) -> None:
     """Wait for ``everyone``; raise FailureError when no answer comes any more."""
     answered, since = 0, time.monotonic()

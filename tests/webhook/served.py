@@ -28,7 +28,7 @@ from tools.controlplane.process import ending_with_parent
 class Served(Site):
     """A running program, and its log."""
 
-    process: "subprocess.Popen[bytes]"
+    process: subprocess.Popen[bytes]
     output: Path
 
     @property

@@ -72,7 +72,7 @@ def test_odd_json_in_unread_or_overwritten_fields_changes_no_verdict(
 def test_deep_nesting_in_an_unread_field_is_a_400_or_changes_no_verdict(
     site: Running, body: bytes, path: str
 ) -> None:
-    """How deep a field can be skipped depends on the Python: 3.11 stops below 1,000 levels."""
+    """How deep a field can be skipped depends on the size of the stack."""
     reply = site.call(data=body, target=path)
     if reply.status == 400:
         assert re.search("must not nest so deeply|recursion limit exceeded", reply.body.decode())

@@ -310,7 +310,7 @@ def accepted(site: Running, context: ssl.SSLContext) -> bool:
                 head("POST", "/validate", {**JSON, "Content-Length": str(len(body))}) + body
             )
             return answer(connection).status == 200
-    except (ssl.SSLError, ConnectionError):
+    except ssl.SSLError, ConnectionError:
         return False
 
 

@@ -37,7 +37,7 @@ class Server:
 
     name: str
     url: str
-    process: "subprocess.Popen[bytes]"
+    process: subprocess.Popen[bytes]
     ready_seconds: float
     """From the start of the process to its first answer over TLS."""
 
@@ -105,7 +105,7 @@ def _serve(port: int, folder: Path) -> list[str]:
     ]  # fmt: skip
 
 
-def _wait_for(port: int, authority: Path, process: "subprocess.Popen[bytes]") -> None:
+def _wait_for(port: int, authority: Path, process: subprocess.Popen[bytes]) -> None:
     trust = ssl.create_default_context(cafile=str(authority))
     deadline = time.monotonic() + PATIENCE
     while time.monotonic() < deadline and process.poll() is None:

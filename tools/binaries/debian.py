@@ -59,7 +59,7 @@ def _unpack(package: str, program: str, target: Path) -> bool:
             extract = ["dpkg-deb", "--extract", archive.name, "."]
             subprocess.run(extract, cwd=scratch, capture_output=True, check=True)
             Path(scratch, "usr/bin", program).rename(target)
-        except (OSError, ValueError, subprocess.CalledProcessError):
+        except OSError, ValueError, subprocess.CalledProcessError:
             return False
     say(f"unpacked {program} from {archive.name}")
     return True

@@ -74,7 +74,7 @@ async def _install(package: Package, target: Path) -> None:
         (unpacked / "bin").rename(target)
 
 
-async def _fetch(client: Client, url: str, writer: "_Progress | io.BytesIO") -> None:
+async def _fetch(client: Client, url: str, writer: _Progress | io.BytesIO) -> None:
     """Raises ``RuntimeError`` for an HTTP error, and ``_UnreachableError`` without a response."""
     transfer = asyncio.create_task(download_to_writer(client, url, writer))
     stall = StallDetector()

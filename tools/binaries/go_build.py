@@ -76,7 +76,7 @@ def _ask(go: str, binary: Binary, *arguments: str) -> str:
     result = subprocess.run(
         [go, *arguments],
         cwd=binary.module,
-        env=_environment(binary),
+        env=download_environment(),
         capture_output=True,
         text=True,
         check=False,
@@ -84,11 +84,6 @@ def _ask(go: str, binary: Binary, *arguments: str) -> str:
     if result.returncode != 0:
         raise BuildError(f"go {' '.join(arguments)} failed:\n{result.stderr}")
     return result.stdout
-
-
-def _environment(binary: Binary) -> Mapping[str, str]:
-    chosen = {"GOTOOLCHAIN": binary.toolchain} if binary.toolchain else {}
-    return {**download_environment(), **chosen}
 
 
 def _inputs(binary: Binary) -> Iterator[Path]:
@@ -111,7 +106,7 @@ def _build(binary: Binary, go: str, target: Path) -> None:
         result = subprocess.run(
             [go, "build", *_BUILD_FLAGS, "-ldflags", flags, "-o", unfinished, binary.package],
             cwd=binary.module,
-            env={**_environment(binary), **_BUILD_ENVIRONMENT},
+            env={**download_environment(), **_BUILD_ENVIRONMENT},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,

@@ -45,8 +45,6 @@ class Binary:
     """File name under ``KUBEBUILDER_ASSETS`` that may stand in for it."""
     tool: Tool | None = None
     """What to build if it is somebody else's program; there are no sources then."""
-    toolchain: str | None = None
-    """Release of Go to fetch and build with, where an installed one would be too old."""
     is_for_tests: bool = True
     """Whether ``make test-extended`` needs it. The others are built on demand."""
 
@@ -180,7 +178,6 @@ _ALL = (
         sources=("kube-apiserver",),
         first_build_seconds=360,
         linker_flags=(*_STRIP, *_version_flags("1.38.0-rc.0")),
-        toolchain="go1.27.3",
         is_for_tests=False,
     ),
     Binary(
@@ -190,7 +187,6 @@ _ALL = (
         sources=("kube-controller-manager",),
         first_build_seconds=120,
         linker_flags=(*_STRIP, *_version_flags("1.38.0-rc.0")),
-        toolchain="go1.27.3",
         is_for_tests=False,
     ),
     Binary(
@@ -200,7 +196,6 @@ _ALL = (
         # That module requires the tests' module, so the same sources get its Kubernetes.
         sources=("../../../tests/oracle", "../../../tests/oracle/reference"),
         first_build_seconds=75,
-        toolchain="go1.27.3",
         is_for_tests=False,
     ),
     Binary(

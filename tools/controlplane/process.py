@@ -132,7 +132,7 @@ def wait_until(is_ready: Callable[[], bool], *processes: ChildProcess) -> None:
         try:
             if is_ready():
                 return
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             pass  # not listening yet
         time.sleep(_POLL_SECONDS)
     first = processes[0]

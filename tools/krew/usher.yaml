@@ -11,7 +11,7 @@ spec:
     manifests as the admission webhook does. The cluster needs Usher for the former; see
     `kubectl usher --help`.
   caveats: |
-    Python 3.11 or newer is needed, with its module venv. The first call installs the libraries that
+    Python 3.15 or newer is needed, with its module venv. The first call installs the libraries that
     the plugin needs from your package index, into ~/.cache/usher.
   platforms:
     - selector:

@@ -1,11 +1,12 @@
 """Builds the unmodified Dockerfiles with buildah, and writes the images to a folder as archives.
 
-No image registry is needed. The base images are stand-ins, extracted from Debian 13 packages like
-the real runtime base. Run this with private mounts: buildah's storage is a tmpfs over /var/lib.
+No image registry is needed. The base images are stand-ins, made of Debian 13 packages and
+conda-forge's Python. Run this with private mounts: buildah's storage is a tmpfs over /var/lib.
 """
 
 import os
 import shutil
+import subprocess
 import sys
 import zipfile
 from pathlib import Path
@@ -15,14 +16,17 @@ from cluster.release import VERSION
 from tools import ROOT
 from tools.binaries.cache import say
 from tools.nodes._stand_ins import WORK, buildah, commit, debian_archive, export, extract, prepare
+from tools.pythons import image_version
 
 USHER: Final = f"registry.example.com/usher:{VERSION}"
 RESPONDER: Final = "db-responder:1"
 PAUSE: Final = "registry.k8s.io/pause:3.10"
 """The names are those of the quick start and the examples, which can then be applied unchanged."""
 
-_RUNTIME: Final = "base-files libpython3.13-stdlib libstdc++6 netbase python3-minimal tzdata"
-_BUILD: Final = f"{_RUNTIME} catatonit coreutils dash findutils grep python3-pip-whl"
+_RUNTIME: Final = "base-files libssl3t64 libstdc++6 libzstd1 netbase tzdata zlib1g"
+_BUILD: Final = (
+    f"{_RUNTIME} catatonit coreutils dash findutils libbz2-1.0 libexpat1 libffi8 liblzma5 libmpdec4"
+)
 _CERTIFICATES: Final = "/etc/ssl/certs"
 _PIP_VARIABLES: Final = ("PIP_INDEX_URL", "PIP_DEFAULT_TIMEOUT")
 
@@ -44,29 +48,41 @@ def main(target: Path) -> None:
 
 
 def _runtime_base(archive: Path) -> Path:
-    """Stand in for distroless: Python is the only program."""
+    """Stand in for distroless: libraries, but no program."""
     root = extract(archive, "runtime")
     for program in (*root.glob("usr/bin/*"), *root.glob("usr/sbin/*")):
-        if not program.name.startswith("python3"):
-            program.unlink()
+        program.unlink()
     (root / "etc/passwd").write_text("nonroot:x:65532:65532::/home/nonroot:/sbin/nologin\n")
     return root
 
 
 def _build_base(archive: Path) -> Path:
-    """Stand in for python:slim: a shell, and Python with pip in /usr/local/bin."""
-    root = extract(archive, "build")
-    programs = root / "usr/local/bin"
-    programs.mkdir(parents=True, exist_ok=True)
-    (root / "usr/bin/python3.13").rename(programs / "python3.13")
-    (programs / "python").symlink_to("python3.13")
-    (programs / "pip").write_text('#!/bin/sh\nexec python -m pip "$@"\n')
-    (programs / "pip").chmod(0o755)
-    (root / "usr/lib/python3.13/EXTERNALLY-MANAGED").unlink()
-    (wheel,) = root.glob("usr/share/python-wheels/pip-*.whl")
+    """Stand in for python:slim: a shell, and Python with pip in /usr/local.
+
+    The libraries that come with conda-forge's Python are left out, so that it loads Debian's.
+    """
+    root, version = extract(archive, "build"), image_version()
+    name, source, local = f"python{version}", _conda_python(version), root / "usr/local"
+    for folder in ("bin", "lib"):
+        (local / folder).mkdir(parents=True, exist_ok=True)
+    shutil.copy(source / "bin" / name, local / "bin")
+    # This Python is linked statically, but the Dockerfile copies the real base's library.
+    (local / f"lib/lib{name}.so.1.0").touch()
+    library = local / "lib" / name
+    shutil.copytree(source / "lib" / name, library, ignore=shutil.ignore_patterns("__pycache__"))
+    (local / "bin/python").symlink_to(name)
+    (local / "bin/pip").write_text('#!/bin/sh\nexec python -m pip "$@"\n')
+    (local / "bin/pip").chmod(0o755)
+    (wheel,) = library.glob("ensurepip/_bundled/pip-*.whl")
     with zipfile.ZipFile(wheel) as files:
-        files.extractall(root / "usr/local/lib/python3.13/dist-packages")
+        files.extractall(library / "site-packages")
     return root
+
+
+def _conda_python(version: str) -> Path:
+    prefix = WORK / "python"
+    subprocess.run([sys.executable, "-m", "tools.pythons", version, prefix], check=True)
+    return prefix
 
 
 def _pause() -> Path:

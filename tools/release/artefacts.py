@@ -66,7 +66,7 @@ def has_engine(engine: str) -> bool:
     """Whether images can be built here, for several architectures at once."""
     try:
         run([engine, "buildx", "inspect", "--bootstrap"])
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return False
     return True
 

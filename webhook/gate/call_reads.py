@@ -6,10 +6,7 @@ the call has arrived, so a result that is used twice is still newer than the cal
 
 import asyncio
 from collections.abc import Callable, Coroutine, Hashable
-from typing import Any, ParamSpec, Self, TypeVar
-
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
+from typing import Any, Self
 
 
 class CallReads:
@@ -25,13 +22,13 @@ class CallReads:
         for task in self._tasks.values():
             task.cancel()  # this also keeps asyncio from logging an error that was never awaited
 
-    def once(
+    def once[**Arguments, Result](
         self,
         key: Hashable,
-        read: Callable[_Arguments, Coroutine[Any, Any, _Result]],
-        *args: _Arguments.args,
-        **kwargs: _Arguments.kwargs,
-    ) -> asyncio.Task[_Result]:
+        read: Callable[Arguments, Coroutine[Any, Any, Result]],
+        *args: Arguments.args,
+        **kwargs: Arguments.kwargs,
+    ) -> asyncio.Task[Result]:
         """Start ``read`` now, unless ``key`` has been started. Await the task for its result."""
         if key not in self._tasks:
             self._tasks[key] = asyncio.create_task(read(*args, **kwargs))

@@ -30,7 +30,7 @@ def published_admission(configurations: Iterable[WebhookConfiguration]) -> PodAd
     try:
         document = read_document(ADMISSION_SETTINGS, files[0].encode(), as_text=True)
         settings = _PodSettings.model_validate(document.value)
-    except (FileError, ValidationError):
+    except FileError, ValidationError:
         return None
     policy = replace(settings.policy(), installation=Installation(settings.pod_policies))
     return PodAdmission(policy, adds_responders=settings.pod_policies)

@@ -38,7 +38,7 @@ async def read_node_autoscalers(cluster: Cluster) -> NodeAutoscalers:
         source = f"{config_map.metadata.namespace}/{_STATUS_NAME}"
         try:
             found = parse_node_groups(config_map.data.get("status", ""), cluster.time.now())
-        except (yaml.YAMLError, DecodeError, ValueError):
+        except yaml.YAMLError, DecodeError, ValueError:
             doubts.append(f"the ConfigMap {source} has an unknown format")
         else:
             groups += (replace(each, source=source) for each in found)

@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import TypeVar
 
 import click
 
@@ -59,8 +58,6 @@ from rules.model.api import ApiType, Eviction, EvictionRequest
 from rules.model.decode import decode
 from rules.rule_parts.mutation import ApiMode
 
-_T = TypeVar("_T")
-_ModelT = TypeVar("_ModelT", bound=ApiType)
 _Configurations = dict[ConfigurationKey, Sequence[Webhook]]
 
 
@@ -77,7 +74,7 @@ class CheckClient(RegistrationClient):
         denials: list[Forbidden] = []
         minor: list[Forbidden] = []
 
-        async def attempt(read: Awaitable[_T]) -> _T | None:
+        async def attempt[T](read: Awaitable[T]) -> T | None:
             return await if_permitted(read, denials)
 
         labels = await attempt(list_namespace_labels(self))
@@ -182,13 +179,13 @@ class CheckClient(RegistrationClient):
             is_outdated = is_schema_outdated(decode(dict, await self.response_body(request)))
         except Forbidden:
             return replace(state, unchecked={**state.unchecked, f"get {SCHEMA_PATH}": ""})
-        except (NotFound, ServerFailure):  # the schema is not published yet
+        except NotFound, ServerFailure:  # the schema is not published yet
             return state
         return replace(state, hold_storage=state.hold_storage._replace(is_outdated=is_outdated))
 
-    async def _list_widely(
-        self, resource: Resource, model: type[_ModelT], namespace: str, denials: list[Forbidden]
-    ) -> tuple[_ModelT, ...]:
+    async def _list_widely[ModelT: ApiType](
+        self, resource: Resource, model: type[ModelT], namespace: str, denials: list[Forbidden]
+    ) -> tuple[ModelT, ...]:
         """List all namespaces if permitted: responders are shared among them."""
         found = await if_permitted(list_readable(self, resource, model), denials)
         return await list_readable(self, resource, model, namespace) if found is None else found

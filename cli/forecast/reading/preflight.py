@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Final, NamedTuple, Protocol, TypeVar
+from typing import Final, NamedTuple, Protocol
 
 from cli.connection.unreadable import list_readable, read_each
 from cli.forecast.objects.pods import DrainedPod
@@ -42,16 +42,15 @@ from rules.model.policies import AnyPolicy, ClusterResponderPolicy, ResponderPol
 from rules.warnings.empty_fields import StoredPolicy, read_stored_policy
 
 _VOLUMES: Final = Resource("", "v1", "persistentvolumes")
-_T = TypeVar("_T")
 
 
 class Attempt(Protocol):
     """Makes an API call, and decides whether to repeat it after a failure."""
 
-    async def __call__(self, call: Callable[[], Awaitable[_T]]) -> _T: ...
+    async def __call__[T](self, call: Callable[[], Awaitable[T]]) -> T: ...
 
 
-async def once(call: Callable[[], Awaitable[_T]]) -> _T:
+async def once[T](call: Callable[[], Awaitable[T]]) -> T:
     return await call()
 
 
@@ -220,14 +219,14 @@ async def list_volumes(
     return volumes_by_claim(volumes or ())
 
 
-async def _list(
+async def _list[T](
     cluster: Cluster,
     resource: Resource,
-    read: Callable[[Encoded], _T],
+    read: Callable[[Encoded], T],
     namespace: str,
     attempt: Attempt,
-) -> list[_T]:
-    async def list_all() -> list[_T]:
+) -> list[T]:
+    async def list_all() -> list[T]:
         return [each async for each in read_each(cluster, resource, read, namespace)]
 
     with suppress(NotFound):  # the CRD is not installed

@@ -3,7 +3,6 @@
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from datetime import timedelta
-from typing import TypeVar
 
 from cli.forecast.catalog import FINDINGS
 from cli.forecast.findings.installation import describe_installation
@@ -15,8 +14,6 @@ from cli.forecast.prediction.stops import Stop
 from cli.forecast.report.model import NodeReport, Problem, Report, WorkloadReport
 from cli.forecast.report.verdict import build_verdict
 from cli.forecast.state import ClusterState
-
-_RowT = TypeVar("_RowT", WorkloadReport, NodeReport)
 
 
 def build_report(
@@ -37,7 +34,7 @@ def build_report(
     )
 
 
-def _unless_unknown(row: _RowT, state: ClusterState) -> _RowT:
+def _unless_unknown[RowT: (WorkloadReport, NodeReport)](row: RowT, state: ClusterState) -> RowT:
     is_unknown = row.outcome is Outcome.EVICTED and not state.are_protections_known
     return row._replace(outcome=Outcome.UNKNOWN) if is_unknown else row
 

@@ -27,11 +27,11 @@ Amounts = tuple[int, ...]
 
 
 def fits(request: Amounts, free: Amounts) -> bool:
-    return all(map(operator.le, request, free))
+    return all(map(operator.le, request, free, strict=False))
 
 
 def subtract(free: Amounts, request: Amounts) -> Amounts:
-    return tuple(map(operator.sub, free, request))
+    return tuple(map(operator.sub, free, request, strict=False))
 
 
 def total(amounts: Iterable[Amounts]) -> Amounts:

@@ -106,7 +106,7 @@ class Constraints(NamedTuple):
         keys = frozenset(spread.scope.topology_key for spread in self.spreads)
         return keys | {mark.topology_key for mark in self.conflicts}
 
-    def depends_on(self, other: "Constraints") -> bool:
+    def depends_on(self, other: Constraints) -> bool:
         """Whether the ``other`` pod can keep this one out of a domain."""
         is_counted = any(each.selector in other.counted_by for each in self.spreads)
         return is_counted or not self.conflicts.isdisjoint(other.marks)

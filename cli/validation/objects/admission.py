@@ -115,7 +115,7 @@ class ValidationSettings:
         """Which of --as and --rbac are in effect."""
         return [flag for flag, value in ((USER, self.user), (RBAC, self.authorizer)) if value]
 
-    def for_other_objects(self) -> "ValidationSettings":
+    def for_other_objects(self) -> ValidationSettings:
         """Drop ``--old``, ``--namespace`` and ``--as``, which apply only to selected objects."""
         return dataclasses.replace(
             self, operation=None, stored=_NOTHING_STORED, is_namespace_given=False, user=None

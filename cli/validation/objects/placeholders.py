@@ -176,7 +176,7 @@ def _with_stand_ins(placeholder: Placeholder, annotation: str) -> str | None:
     text = re.sub(token, stand_in, annotation)
     try:
         json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         has_quote = any('"' in each for each in placeholder.pattern.findall(annotation))
         return "[]" if placeholder.can_be_syntax and (text != annotation or has_quote) else None
     return text

@@ -155,7 +155,7 @@ def declared_responders(value: Any, root: Path) -> Iterator[tuple[Path, list[Any
     """Yield the parseable responder lists of the pod or template at ``root``."""
     try:
         pod = pod_at_path(value, root)
-    except (KeyError, TypeError):  # a parent of the template is absent, or is no object
+    except KeyError, TypeError:  # a parent of the template is absent, or is no object
         return
     native = nested_value(pod, "spec", FIELD)
     if isinstance(native, list) and native:

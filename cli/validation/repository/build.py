@@ -166,7 +166,7 @@ def _find_program() -> list[str]:
     raise BuildError("neither kustomize nor kubectl is on PATH")
 
 
-def _run_kustomize(program: list[str], directory: Path) -> "subprocess.CompletedProcess[bytes]":
+def _run_kustomize(program: list[str], directory: Path) -> subprocess.CompletedProcess[bytes]:
     import subprocess  # noqa: PLC0415
 
     # Flux also allows files outside the kustomization's directory.
@@ -191,7 +191,7 @@ def _run_kustomize(program: list[str], directory: Path) -> "subprocess.Completed
         )
 
 
-def _wait(process: "subprocess.Popen[bytes]") -> int:
+def _wait(process: subprocess.Popen[bytes]) -> int:
     """Return the exit code. Popen.wait() with a timeout polls, which delays each build."""
     waiter = threading.Thread(target=process.wait)
     waiter.start()

@@ -51,7 +51,7 @@ def read_failure(path: Path) -> str | None:
             return "it is not a regular file"
         elif is_own_file(path):
             Source(str(path)).read()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except OSError as error:
         return error.strerror

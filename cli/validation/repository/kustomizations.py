@@ -90,7 +90,7 @@ class Kustomization:
     """The real path of each reference that passes a link."""
     tops: set[Path] = field(default_factory=set)
     """The directories to which references climb with ``..``."""
-    bases: list["Kustomization"] = field(default_factory=list)
+    bases: list[Kustomization] = field(default_factory=list)
     """The direct bases of itself and of its components."""
     own_files: set[Path] = field(default_factory=set)
     """The files that it and its components use directly."""

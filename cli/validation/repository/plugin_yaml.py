@@ -1,6 +1,6 @@
 """Kustomize reads a plugin's configuration as YAML 1.2, where ``off`` and ``yes`` are strings."""
 
-from typing import Any, Final
+from typing import Final
 
 import yaml
 
@@ -11,12 +11,13 @@ def with_quoted_words(text: str) -> str:
     """Quote the words that kubectl, and so Usher's parser, would take for booleans."""
     pieces: list[str] = []
     end = 0
-    token: Any
     try:
         for token in yaml.scan(text, Loader=yaml.CSafeLoader):
             if (
                 isinstance(token, yaml.ScalarToken)
                 and token.plain
+                and token.start_mark
+                and token.end_mark
                 and token.value.lower() in _WORDS
             ):
                 pieces += [text[end : token.start_mark.index], f'"{token.value}"']

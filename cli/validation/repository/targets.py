@@ -46,7 +46,7 @@ class Target:
         is_placed = any(map(any, self.placements))
         return self.is_certain or is_placed or bool(self.kustomization.additions)
 
-    def base_targets(self) -> Iterator["Target"]:
+    def base_targets(self) -> Iterator[Target]:
         """Yield what can still be judged if the whole cannot be built."""
         for base in self.kustomization.bases:
             if file := kustomization_file(base.directory):

@@ -34,7 +34,7 @@ class Variables:
     """False if something may still replace variables in the values that an object carries."""
 
     @classmethod
-    def from_flux(cls, spec: Any, parent: "Variables | None") -> Self:
+    def from_flux(cls, spec: Any, parent: Variables | None) -> Self:
         post_build = nested_value(spec, "postBuild")
         given = nested_value(post_build, "substitute")
         items = given.items() if isinstance(given, dict) else ()

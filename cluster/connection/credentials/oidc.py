@@ -44,20 +44,20 @@ async def id_token(config: Settings, files: Iterable[Path]) -> str:
             raise ConfigurationError(f"oidc: cannot refresh the id-token without {key}")
     try:
         response = await _refresh_tokens(config)
-        token = response["id_token"]
-    except (KeyError, TypeError):
+        refreshed: str = response["id_token"]
+    except KeyError, TypeError:
         raise ConfigurationError("oidc: the issuer did not return an id_token") from None
-    tokens = {"id-token": token, "refresh-token": response.get("refresh_token")}
+    tokens = {"id-token": refreshed, "refresh-token": response.get("refresh_token")}
     for file in filter(Path.is_file, files):
         _save_tokens(file, config, tokens)
-    return token
+    return refreshed
 
 
 def _is_expired(token: str) -> bool:
     try:
         _, payload, _ = token.split(".")
         expiry = float(json.loads(urlsafe_b64decode(payload + "==")).get("exp", "inf"))
-    except (ValueError, AttributeError, TypeError):
+    except ValueError, AttributeError, TypeError:
         raise ConfigurationError("oidc: the id-token is not a JWT") from None
     return expiry <= clock.now().timestamp() + _EXPIRY_MARGIN_SECONDS
 

@@ -195,7 +195,7 @@ class GateQueueReconciler:
             return None  # it has changed, and another pass is already queued
         try:
             await self._core.writer.merge(EVICTION_REQUESTS.name, key, update.patch)
-        except (Conflict, NotFound):
+        except Conflict, NotFound:
             return None  # the watch is about to report the change
         except ClusterFailure as failure:
             return failure

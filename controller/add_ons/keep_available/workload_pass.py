@@ -60,7 +60,7 @@ class Plan(NamedTuple):
         stored, has_turn = self.called[uid].hold.status.workload, self.answers[uid].has_turn
         return has_turn or not stored.has_turn(self.time), not has_turn, stored.turn_time or ZERO
 
-    def withheld(self, problem: str) -> "Plan":
+    def withheld(self, problem: str) -> Plan:
         """Return the plan without the answers that let a pod go."""
         answers = dict(self.answers)
         for uid, answer in self.leaving.items():

@@ -92,15 +92,15 @@ class ReplicaOverride(ApiType):
     """The target of Usher's last change, which may not be applied yet."""
 
     @classmethod
-    def from_replicas(cls, found: int) -> "ReplicaOverride":
+    def from_replicas(cls, found: int) -> ReplicaOverride:
         """Start tracking a replica count that Usher has not changed."""
         return cls(users=found, previous=found, wanted=found)
 
-    def adopt_live_replicas(self, found: int) -> "ReplicaOverride":
+    def adopt_live_replicas(self, found: int) -> ReplicaOverride:
         """Make the live replica count ``found`` the one to restore, if another client set it."""
         return self if found in (self.previous, self.wanted) else self.from_replicas(found)
 
-    def with_pending_scale(self, found: int, wanted: int) -> "ReplicaOverride":
+    def with_pending_scale(self, found: int, wanted: int) -> ReplicaOverride:
         """Record that Usher is about to change the replica count from ``found`` to ``wanted``."""
         if wanted == self.wanted:
             return self
@@ -116,7 +116,7 @@ class OriginalPods(ApiType):
     """The UIDs of those created in that second."""
 
     @classmethod
-    def from_pods(cls, pods: Sequence["Replica"]) -> "OriginalPods | None":
+    def from_pods(cls, pods: Sequence[Replica]) -> OriginalPods | None:
         if not pods:
             return None
         latest = max(pod.created for pod in pods)
@@ -144,7 +144,7 @@ class Surge(ApiType):
     """The name of the ReplicaSet that had all pods when the surge began. If it loses them during
     a rollout, Usher cannot find it otherwise, because it may not list ReplicaSets."""
 
-    def is_new_pod(self, pod: "Replica") -> bool:
+    def is_new_pod(self, pod: Replica) -> bool:
         """Whether the pod may have been created during this surge."""
         baseline = self.baseline
         return not baseline or (pod.created >= baseline.created and pod.uid not in baseline.pods)
@@ -172,12 +172,12 @@ class Surge(ApiType):
         found = self.replacements_in_phases(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
         return {each.pod for each in found if each.needs_eviction}
 
-    def pods_to_keep(self, deployment: "Deployment") -> list["Replica"]:
+    def pods_to_keep(self, deployment: Deployment) -> list[Replica]:
         """Return the pods that remain when the surge has succeeded."""
         marked = self.marked_pods
         return [pod for pod in deployment.pods if pod.uid not in marked]
 
-    def has_available_replacements(self, deployment: "Deployment") -> bool:
+    def has_available_replacements(self, deployment: Deployment) -> bool:
         """Whether the Deployment can do without the pods that surge is going to remove.
 
         A ReplicaSet deletes its unready pods first, so all other pods must be available. But a

@@ -66,7 +66,7 @@ class PodStates:
         """Whether no policy but ``keepAvailable`` selects this version of the pod."""
         try:
             policies = await self._core.policies.read_wait_policies(pod.metadata.namespace)
-        except (ClusterFailure, DecodeError):
+        except ClusterFailure, DecodeError:
             return False
         return only_keep_available(policies.selecting(pod.metadata.labels))
 

@@ -88,7 +88,7 @@ _log = structlog.get_logger()
 class SurgeSettings:
     memory: Key
     """The ConfigMap that stores the surges. The ClusterResponderPolicy has the same name."""
-    respond: "Respond | None" = None
+    respond: Respond | None = None
     """Runs the responder. None only restores the Deployments of unfinished surges."""
     patience: timedelta = DEFAULT_SURGE_TIMEOUT
     """How long a replacement may take to be available."""

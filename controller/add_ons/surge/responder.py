@@ -96,7 +96,7 @@ class SdkEvictionClient:
     @asynccontextmanager
     async def follow(
         self, responder: str, *, read: Callable[[Document], Any] = lambda eviction: eviction
-    ) -> AsyncGenerator[Listing, None]:
+    ) -> AsyncGenerator[Listing]:
         """List and watch the Evictions that are labelled with the responder's name.
 
         The list has only what ``read`` returns for each Eviction.
@@ -127,7 +127,7 @@ class SdkEvictionClient:
 
     async def _watch_events(
         self, responder: str, connection: AsyncExitStack
-    ) -> AsyncGenerator[Event, None]:
+    ) -> AsyncGenerator[Event]:
         """Yield events until the SDK must list again. After an overload, the watch resumes."""
         # The SDK starts all listed turns before it reads the first event.
         self._on_listed()
@@ -157,7 +157,7 @@ class SdkEvictionClient:
                 await asyncio.sleep(retry_delay(failure, next(delays)))
                 await connection.enter_async_context(self._cluster.own_connection())
 
-    async def _watch(self, responder: str) -> AsyncGenerator[Event, None]:
+    async def _watch(self, responder: str) -> AsyncGenerator[Event]:
         def note_opened() -> None:
             self.is_watch_open = True
 

@@ -97,7 +97,7 @@ class Prober:
     async def _has_probe(self, pod: CachedPod) -> bool:
         try:
             policies = await self._core.policies.read_wait_policies(pod.key.namespace)
-        except (ClusterFailure, DecodeError):
+        except ClusterFailure, DecodeError:
             return pod.uid in self._pods
         waits = policy_waits(policies.selecting(dict(pod.value.labels)))
         kinds = (kind for wait in waits for kind in kinds_of(wait.spec))

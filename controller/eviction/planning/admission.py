@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -11,8 +10,6 @@ from controller.eviction.planning.writes import EVICTIONS, Write
 from rules.model.api import ApiType, Eviction, EvictionRequest, EvictionStatus
 from rules.model.decode import decode_model
 from rules.model.request import STATUS, Operation, Request
-
-ItemT = TypeVar("ItemT", bound=ApiType)
 
 
 def to_admission_request(write: Write, snapshot: Snapshot, now: datetime) -> Request:
@@ -70,5 +67,7 @@ def _merge_status_lists(written: EvictionStatus, stored: EvictionStatus) -> dict
     }
 
 
-def _merge_by_key(stored: Iterable[ItemT], written: Iterable[ItemT], key: str) -> tuple[ItemT, ...]:
+def _merge_by_key[ItemT: ApiType](
+    stored: Iterable[ItemT], written: Iterable[ItemT], key: str
+) -> tuple[ItemT, ...]:
     return tuple({getattr(item, key): item for item in (*stored, *written)}.values())

@@ -17,7 +17,7 @@ from rules.model.lifecycle.request_metadata import is_done
 
 _KEPT: Final = ("name", "namespace", "labels", "annotations", "ownerReferences", "finalizers")
 """The metadata that clients own. The API server sets the rest."""
-_MODELS: Final[Mapping[str, type[EvictionRequest] | type[Eviction]]] = {
+_MODELS: Final[Mapping[str, type[EvictionRequest | Eviction]]] = {
     "EvictionRequest": EvictionRequest,
     "Eviction": Eviction,
 }

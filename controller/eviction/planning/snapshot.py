@@ -5,7 +5,7 @@ Pods are reduced to the fields that affect an eviction. Source: ``k8s.io/api/cor
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster.key import Key
 from rules.model.api import (
@@ -60,9 +60,6 @@ class TargetPod(ApiType):
     metadata: BasePodMeta = BasePodMeta()
     spec: TargetPodSpec = TargetPodSpec()
     status: TargetPodStatus = TargetPodStatus()
-
-
-KnownT = TypeVar("KnownT", TargetPod, Eviction, EvictionRequest)
 
 
 class Snapshot(ApiType):
@@ -123,7 +120,9 @@ class Snapshot(ApiType):
         return self.terminal_times.get(eviction.metadata.uid)
 
 
-def _find_by_key(objects: Iterable[KnownT], key: Key) -> KnownT | None:
+def _find_by_key[KnownT: (TargetPod, Eviction, EvictionRequest)](
+    objects: Iterable[KnownT], key: Key
+) -> KnownT | None:
     for item in objects:
         if item.metadata.name == key.name and item.metadata.namespace == key.namespace:
             return item

@@ -39,7 +39,7 @@ class ResolvedTarget(NamedTuple):
     """The pod of that UID, whatever its name."""
 
     @classmethod
-    def find(cls, snapshot: Snapshot, namespace: str, reference: PodReference) -> "ResolvedTarget":
+    def find(cls, snapshot: Snapshot, namespace: str, reference: PodReference) -> ResolvedTarget:
         found = snapshot.pod(namespace, reference.name)
         return cls(reference, found, snapshot.pod_by_uid(namespace, reference.uid))
 

@@ -66,10 +66,10 @@ class Plan:
     lost, the last responder gets its completion grace again.
     """
 
-    def drop_writes_to_resource(self, resource: str) -> "Plan":
+    def drop_writes_to_resource(self, resource: str) -> Plan:
         return replace(self, writes=tuple(w for w in self.writes if w.resource != resource))
 
-    def cap_requeue_delay(self, delay: timedelta) -> "Plan":
+    def cap_requeue_delay(self, delay: timedelta) -> Plan:
         return replace(self, requeue_after=min(delay, self.requeue_after or delay))
 
 

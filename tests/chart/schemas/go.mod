@@ -1,7 +1,7 @@
 // What the chart's objects are checked against: documents that come with these modules.
 module usher.dev/tests/chart/schemas
 
-go 1.24.0
+go 1.27.0
 
 require (
 	github.com/cert-manager/cert-manager v1.21.2

@@ -1,4 +1,4 @@
-"""Installs PostgreSQL and Python 3.13 from conda-forge, and Patroni from PyPI."""
+"""Installs PostgreSQL and Python 3.15 from conda-forge, and Patroni from PyPI."""
 
 import asyncio
 import subprocess
@@ -30,7 +30,7 @@ def install(prefix: Path) -> None:
 async def _create(prefix: Path) -> None:
     records = await rattler.solve(
         [CHANNEL],
-        ["postgresql ==17.10", "python ==3.13.16 *_cp313"],
+        ["postgresql ==17.10", "python ==3.15.1 *_cp315"],
         virtual_packages=rattler.VirtualPackage.detect(),
     )
     await rattler.install(records, prefix, show_progress=False)

@@ -88,7 +88,7 @@ class Node:
     """When a tool was evicting its pods."""
     pauses: Spans = field(default_factory=Spans)
     """When an interrupted tool had left it cordoned."""
-    pods: list["Pod"] = field(default_factory=list)
+    pods: list[Pod] = field(default_factory=list)
     """Every pod that has ever run on it."""
 
     def pods_at(self, time):
@@ -101,7 +101,7 @@ class Node:
 @dataclass(eq=False)
 class Pod:
     name: str
-    workload: "Workload"
+    workload: Workload
     place: int
     """A replacement has the place of the pod that it replaces."""
     created: float
@@ -173,7 +173,7 @@ class Pod:
 class Workload:
     spec: WorkloadSpec
     replicas: int
-    needs: "Workload | None"
+    needs: Workload | None
     pods: list[Pod] = field(default_factory=list)
     """Every pod that it has ever had."""
     outages: Spans = field(default_factory=Spans)

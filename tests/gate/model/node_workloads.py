@@ -26,7 +26,7 @@ class Member:
 
     name: str
     pod: Pod
-    workload: "RunningWorkload" = field(repr=False)
+    workload: RunningWorkload = field(repr=False)
     responder_started: float | None = None
     responder_finished: float | None = None
     left: float | None = None

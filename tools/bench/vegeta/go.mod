@@ -1,6 +1,6 @@
 module usher.dev/tools/bench/vegeta
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/tsenart/vegeta/v12
 

@@ -48,7 +48,7 @@ def apply_json_patch(stored: Any, steps: Sequence[Any]) -> Any:
             document = jsonpatch.apply_patch(document, [step], in_place=True)
         except (jsonpatch.JsonPatchException, jsonpatch.JsonPointerException) as error:
             raise PatchError(f"{where}: {truncate(str(error), _MAX_MESSAGE)}") from None
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             raise PatchError(f"{where}: the path does not match the object") from None
         if copied > _MAX_COPIED_BYTES:
             raise PatchError(f"{where}: may not copy more than {_MAX_COPIED_BYTES >> 20} MiB")

@@ -46,7 +46,7 @@ def apply(stored: Any, statement: Any, schema: Schema, manager: str, subresource
     try:
         for fields in own:
             result = _prune_omitted_fields(result, statement, fields, others)
-    except (ValueError, AttributeError, TypeError):
+    except ValueError, AttributeError, TypeError:
         raise PatchError("managedFields are malformed in --old; fetch the object again") from None
     return result
 

@@ -15,7 +15,7 @@ class FilePosition(NamedTuple):
     line: int
     column: int
 
-    def from_repository_root(self) -> "FilePosition":
+    def from_repository_root(self) -> FilePosition:
         """Name the file from the root of its Git repository, where code hosts look for it."""
         root = git_root(Path.cwd())
         if root is None or not os.path.isfile(self.file):  # noqa: PTH113 - it does not raise

@@ -43,7 +43,7 @@ class Group:
     def namespace_labels(self, name: str) -> Labels:
         return namespace_labels(name, self._namespaces.get(name, ()))
 
-    def may_share_cluster(self, other: "Group") -> bool:
+    def may_share_cluster(self, other: Group) -> bool:
         """Two groups with the same policy or workload are alternatives, as overlays are."""
         if other is self:
             return True

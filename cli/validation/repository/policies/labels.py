@@ -25,7 +25,7 @@ class Labels(NamedTuple):
     may_change: Callable[[str], bool] | None = None
     """Whether something may still set, change or remove the label with a key."""
 
-    def with_patterns(self, patterns: Mapping[str, str]) -> "Labels":
+    def with_patterns(self, patterns: Mapping[str, str]) -> Labels:
         values = {**self.values, **dict.fromkeys(patterns, _STAND_IN)}
         return self._replace(values=values, patterns={**self.patterns, **patterns})
 

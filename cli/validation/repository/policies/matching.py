@@ -84,7 +84,7 @@ class PolicySet:
         self._by_namespace = {name: _PodSelectors(each) for name, each in by_namespace.items()}
 
     @cached_property
-    def _in_all_namespaces(self) -> "_PodSelectors":
+    def _in_all_namespaces(self) -> _PodSelectors:
         return _PodSelectors(self.policies)
 
     def matches(
@@ -165,7 +165,9 @@ def _fields_with_placeholders(policy: Manifest) -> tuple[str, ...]:
 def _only_selectors(policy: Manifest, unrendered: Container[str]) -> Any:
     """Return a valid policy that selects at least the same pods."""
     spec = policy.value["spec"]
-    selectors = {key: {} if key in unrendered else spec[key] for key in _SELECTORS if key in spec}
+    selectors: dict[str, Any] = {
+        key: {} if key in unrendered else spec[key] for key in _SELECTORS if key in spec
+    }
     return policy.value | {"spec": selectors | {"wait": {"atMost": "1m"}}}
 
 

@@ -46,7 +46,7 @@ def find_workloads(manifest: Manifest, default_namespace: str) -> Iterator[Workl
     for root in pod_template_paths(manifest):
         try:
             template = pod_at_path(manifest.value, root)
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             continue
         labels = read_labels(nested_value(template, "metadata", "labels"))
         is_fragment = not (labels.values or nested_value(template, "spec", "containers"))

@@ -110,7 +110,7 @@ class NodePod:
     """When the pod got its node."""
 
     @classmethod
-    def from_pod(cls, pod: PodObject, mode: ApiMode = ApiMode.AUTO) -> "NodePod":
+    def from_pod(cls, pod: PodObject, mode: ApiMode = ApiMode.AUTO) -> NodePod:
         """Extract a pod's node and tolerations. ``mode`` says where its responders are listed."""
         is_exempt = _is_exempt_from_eviction(pod)
         tolerations = _compact_tolerations(pod.spec.tolerations)
@@ -140,7 +140,7 @@ class PodIndex:
     by_node: Mapping[str, Iterable[NodePod]]
 
     @classmethod
-    def from_pods(cls, pods: Iterable[NodePod]) -> "PodIndex":
+    def from_pods(cls, pods: Iterable[NodePod]) -> PodIndex:
         by_node = defaultdict(list)
         by_uid = {}
         for pod in pods:
@@ -149,8 +149,8 @@ class PodIndex:
         return cls(by_uid, dict(by_node))
 
     def requests_by_uid(
-        self, requests: Iterable["NodeHealthRequest"]
-    ) -> dict[str, "NodeHealthRequest"]:
+        self, requests: Iterable[NodeHealthRequest]
+    ) -> dict[str, NodeHealthRequest]:
         """Return node health's requests by pod UID, so that no copy masks the real one.
 
         A request outside its pod's namespace is ignored. If the pod is gone, any request that has
@@ -183,7 +183,7 @@ class NodeHealthRequest:
     created: datetime | None = None
 
     @classmethod
-    def from_request(cls, request: EvictionRequest) -> "NodeHealthRequest":
+    def from_request(cls, request: EvictionRequest) -> NodeHealthRequest:
         metadata, status, pod = request.metadata, request.status, request.spec.target.pod
         is_over = is_done(request)
         return cls(

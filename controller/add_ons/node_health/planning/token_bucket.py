@@ -53,9 +53,7 @@ class ZoneBucket:
     turns: Mapping[str, datetime] = field(default_factory=dict)
     """When each node that is waiting again last got a token."""
 
-    def refill(
-        self, rate: float, now: datetime, elapsed: timedelta = timedelta.max
-    ) -> "ZoneBucket":
+    def refill(self, rate: float, now: datetime, elapsed: timedelta = timedelta.max) -> ZoneBucket:
         """Refill the bucket up to ``now`` and switch it to ``rate``.
 
         The time of a rate change is unknown, so the refill uses the lower rate. A backward clock
@@ -82,7 +80,7 @@ class ZoneBucket:
         seconds = min((CAPACITY - self.tokens) / self.rate, _LONGEST_WAIT)
         return timedelta(milliseconds=math.ceil(seconds * _MILLISECONDS))
 
-    def spend_token(self, node: str) -> "ZoneBucket":
+    def spend_token(self, node: str) -> ZoneBucket:
         """Return the bucket after ``node`` took its token."""
         return replace(self, tokens=0.0, turns={**self.turns, node: self.time})
 
@@ -100,7 +98,7 @@ class ZoneBucket:
 
         return sorted(waiting, key=sort_key)
 
-    def prune_history(self, waiting: Collection[WaitingNode]) -> "ZoneBucket":
+    def prune_history(self, waiting: Collection[WaitingNode]) -> ZoneBucket:
         """Forget when nodes last got a token, except for those that are still ``waiting``."""
         if not self.turns:
             return self

@@ -120,7 +120,7 @@ class Node:
     """Whether it has failed, but Kubernetes has not added the NoExecute taint for that yet."""
 
     @classmethod
-    def from_api_object(cls, node: NodeObject) -> "Node":
+    def from_api_object(cls, node: NodeObject) -> Node:
         labels = node.metadata.labels
         zone = Zone(labels.get(REGION_LABEL, ""), labels.get(ZONE_LABEL, ""))
         ready = condition_of(node.status.conditions, READY)
@@ -150,7 +150,7 @@ class Node:
             awaits_taint=health is not Health.READY and not is_tainted,
         )
 
-    def with_timestamps_from(self, before: "Node | None", now: datetime) -> "Node":
+    def with_timestamps_from(self, before: Node | None, now: datetime) -> Node:
         """Carry the failure and taint times over from the node's previous state.
 
         As in Kubernetes, a taint without ``timeAdded`` counts from when it was first observed.
@@ -165,7 +165,7 @@ class Node:
         )
         return replace(node, taints=taints)
 
-    def _with_first_failure_time(self, before: "Node") -> "Node":
+    def _with_first_failure_time(self, before: Node) -> Node:
         """Keep the first failure time until the node is ready, or gets or loses its taint."""
         if self.is_healthy or before.is_healthy or self.awaits_taint != before.awaits_taint:
             return self

@@ -79,7 +79,7 @@ def causes_of(
 async def test_message_names_a_missing_pods_cause_before_unready_pods(state, beginnings):
     found = await causes_of(**state).find(state.get("workload", WEB), [WAITING, EVICTED])
     assert len(found) == len(beginnings), found
-    assert all(map(str.startswith, found, beginnings)), found
+    assert all(map(str.startswith, found, beginnings, strict=True)), found
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from datetime import timedelta
-from typing import Final, TypeVar
+from typing import Final
 
 import pytest
 
@@ -28,8 +28,6 @@ from rules.model.decode import decode_model
 from rules.text.times import format_time
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, snapshot, writes
 
-TestT = TypeVar("TestT", bound=Callable[..., object])
-
 SENTENCES: Final = (
     "one node in ten seconds",
     "unhealthy nodes of a zone change the rate",
@@ -54,7 +52,7 @@ HOUR: Final = timedelta(hours=1)
 NORMAL, PARTIAL, FULL = ZoneState.NORMAL, ZoneState.PARTIAL, ZoneState.FULL
 
 
-def sentence(title: str) -> Callable[[TestT], TestT]:
+def sentence[TestT: Callable[..., object]](title: str) -> Callable[[TestT], TestT]:
     """Note which sentence a test is about."""
 
     def note(test: TestT) -> TestT:
