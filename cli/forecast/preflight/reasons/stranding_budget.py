@@ -3,7 +3,8 @@
 The usual case is one replica under ``maxUnavailable: 1``. If its responders make the pod unready,
 Usher withdraws the eviction to bring the pod back into service, and the drain does not finish.
 
-Remedy: Set ``unhealthyPodEvictionPolicy: AlwaysAllow`` in the PDB, or through its owner.
+Remedy: Set ``unhealthyPodEvictionPolicy: AlwaysAllow`` in the PDB, or through its owner. Any drain
+can then also evict a pod that is only starting or catching up.
 
 Why: the API server refuses to evict an unready pod while its PDB has no healthy pod, unless
 ``unhealthyPodEvictionPolicy`` is ``AlwaysAllow``.
