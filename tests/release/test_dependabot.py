@@ -21,13 +21,13 @@ def test_images_actions_and_requirements_are_updated():
 def test_each_base_image_is_written_out_in_a_from_line():
     """Dependabot expands no build argument."""
     written = re.findall(r"^FROM (\S+@sha256:\w+)", (ROOT / "Dockerfile").read_text(), re.MULTILINE)
-    assert written == [stage.base for stage in read()]
+    assert set(written) == {stage.base for stage in read()}
 
 
 def test_only_the_build_image_is_held_to_its_minor_version():
     (ignored,) = UPDATES["docker"]["ignore"]
     names = [stage.base.partition("/")[2].partition(":")[0] for stage in read()]
-    assert [fnmatch(name, ignored["dependency-name"]) for name in names] == [True, False]
+    assert [fnmatch(name, ignored["dependency-name"]) for name in names] == [True, True, False]
 
 
 @pytest.mark.parametrize(
