@@ -134,8 +134,9 @@ def _decode(data: bytes, *, is_dump: bool) -> str | UnreadableDocument:
         text = decode_text(data, "strict")
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
-        byte = error.object[error.start]
-        return UnreadableDocument(1, f"must be text in UTF-8; the byte {byte:#04x} is not", line)
+        encoding, byte = error.encoding.upper(), error.object[error.start]
+        message = f"must be text in {encoding}; the byte {byte:#04x} is not"
+        return UnreadableDocument(1, message, line)
     if not is_dump and sum(map(text.count, ("\n", ",", "- ", "[", "{"))) > MAX_ELEMENTS:
         return UnreadableDocument(
             1, f"may not have more than {MAX_ELEMENTS} lines, items and collections; split it"

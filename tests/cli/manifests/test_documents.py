@@ -285,6 +285,7 @@ def test_invalid_utf8_is_reported() -> None:
     assert _unreadable(b"a: 1\nb: \xff").line == 2
     assert _unreadable(b"\xef\xbb\xbfa: 1\n\xff").line == 2
     assert "UTF-8; the byte 0xe9 is not" in _unreadable("é: 1".encode("latin-1")).message
+    assert "UTF-16-LE; the byte 0x0a is not" in _unreadable(b"\xff\xfea\0\n").message
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"])
