@@ -2,6 +2,9 @@
 
 import json
 
+from rules.model.api import RESPONDERS_ANNOTATION
+from rules.model.policies import SURGE_RESPONDER
+from tests.cli.check.bed import ranked
 from tests.compat.recorder.scene import CONTAINERS, NEVER_STARTS, REFUSED_BY_PDB, Scene
 from tests.controller.add_ons.surge import bans
 from tests.controller.add_ons.surge.bed import MEMORY
@@ -19,6 +22,7 @@ _OWN_ANNOTATIONS = {
         "cluster-autoscaler.kubernetes.io/pod-scale-up-delay": "9s",
     },
     "guarded": {"karpenter.sh/do-not-disrupt": "1s"},
+    "starting": {RESPONDERS_ANNOTATION: json.dumps(ranked(SURGE_RESPONDER))},
 }
 _SURGING = ("surged", "autoscaled", "web", "delayed", "marked", "guarded", "late")
 _DEPLOYMENTS = {"waiting": 3, "turn": 3, "budgeted": 2, "starting": 1, "banned": 1}
@@ -54,7 +58,13 @@ class Workloads(Scene):
 
     def _create_policies(self):
         self.create_policy("job", {"matchLabels": _JOB}, {"atMost": "30m"})
-        others = {"matchExpressions": [{"key": "job", "operator": "DoesNotExist"}]}
+        others = {
+            "matchExpressions": [
+                {"key": "job", "operator": "DoesNotExist"},
+                # Under keepAvailable, its surge would not time out before atMost.
+                {"key": "app", "operator": "NotIn", "values": ["starting"]},
+            ]
+        }
         self.create_policy("keep-available", others, {"atMost": "10m", "keepAvailable": True})
         self.wait_until_policy_applies(_JOB)
         self.wait_until_policy_applies({})
