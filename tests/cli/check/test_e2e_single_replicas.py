@@ -324,6 +324,10 @@ def test_surge_starts_a_pod_only_where_the_check_did_not_rule_it_out(usher, tmp_
     shared = {subject for each in doubts for subject in each["subjects"]}
     assert shared.isdisjoint(report["verdict"]["hangs"])
     announced = {each.partition("/")[0] for each in (*report["verdict"]["runsTwice"], *shared)}
+    # The verdict does not warn of a second pod that a workload asks for with the label.
+    labeled = {pool.namespace for pool in compress(pools, ("labels" in case for case in cases))}
+    failing = (*report["verdict"]["goesDown"], *report["verdict"]["hangs"])
+    announced |= labeled - {each.partition("/")[0] for each in failing}
     started = list(compress(cases, results))
     assert started == list(compress(cases, (pool.namespace in announced for pool in pools)))
     passable = (None, ObstacleReason.OWNER, ObstacleReason.SHARED_VOLUME)
