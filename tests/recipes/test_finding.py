@@ -60,7 +60,7 @@ def test_usher_check_reports_the_new_finding(tree):
 @pytest.mark.exhaustive
 def test_finding_added_by_the_contributor_guide_passes_type_import_and_docs_checks(tree):
     tree.check_types_and_layers()
-    checks = ("compat/test_new_names.py", "docs/test_pages.py", "cli/test_explain.py")
+    checks = ("compat/test_interfaces.py", "docs/test_pages.py", "cli/test_explain.py")
     tree.run("pytest", *(f"tests/{each}" for each in checks))
 
 
