@@ -73,7 +73,7 @@ RUN rm -r /usr/local/lib/python3.15/site-packages /usr/local/lib/python3.15/ensu
 # This base has no shell, package manager or compiler.
 FROM ${RUNTIME_IMAGE:-pinned-runtime}
 
-ARG VERSION=0.16.0
+ARG VERSION=0.17.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="usher" \
       org.opencontainers.image.description="Graceful, coordinated pod eviction for any Kubernetes cluster, and its enforcement." \

@@ -2,5 +2,5 @@
 
 from typing import Final
 
-VERSION: Final = "0.16.0"
+VERSION: Final = "0.17.0"
 """Shared by all release artifacts. pyproject.toml reads it from here."""

@@ -10,7 +10,7 @@ spec:
   source:
     repoURL: registry.example.com/team/charts
     chart: usher
-    targetRevision: 0.16.0
+    targetRevision: 0.17.0
     helm:
       valuesObject:
         image: {registry: registry.example.com/team}

@@ -5,7 +5,7 @@ metadata: {name: usher, namespace: usher-system}
 spec:
   interval: 1h
   url: oci://registry.example.com/team/charts/usher
-  ref: {tag: 0.16.0}
+  ref: {tag: 0.17.0}
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
@@ -387,7 +387,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
@@ -635,7 +635,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     api-approved.kubernetes.io: unapproved, installed by Usher where Kubernetes does not serve this group itself
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
@@ -838,7 +838,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     api-approved.kubernetes.io: unapproved, installed by Usher where Kubernetes does not serve this group itself
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
@@ -1279,7 +1279,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,7 +20,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - authorization.k8s.io
@@ -326,7 +326,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - admissionregistration.k8s.io
@@ -360,7 +360,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -390,7 +390,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - ''
@@ -586,7 +586,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - ''
@@ -755,7 +755,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -781,7 +781,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - usher.dev
@@ -805,7 +805,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -830,7 +830,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - lifecycle.k8s.io
@@ -859,7 +859,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -877,7 +877,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -896,7 +896,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 rules:
 - apiGroups:
   - coordination.k8s.io
@@ -981,7 +981,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/inject-gate-secret: 'true'
@@ -100,7 +100,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -153,7 +153,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -203,7 +203,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -251,7 +251,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
     usher.dev/admission-settings: |
@@ -357,7 +357,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -407,7 +407,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -457,7 +457,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
   annotations:
     admissions.enforcer/disabled: 'true'
 webhooks:
@@ -547,7 +547,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -590,7 +590,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -640,7 +640,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -705,7 +705,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   failurePolicy: Ignore
   paramKind:
@@ -763,7 +763,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -794,7 +794,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   policyName: usher-only-bundles
   validationActions:
@@ -808,7 +808,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   policyName: usher-gate
   validationActions:
@@ -825,7 +825,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   policyName: usher-gate-cluster-policies
   validationActions:
@@ -842,7 +842,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   policyName: usher-gate-policies
   validationActions:
@@ -859,7 +859,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   policyName: usher-holds
   validationActions:

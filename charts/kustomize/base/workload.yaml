@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -28,7 +28,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   type: ClusterIP
   clusterIP: None
@@ -59,7 +59,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   type: ClusterIP
   selector:
@@ -81,7 +81,7 @@ metadata:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.16.0
+    app.kubernetes.io/version: 0.17.0
 spec:
   replicas: 3
   revisionHistoryLimit: 3
@@ -100,7 +100,7 @@ spec:
         app.kubernetes.io/instance: usher
         app.kubernetes.io/name: usher
         app.kubernetes.io/part-of: usher
-        app.kubernetes.io/version: 0.16.0
+        app.kubernetes.io/version: 0.17.0
       annotations:
         kubectl.kubernetes.io/default-container: webhook
     spec:
@@ -120,7 +120,7 @@ spec:
       initContainers:
       - restartPolicy: Always
         name: certs
-        image: usher:0.16.0
+        image: usher:0.17.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -178,7 +178,7 @@ spec:
           name: certs
       containers:
       - name: webhook
-        image: usher:0.16.0
+        image: usher:0.17.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -279,7 +279,7 @@ spec:
           name: certs
           readOnly: true
       - name: controller
-        image: usher:0.16.0
+        image: usher:0.17.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
