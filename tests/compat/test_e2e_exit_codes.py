@@ -20,20 +20,7 @@ from tools import ROOT
 
 pytestmark = pytest.mark.e2e
 
-DIFFERENCES: list[Difference] = [
-    Difference("drain: denied replacement", 0, 1, "whose replacement Usher would deny"),
-    Difference("evict: denied replacement", 0, 1, "whose replacement Usher would deny"),
-    Difference("check: held", 0, 1, "`preventable-outage`"),
-    Difference("check: unchecked replacement", 0, 1, "`unchecked-replacement`"),
-    *(
-        Difference(f"{command}: missing namespace", 0, 2, "namespace that does not exist")
-        for command in ("status", "audit", "export")
-    ),
-    *(
-        Difference(f"{command}: malformed namespace", 3, 2, "namespace that does not exist")
-        for command in ("status", "audit", "export")
-    ),
-]
+DIFFERENCES: list[Difference] = []
 
 
 def with_denied_replacement(workload):

@@ -11,7 +11,7 @@ from tests.compat.interfaces import metric_families
 from webhook.metrics import WebhookMetrics
 
 RECORD = RELEASED / LAST_RELEASE
-REMOVED = {"usher serve --workers=", "usher nodes --lease-name=", "usher nodes --lease-namespace="}
+REMOVED: set[str] = set()
 
 
 def released_flags():
