@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial, wraps
@@ -13,8 +14,8 @@ import pytest
 from usher_responder import GiveUp, PodDetails, Responder, _follower, respond
 from usher_responder import _turn as turn_module
 from usher_responder._metrics import REGISTRY
-from usher_responder.evictions import ForbiddenError, RejectedError
-from usher_responder.protocol import format_time, pod_of
+from usher_responder.evictions import ClusterError, ForbiddenError, RejectedError
+from usher_responder.protocol import MAX_MESSAGE, format_time, pod_of
 from usher_responder.testing import FakeEvictions
 
 NAME = "db.acme.io/failover"
@@ -478,6 +479,33 @@ async def test_generator_that_a_wrapper_returns_fails_the_turn(wrap, work, caplo
     assert "completionTime" not in entry(eviction)
 
 
+async def test_handler_that_returns_unfinished_work_is_not_called_again_and_keeps_its_turn():
+    async def work(turn):
+        calls.append("work")
+        return pool.map(str, [1])
+
+    (responder, calls), evictions = with_hooks(work), FakeEvictions()
+    eviction = evictions.add(responder)
+    with ThreadPoolExecutor() as pool:
+        async with running(responder, evictions):
+            await until(lambda: eviction.outcome)
+            await settle()
+            assert (eviction.outcome, calls) == ("failed", ["work"])
+            assert eviction.messages[-1] == failure("UnfinishedWorkError")
+            assert "completionTime" not in entry(eviction)
+            evictions.withdraw(eviction)
+    assert calls == ["work", "on_cancel"]
+
+
+async def test_type_error_of_the_handler_is_retried():
+    responder = Responder(NAME, fails_once(lambda _: raises(TypeError()), calls := []))
+    evictions = FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await until(lambda: eviction.outcome == "completed")
+    assert len(calls) == 2
+
+
 async def test_wrapper_may_run_a_generator_itself():
     @wraps(async_generator)
     async def work(turn):
@@ -645,6 +673,48 @@ async def test_errors_in_a_task_group_decide_the_outcome(
     eviction = await take_turn(work)
     assert (eviction.outcome, eviction.messages[-1]) == (outcome, message)
     assert ("no route" in caplog.text) == isinstance(errors[0], OSError)
+
+
+@pytest.mark.parametrize(
+    ("reason", "message"),
+    [
+        (GiveUp(), "Gave up: no reason given"),
+        (GiveUp("x" * 5000), "Gave up: ".ljust(MAX_MESSAGE, "x")),
+        (ExceptionGroup("", [GiveUp()]), "Gave up: no reason given"),
+    ],
+    ids=["empty", "long", "empty in a group"],
+)
+async def test_last_message_says_gave_up_whatever_the_reason(reason, message):
+    eviction = await take_turn(lambda _: raises(reason))
+    assert entry(eviction)["message"] == message
+    assert "completionTime" in entry(eviction)
+
+
+@pytest.mark.parametrize(
+    ("error", "late_report", "message"),
+    [(GiveUp("no standby"), "90%", "Gave up: no standby"), (None, "Gave up: on db-1", "started")],
+)
+async def test_report_of_a_leftover_task_does_not_replace_the_result(error, late_report, message):
+    turns = []
+
+    async def work(turn):
+        turns.append(turn)
+        evictions.trouble = ClusterError("unavailable")
+        if error:
+            raise error
+
+    responder, evictions = Responder(NAME, work), FakeEvictions()
+    eviction = evictions.add(responder)
+    async with running(responder, evictions):
+        await turns[0].report(late_report)
+        evictions.trouble = None
+        await until(lambda: "completionTime" in entry(eviction))
+    assert entry(eviction)["message"] == message
+
+
+async def test_handler_that_succeeds_never_seems_to_have_given_up():
+    eviction = await take_turn(lambda turn: turn.report("Gave up: on db-1, and promoted db-2"))
+    assert entry(eviction)["message"] == "Completed: Gave up: on db-1, and promoted db-2"
 
 
 async def test_undo_hook_that_gives_up_in_a_task_group_is_not_retried(caplog):

@@ -13,6 +13,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager
 from dataclasses import dataclass
 from functools import partial, wraps
+from typing import NamedTuple
 from unittest.mock import AsyncMock, MagicMock, Mock
 
 import aiohttp
@@ -151,6 +152,17 @@ class SlottedChild(Slotted):
     __slots__ = ("other",)
 
 
+class OneSlot:
+    __slots__ = "job"  # noqa: PLC0205 - Python accepts a single name
+
+    def __init__(self, job):
+        self.job = job
+
+
+class Fields(NamedTuple):
+    job: object
+
+
 def closed_file():
     with io.StringIO("text") as file:
         return file
@@ -258,6 +270,8 @@ CONTAINERS = {
     "namespace": lambda item: types.SimpleNamespace(job=item),
     "dataclass": Result,
     "inherited slot": SlottedChild,
+    "single slot": OneSlot,
+    "named tuple": Fields,
     "own container": Batch,
     "queue": in_queue,
     "cycle": in_cycle,
@@ -351,6 +365,49 @@ async def test_turn_completes_only_after_the_work(style, scene):
 )
 async def test_work_is_finished_or_fails_in_any_container(container, build, expected, scene):
     assert await result_of(lambda _: CONTAINERS[container](build(scene)), scene) == expected
+
+
+def request_ids():
+    while True:
+        yield from (1, 2)
+
+
+async def heartbeats():
+    while True:
+        yield
+
+
+ENDLESS = {
+    "count": itertools.count,
+    "cycle": lambda: itertools.cycle(["a", "b"]),
+    "repeat": lambda: itertools.repeat(1),
+    "map": lambda: map(str, itertools.count()),
+    "generator expression": lambda: (str(number) for number in itertools.count()),
+    "generator": request_ids,
+    "async generator": heartbeats,
+    "calls": lambda: iter(int, None),
+}
+OBJECTS = ["namespace", "dataclass", "inherited slot", "named tuple", "own container"]
+
+
+@pytest.mark.parametrize("holder", OBJECTS)
+@pytest.mark.parametrize("iterator", ENDLESS)
+async def test_endless_iterator_in_an_attribute_is_no_work(holder, iterator, scene):
+    hold, make = CONTAINERS[holder], ENDLESS[iterator]
+    handler = scene.after_work(lambda: [hold(make()), hold({"ids": make()})])
+    assert await result_of(handler, scene) == RAN
+
+
+@pytest.mark.parametrize("container", ["list", "tuple", "set", "deque", "value", "chain map"])
+@pytest.mark.parametrize("name", LAZY)
+async def test_every_lazy_iterator_in_a_collection_fails(container, name, scene):
+    assert await result_of(lambda _: CONTAINERS[container](LAZY[name](scene)), scene) == FAILED
+
+
+@pytest.mark.parametrize("name", ["map", "filter", "generator expression", "pool.map"])
+async def test_iterator_over_a_collection_fails_in_an_attribute(name, scene):
+    build = LAZY.get(name, lambda s: s.pool.map(s.work, [1]))
+    assert (await take_turn(lambda _: Result(build(scene)))).outcome == "failed"
 
 
 async def test_returned_coroutines_run_in_order():

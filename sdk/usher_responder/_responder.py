@@ -54,7 +54,8 @@ def responder(name: str) -> Callable[[Work], Responder]:
 
     Returning or raising :class:`GiveUp` completes the turn. After any other exception, and after a
     restart, the function is called again, so it must be idempotent. A plain ``def`` runs in a
-    thread. A function that contains ``yield`` raises TypeError.
+    thread. A function that contains ``yield`` raises TypeError. One that returns a lazy iterator
+    has failed, and is not called again.
 
     ``name`` is the ``<domain>/<name>`` that pods declare. Any other form raises ValueError.
     """

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from itertools import islice
 from typing import Final, TypeAlias, cast
 
+from usher_responder._returned_work import UnfinishedWorkError
 from usher_responder._summary import DELETED, end_cause
 from usher_responder._threads import call_handler
 from usher_responder.evictions import (
@@ -20,6 +21,7 @@ from usher_responder.evictions import (
     RejectedError,
 )
 from usher_responder.protocol import (
+    GAVE_UP_PREFIX,
     Document,
     Pod,
     PodDetails,
@@ -46,7 +48,7 @@ _HEARTBEAT_SECONDS: Final = 300.0
 _RETRY_HEARTBEAT_DELAY_SECONDS: Final = 60.0
 """How long a retry must run before it sends heartbeats, so that a crash loop times out."""
 _MAX_BACKOFF_SECONDS: Final = 30.0
-_LABELS: Final = {"completed": "Completed", "given up": "Gave up", "failed": "Failed"}
+_LABELS: Final = {"completed": "Completed:", "given up": GAVE_UP_PREFIX, "failed": "Failed:"}
 _SEE_LOG: Final = "see the responder's log"
 
 _BuildEntry: TypeAlias = Callable[[Document, Progress, datetime], Document]
@@ -57,8 +59,9 @@ _log = logging.getLogger("usher_responder")
 class GiveUp(Exception):  # noqa: N818 - control flow, not an error
     """Raise this to complete the turn without success. The next responder starts at once.
 
-    The exception's text becomes the final status message. It also counts inside an exception
-    group, such as that of an ``asyncio.TaskGroup``, whatever else the group has.
+    The final status message is ``Gave up:`` and the exception's text, which tells Usher that the
+    pod is not prepared. It also counts inside an exception group, such as that of an
+    ``asyncio.TaskGroup``, whatever else the group has.
     """
 
 
@@ -86,6 +89,7 @@ class Turn:
         self._progress_changed = asyncio.Event()
         self._progress_changed.set()
         self._stopped = threading.Event()
+        self._has_returned_unfinished_work = False
         self._loop: asyncio.AbstractEventLoop
 
     def __str__(self) -> str:
@@ -173,7 +177,7 @@ class Turn:
         """Run a handler, write its progress and result, and return the outcome. Used by the SDK."""
         outcome = await self._run_handler_once(work, FIRST_REPORT)
         for delay in islice(backoff_delays(), attempts - 1):
-            if outcome != "failed":
+            if outcome != "failed" or self._has_returned_unfinished_work:
                 break
             await asyncio.sleep(delay)
             self._progress = Progress("retried after a failure")
@@ -185,9 +189,12 @@ class Turn:
         initial = self._progress
         try:
             await self.call(work)
-            self.outcome = "completed"
+            self.outcome, message = "completed", self._progress.message
+            if message.startswith(GAVE_UP_PREFIX):
+                message = f"{_LABELS['completed']} {message}"
         except GiveUp as reason:
-            self.outcome, self._progress = "given up", Progress(f"Gave up: {reason}")
+            self.outcome = "given up"
+            message = f"{GAVE_UP_PREFIX} {str(reason) or 'no reason given'}"
         except Exception as error:  # noqa: BLE001 - user code can raise anything
             _log.exception("%s: handler failed", self)
             # The error's text can have credentials, and drain tools print the status.
@@ -195,16 +202,18 @@ class Turn:
             message = f"Failed: {types} ({_SEE_LOG})"
             if self._progress is not initial:
                 message += f". Last report: {self._progress.message}"
-            self.outcome, self._progress = "failed", Progress(message)
+            self.outcome = "failed"
+            self._has_returned_unfinished_work = isinstance(error, UnfinishedWorkError)
         finally:
             reporter.cancel()
         await asyncio.wait([reporter])
         if self._stopped.is_set():  # the handler's cleanup replaced the cancellation with an error
             raise asyncio.CancelledError
-        label = _LABELS[self.outcome]
+        # Not in ``_progress``, which a task that the handler has left behind can still replace.
+        result, label = Progress(message), _LABELS[self.outcome]
         if self.outcome != "failed":
-            await self._write_status(completion_entry, label)
-        elif not await self._write_status(message_entry, label, is_optional=True):
+            await self._write_status(completion_entry, label, result)
+        elif not await self._write_status(message_entry, label, result, is_optional=True):
             self.on_over()
         if isinstance(self._evictions, OutcomeRecorder):
             self._evictions.record_outcome(self.pod.namespace, self.eviction, self.outcome)
@@ -220,16 +229,22 @@ class Turn:
             end = self._progress.expected_end
             if self._progress_changed.is_set() or (end and self._evictions.now() < end):
                 self._progress_changed.clear()
-                if not await self._write_status(progress_entry, "Working"):
+                if not await self._write_status(progress_entry, "Working:"):
                     self.on_over()
                 await asyncio.sleep(REPORT_SPACING)
 
     async def _write_status(
-        self, build: _BuildEntry, label: str, *, is_optional: bool = False
+        self,
+        build: _BuildEntry,
+        label: str,
+        result: Progress | None = None,
+        *,
+        is_optional: bool = False,
     ) -> bool:
         """Write the responder's status entry, with retries. Return False if the turn is over.
 
-        An optional entry is not retried after a rejection.
+        The entry has ``result``, or else the handler's latest progress. An optional entry is not
+        retried after a rejection.
         """
         delays = backoff_delays()
         while True:
@@ -241,7 +256,7 @@ class Turn:
                     cause = end_cause(eviction, self._responder) if is_same else DELETED
                     _log.info("%s: the turn is over: %s", self, cause)
                     return False
-                await self._write_entry(eviction, build, label)
+                await self._write_entry(eviction, build, label, result or self._progress)
             except MissingError:
                 _log.info("%s: the turn is over: %s", self, DELETED)
                 return False
@@ -254,13 +269,15 @@ class Turn:
             else:
                 return True
 
-    async def _write_entry(self, eviction: Document, build: _BuildEntry, label: str) -> None:
-        """Write the handler's progress. If that is rejected, write ``label`` in its place."""
-        entry, progress = responder_status(eviction, self._responder), self._progress
+    async def _write_entry(
+        self, eviction: Document, build: _BuildEntry, label: str, progress: Progress
+    ) -> None:
+        """Write ``progress``. If that is rejected, write ``label`` in its place."""
+        entry = responder_status(eviction, self._responder)
         try:
             await self._evictions.report(eviction, build(entry, progress, self._evictions.now()))
         except RejectedError as error:
-            plain = Progress(f"{label}: the report was rejected ({_SEE_LOG})")
+            plain = Progress(f"{label} the report was rejected ({_SEE_LOG})")
             await self._evictions.report(eviction, build(entry, plain, self._evictions.now()))
             _log.warning("%s: the report %r was rejected: %s", self, progress.message, error)
 

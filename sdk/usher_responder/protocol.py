@@ -22,6 +22,8 @@ SILENCE: Final = timedelta(minutes=20)
 """The heartbeat timeout, after which a responder is interrupted (API reference, ``state``)."""
 MAX_MESSAGE: Final = 4000
 """Maximum characters in a message (API reference, ``message``)."""
+GAVE_UP_PREFIX: Final = "Gave up:"
+"""Starts the message of a turn that is completed although the pod is not prepared."""
 _MAX_ESTIMATE: Final = timedelta(days=10 * 365)
 """How far ahead an estimate may be (API reference, ``expectedCompletionTime``)."""
 _MAX_MANAGER_LENGTH: Final = 128
