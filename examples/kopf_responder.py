@@ -34,6 +34,7 @@ TURN_LIMIT: Final = timedelta(minutes=30)
 REQUEST_SECONDS: Final = 10
 MAX_RETRY_SECONDS: Final = 60
 MAX_MESSAGE: Final = 4000
+GAVE_UP_PREFIX: Final = "Gave up:"
 REJECTIONS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.FORBIDDEN, HTTPStatus.UNPROCESSABLE_ENTITY)
 
 Eviction = Mapping[str, Any]
@@ -118,27 +119,37 @@ async def follow(
 
 async def take_turn(eviction: Eviction) -> None:
     pod = target(eviction)
-    start = datetime.fromisoformat(own_entry(eviction, "responders")["startTime"])
     try:
-        async with (
-            asyncio.timeout((start + TURN_LIMIT - now()).total_seconds()),
-            pod_locks.setdefault(pod, asyncio.Lock()),
-            client.ApiClient() as connection,
-        ):
-            await retry(partial(prepare_and_report, client.CustomObjectsApi(connection), eviction))
-    except TimeoutError:
-        log.warning("giving up on %s; without heartbeats, the turn will time out", pod.name)
+        async with client.ApiClient() as connection:
+            api = client.CustomObjectsApi(connection)
+            result = await prepare_or_give_up(api, eviction)
+            await retry(partial(report, api, eviction, result, is_complete=True))
     except TurnOverError:
         pass  # the watch will deliver the same news
     finally:
         log.info("stopped working on %s", pod.name)
 
 
+async def prepare_or_give_up(api: client.CustomObjectsApi, eviction: Eviction) -> str:
+    """Return the turn's last message, which tells Usher whether the pod is prepared."""
+    pod = target(eviction)
+    start = datetime.fromisoformat(own_entry(eviction, "responders")["startTime"])
+    try:
+        async with (
+            asyncio.timeout((start + TURN_LIMIT - now()).total_seconds()),
+            pod_locks.setdefault(pod, asyncio.Lock()),
+        ):
+            await retry(partial(prepare_and_report, api, eviction))
+    except TimeoutError:
+        log.warning("giving up on %s", pod.name)
+        return f"{GAVE_UP_PREFIX} the pod was not prepared in time"
+    return "done"
+
+
 async def prepare_and_report(api: client.CustomObjectsApi, eviction: Eviction) -> None:
     await retry(partial(report, api, eviction, "starting"))
     async for progress in prepare(target(eviction)):
         await retry(partial(report, api, eviction, progress))
-    await retry(partial(report, api, eviction, "done", is_complete=True))
 
 
 async def undo_unless_leaving(pod: Pod, leaving: kopf.Index[Pod, None]) -> None:
@@ -179,7 +190,10 @@ async def report(
     except client.ApiException as error:
         if error.status not in REJECTIONS:
             raise
-        await apply(api, stored, entry | {"message": "the report was rejected"})
+        plain = "the report was rejected"
+        if message.startswith(GAVE_UP_PREFIX):
+            plain = f"{GAVE_UP_PREFIX} {plain}"
+        await apply(api, stored, entry | {"message": plain})
         log.warning("the report %r was rejected: %s", message, error.body)
 
 

@@ -50,11 +50,11 @@ def database(cluster, tmp_path):
 
 
 @contextmanager
-def running_kopf(database, work_seconds):
+def running_kopf(database, work_seconds, folder=EXAMPLES):
     """Run the manual's command. Yield a function that returns the log."""
     (steps,) = Answer("responders.md", "Use kopf").blocks("sh")
     command = steps.splitlines()[-1].replace(" db ", f" {database.namespace} ")
-    words = [word.replace("examples/", f"{EXAMPLES}/") for word in shlex.split(command)]
+    words = [word.replace("examples/", f"{folder}/") for word in shlex.split(command)]
     environment = {
         "PATH": os.environ["PATH"],
         "KUBECONFIG": str(database.cluster.plane.kubeconfig(USER)),
@@ -94,6 +94,16 @@ def test_responder_sends_heartbeats_and_completes_after_a_restart(database):
         assert UNDONE not in log()
     assert states(ended)[NAME] == "Completed"
     assert "finalizers" not in ended["metadata"]
+
+
+def test_responder_says_that_it_gave_up_at_its_time_limit(database, tmp_path):
+    program = (EXAMPLES / "kopf_responder.py").read_text()
+    impatient = program.replace("timedelta(minutes=30)", "timedelta(seconds=3)")
+    (tmp_path / "kopf_responder.py").write_text(impatient)
+    database.request(database.create_pod("db-0", NAME), "drain")
+    with running_kopf(database, FOREVER, tmp_path):
+        wait_for_state(database, EVICTION, "Completed")
+    assert database.entry(EVICTION)["message"] == "Gave up: the pod was not prepared in time"
 
 
 def test_work_stops_with_the_turn_and_is_undone_unless_it_was_interrupted(database):
