@@ -1,4 +1,4 @@
-"""The controller reports a silent responder as not running, unless Usher denies its reports."""
+"""The controller reports a silent responder as not running, unless it has reported or tried to."""
 
 import json
 from datetime import timedelta
@@ -16,12 +16,17 @@ DENIAL = json.dumps({"responder": "db.acme.io/failover", "rule": "responder-iden
 
 
 @pytest.mark.parametrize(
-    ("annotation", "expected"),
-    [("", ["ResponderNotRunning"]), (DENIAL, []), (DENIAL + " " * 2000, ["ResponderNotRunning"])],
-    ids=["silent", "denied", "oversized-annotation"],
+    ("annotation", "message", "expected"),
+    [
+        ("", "", ["ResponderNotRunning"]),
+        ("", "Failed: OSError (see the responder's log)", []),
+        (DENIAL, "", []),
+        (DENIAL + " " * 2000, "", ["ResponderNotRunning"]),
+    ],
+    ids=["silent", "failing", "denied", "oversized-annotation"],
 )
-async def test_denial_during_the_wait_for_a_first_heartbeat_prevents_the_event(
-    annotation, expected
+async def test_report_or_denial_during_the_wait_for_a_first_heartbeat_prevents_the_event(
+    annotation, message, expected
 ):
     queue, reasons, view = [], [], InformerCaches()
     core = SimpleNamespace(
@@ -31,7 +36,9 @@ async def test_denial_during_the_wait_for_a_first_heartbeat_prevents_the_event(
         record=lambda event, _: reasons.append(event.reason),
     )
     add_on, document = AbsentResponderAddOn(core), eviction(heartbeat=None)
-    for version, annotations in enumerate(({}, {DENIED_REPORT_ANNOTATION: annotation}), 1):
+    steps = (({}, ""), ({DENIED_REPORT_ANNOTATION: annotation}, message))
+    for version, (annotations, text) in enumerate(steps, 1):
+        document["status"]["responders"][0]["message"] = text
         document["metadata"] |= {"resourceVersion": str(version), "annotations": annotations}
         for change in view.evictions.put(build_cache_entry(document, read_eviction(document))):
             add_on.eviction_changed(change)

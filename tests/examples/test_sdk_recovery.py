@@ -11,6 +11,10 @@ from usher_responder._election import LeaseElection
 from usher_responder.evictions import UndecidedForbiddenError
 from usher_responder.testing import FakeEvictions
 
+from rules.model.api import Eviction
+from rules.model.decode import decode_model
+from rules.model.lifecycle.absent_responders import absent_from
+from rules.model.lifecycle.progress import classify_eviction
 from tests.fakes import virtual_time
 
 
@@ -159,3 +163,20 @@ def test_leader_survives_a_request_that_times_out():
 
     virtual_time.run(LeaseElection(leases, "failover", "db").run(lead), "usher_responder")
     assert results == [0]
+
+
+def test_responder_whose_handler_keeps_failing_does_not_count_as_not_running():
+    @responder("db.acme.io/failover")
+    async def work(_turn):
+        raise OSError
+
+    async def scene():
+        evictions = FakeEvictions()
+        eviction = evictions.add(work)
+        task = asyncio.create_task(respond(work, evictions=evictions))
+        await asyncio.sleep(120)
+        assert not task.done()
+        return classify_eviction(decode_model(Eviction, eviction.document)).turn
+
+    turn = virtual_time.run(scene(), "usher_responder")
+    assert (turn.heartbeat_time, absent_from(turn)) == (None, None)

@@ -18,6 +18,8 @@ TURN = ActiveResponder("db.acme.io/failover", 1, 1, start_time=START)
         ({}, 89, False),
         ({}, 90, True),
         ({"heartbeat_time": START}, 600, False),
+        ({"message": "Failed: OSError (see the responder's log)"}, 600, False),
+        ({"expected_completion_time": START + timedelta(hours=1)}, 600, False),
         ({"denied_by": "responder-identity"}, 600, False),
         ({"responder": EVICTOR}, 600, False),
         ({"start_time": None}, 600, False),

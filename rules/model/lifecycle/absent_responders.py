@@ -11,8 +11,12 @@ FIRST_HEARTBEAT_TIME: Final = timedelta(seconds=90)
 
 
 def absent_from(turn: ActiveResponder) -> datetime | None:
-    """Return from when the responder counts as not running, or None if it has reported."""
-    has_reported = turn.heartbeat_time is not None or bool(turn.denied_by)
+    """Return from when the responder counts as not running, or None if it has reported.
+
+    Any report counts: the SDK reports a failing handler without a heartbeat, so that it times out.
+    """
+    reports = (turn.heartbeat_time, turn.message, turn.expected_completion_time, turn.denied_by)
+    has_reported = any(reports)
     if turn.is_evictor or has_reported or turn.start_time is None:
         return None
     return add_duration(turn.start_time, FIRST_HEARTBEAT_TIME)

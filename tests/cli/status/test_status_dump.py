@@ -58,13 +58,23 @@ def test_dump_shows_the_active_responder(
     assert run.exit_code == 0, run.stderr
     assert run.stdout == (
         f'db/db-0 on node-1: waiting for {RESPONDER} (1 of 1): "syncing"; '
-        f"responder {RESPONDER} is not running, or cannot report: it sent no heartbeat in the "
-        "first 1m30s of its turn; requested by ops.acme.io/drain; for 10m\n"
+        "no heartbeat; requested by ops.acme.io/drain; for 10m\n"
     )
     *notes, lease, holds = run.stderr.splitlines()
     assert notes == ([f"Showing only the evictions {scope}."] if scope else [])
     assert lease == "unknown: controller state: a dump does not include the Lease"
     assert holds.startswith("unknown: pods that a policy holds: the dump has no EvictionHolds")
+
+
+def test_responder_that_has_written_nothing_is_shown_as_not_running(usher: Usher) -> None:
+    dump = _dump()
+    silent = {"name": RESPONDER, "startTime": BEGUN}
+    dump["items"][-1]["status"] = STATUS | {"responders": [silent]}
+    assert usher("status", "-f", "-", "--now", NOW, stdin=json.dumps(dump)).stdout == (
+        f"db/db-0 on node-1: waiting for {RESPONDER} (1 of 1); "
+        f"responder {RESPONDER} is not running, or cannot report: it sent no heartbeat in the "
+        "first 1m30s of its turn; requested by ops.acme.io/drain; for 10m\n"
+    )
 
 
 def test_denied_responder_is_shown_with_the_rule_and_not_as_absent(usher: Usher) -> None:
