@@ -22,7 +22,7 @@ rules:
     resources: [evictionresponders]
     resourceNames: [db.acme.io/failover]
     verbs: [respond]
-  # Optional: for POD_IP and turn.get_pod(), and for undo hooks after a deadline or a deletion.
+  # For POD_IP and turn.get_pod(), and for undo hooks, which must know whether the pod has stayed.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get]

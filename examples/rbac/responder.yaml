@@ -14,7 +14,7 @@ rules:
     resources: [evictionresponders]
     resourceNames: [db.acme.io/failover]
     verbs: [respond]
-  # Optional. The SDK's undo hooks need it to tell whether a pod has stayed.
+  # For the SDK's undo hooks, which must know whether the pod has stayed.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get]

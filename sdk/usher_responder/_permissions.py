@@ -31,7 +31,8 @@ class RequiredPermission(NamedTuple):
         resource = f"{self.resource}/{self.subresource}".rstrip("/")
         name = f" named {self.name}" if self.name else ""
         scope = f"namespace {self.namespace}" if self.namespace else "all namespaces"
-        return f"{self.verb} on {resource}{name} (API group {self.group}) in {scope}"
+        group = f" (API group {self.group})" if self.group else ""
+        return f"{self.verb} on {resource}{name}{group} in {scope}"
 
 
 def responder_permissions(names: Iterable[str], namespace: str) -> list[RequiredPermission]:
@@ -47,10 +48,15 @@ class PermissionCheck:
     """Periodically checks the responder's RBAC permissions with SelfSubjectAccessReviews."""
 
     def __init__(
-        self, api: client.CustomObjectsApi, required: Sequence[RequiredPermission]
+        self,
+        api: client.CustomObjectsApi,
+        required: Sequence[RequiredPermission],
+        for_undo_hooks: RequiredPermission | None,
     ) -> None:
         self._api = api
         self._required = required
+        self._for_undo_hooks = for_undo_hooks
+        """Checked only at the start. Handlers work without it, so the responder stays ready."""
         self.problems = ["RBAC permissions are not checked yet"]
         """One line per missing permission."""
 
@@ -58,6 +64,7 @@ class PermissionCheck:
         """Keep listing the missing RBAC permissions in :attr:`problems` until cancelled."""
         while True:
             try:
+                await self._check_undo_hooks_once()
                 problems = [
                     f"missing RBAC permission: {permission}"
                     for permission in self._required
@@ -70,6 +77,15 @@ class PermissionCheck:
                     _log.error(problem)
             self.problems = problems
             await asyncio.sleep(_RETRY_SECONDS if problems else _RECHECK_SECONDS)
+
+    async def _check_undo_hooks_once(self) -> None:
+        if self._for_undo_hooks and not await self._is_granted(self._for_undo_hooks):
+            _log.error(
+                "missing RBAC permission: %s. Without it, no undo hook runs after a missed "
+                "deadline or a deleted EvictionRequest, and the pod can stay out of service",
+                self._for_undo_hooks,
+            )
+        self._for_undo_hooks = None
 
     async def _is_granted(self, permission: RequiredPermission) -> bool:
         if await self._review_access(permission):

@@ -10,7 +10,7 @@ from usher_responder._client import ClusterEvictions
 from usher_responder._election import LeaseElection
 from usher_responder._follower import ResponderRunner
 from usher_responder._lease_thread import run_as_leader
-from usher_responder._permissions import PermissionCheck, responder_permissions
+from usher_responder._permissions import PermissionCheck, RequiredPermission, responder_permissions
 from usher_responder._responder import Responder
 
 
@@ -33,7 +33,9 @@ class Replica:
         required = responder_permissions((each.name for each in responders), namespace or "")
         if lease:
             required += LeaseElection(api, lease, namespace).permissions
-        self._permissions = PermissionCheck(api, required)
+        has_undo_hook = any(each.undo or each.undo_completed for each in responders)
+        get_pods = RequiredPermission("get", "", "pods", namespace or "")
+        self._permissions = PermissionCheck(api, required, get_pods if has_undo_hook else None)
 
     def not_ready_reasons(self) -> list[str]:
         """List why the replica is unready. A standby can be ready, or rollouts would stall."""

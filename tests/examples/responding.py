@@ -7,7 +7,8 @@ import signal
 import sys
 import uuid
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Final
 
@@ -33,6 +34,15 @@ _RIGHTS: Final = ("ServiceAccount", "Role", "RoleBinding")
 def documents(manifest: str) -> list[Object]:
     """What one of the example's manifests holds."""
     return list(yaml.safe_load_all((EXAMPLES / manifest).read_text()))
+
+
+def readiness(port: int) -> str:
+    """Return the status and body of a responder's /readyz, or "" if it does not answer."""
+    with suppress(OSError), closing(HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
+        connection.request("GET", "/readyz")
+        response = connection.getresponse()
+        return f"{response.status} {response.read().decode()}"
+    return ""
 
 
 class Database(Users):

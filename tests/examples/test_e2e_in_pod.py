@@ -2,15 +2,14 @@
 
 import subprocess
 import sys
-from contextlib import closing, contextmanager, suppress
-from http.client import HTTPConnection
+from contextlib import contextmanager
 
 import pytest
 
 from tests.controller.program import prepared_cluster, states
 from tests.e2e.waiting import eventually
 from tests.examples.in_pod import in_pod
-from tests.examples.responding import EXAMPLES, NAME, responding
+from tests.examples.responding import EXAMPLES, NAME, readiness, responding
 from tests.patience import PATIENCE
 from tools.binaries.network import download_environment
 from tools.controlplane import Mode
@@ -52,14 +51,6 @@ def python(request, tmp_path):
     install = [*pip, "install", "--quiet", "--no-compile", EXAMPLES.parent / "sdk"]
     subprocess.run(install, env=download_environment(), check=True)
     return python
-
-
-def readiness(port):
-    with suppress(OSError), closing(HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
-        connection.request("GET", "/readyz")
-        response = connection.getresponse()
-        return f"{response.status} {response.read().decode()}"
-    return ""
 
 
 @contextmanager

@@ -214,6 +214,10 @@ rules:
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictions/status]
     verbs: [patch]
+  # For undo hooks, which must know whether the pod has stayed.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
   {{- with $names }}
   - apiGroups: [lifecycle.k8s.io]
     resources: [evictionresponders]
