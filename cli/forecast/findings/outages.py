@@ -7,10 +7,11 @@ from typing import Final
 from cli.forecast.finding import Findings, Occurrence
 from cli.forecast.findings.surge import ALLOW_SHARED_WRITES
 from cli.forecast.prediction.forecast import Forecast
-from cli.forecast.prediction.outages import OutageRemedy, find_outages
+from cli.forecast.prediction.outages import Outage, OutageRemedy, find_outages
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.surge_remedies import is_capped_by_autoscaler
+from cluster.key import Key
 from drain.disruption.surge import ObstacleReason
 from rules.text.hazards import BEFORE_SURGE, IF_IT_CAN_RUN_TWICE
 
@@ -32,7 +33,8 @@ def _preventable_outages(forecast: Forecast) -> Iterator[Occurrence]:
     """A workload that a policy selects will have no ready pod for a time, and a remedy exists.
 
     Remedy: Take the step that the report names, such as enabling surge or adding a replica if the
-    workload can run twice. To accept the outage, pass `--ignore preventable-outage=SUBJECT`.
+    workload can run twice. To accept the outage, pass `--ignore preventable-outage=SUBJECT`. That
+    is the remedy for a StatefulSet with one replica, whose second pod would start without its data.
     See docs/check.md#the-verdict.
     """
     if not forecast.state.does_gate_hold:
@@ -41,11 +43,24 @@ def _preventable_outages(forecast: Forecast) -> Iterator[Occurrence]:
     for each in forecast.gated:
         if each.policies:
             selected[each.subject].append(each)
-    for outage in find_outages(forecast):
-        pods = selected.get(outage.subject)
-        if pods and (remedy := _remedy(outage.remedy, pods, forecast)):
+    outages = [each for each in find_outages(forecast) if each.subject in selected]
+    to_accept = [each.subject for each in outages if _can_only_be_accepted(each, forecast)]
+    flags = " ".join(f"--ignore preventable-outage={subject}" for subject in to_accept)
+    for outage in outages:
+        if outage.subject in to_accept:
+            remedy = f"pass {flags} to accept the outage"
+        else:
+            remedy = _remedy(outage.remedy, selected[outage.subject], forecast)
+        if remedy:
             message = "will have no ready pod for a time, although a policy selects it"
             yield Occurrence(outage.subject, message, remedy)
+
+
+def _can_only_be_accepted(outage: Outage, forecast: Forecast) -> bool:
+    """Whether it would take a second pod of a StatefulSet that has one replica."""
+    size = forecast.state.context.workload_sizes.get(Key(outage.namespace, outage.workload), 1)
+    needs_second_pod = outage.remedy in (OutageRemedy.REPLICA, OutageRemedy.ROOM)
+    return needs_second_pod and outage.workload.startswith("StatefulSet/") and size == 1
 
 
 def _remedy(kind: OutageRemedy, pods: Sequence[PodForecast], forecast: Forecast) -> str:

@@ -1,5 +1,7 @@
 """``usher check`` fails for a preventable outage, and for a wait that it could not check."""
 
+import re
+
 import pytest
 
 from cli.forecast.report.building import build_report
@@ -8,7 +10,7 @@ from cluster.installation.registration.probe import GateAnswer, Probe
 from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 from tests.builders.forecast_objects import deployment, sized
 from tests.cli.check.printing import printed
-from tests.cli.check.scenes.outages import DB, KEEP, NODES, POOL, WEB, pair, with_settings
+from tests.cli.check.scenes.outages import DB, KEEP, NODES, POOL, WEB, pair, unready, with_settings
 from tools.generate.check_scene import HOSTNAME, ZONE, cluster, node, pdb, pod, policy
 
 WAIT = {"atMost": "10m", "minAge": "5m"}
@@ -16,6 +18,7 @@ ENABLE_SURGE = "then set the chart value surge.enabled=true"
 OPTED_OUT = {"app": "web", "pod-template-hash": "5f7c", SURGE_LABEL: "false"}
 RECREATE = {"type": "Recreate"}
 CUSTOM = {"schedulerName": "volcano"}
+DEGRADED_PAIR = [pod(WEB), unready(pod(WEB, 1, node="node-3"))]
 ROOMY = [sized(f"node-{number}", "16") for number in (1, 2, 3)]
 
 
@@ -30,7 +33,8 @@ def problems(state, nodes=POOL):
         ([pod(WEB)], WAIT, False, f"{ENABLE_SURGE}, and select it with a policy that sets wait."),
         ([pod(WEB)], WAIT, True, "if it can run twice, select it with a policy that sets wait."),
         (pair(WEB), WAIT, False, "select it with a policy that sets wait.keepAvailable"),
-        ([pod(DB)], KEEP, True, "if it can run twice, run a second ready replica"),
+        ([pod(DB)], KEEP, True, f"pass --ignore preventable-outage={DB} to accept the outage"),
+        (DEGRADED_PAIR, KEEP, True, "if it can run twice, run a second ready replica"),
         ([*pair(WEB), pdb(WEB, healthy=2, desired=0)], KEEP, True, "a PDB that keeps one pod"),
     ],
 )
@@ -44,6 +48,22 @@ def test_outage_with_a_remedy_is_a_problem_only_if_a_policy_selects_the_workload
     found = problems(with_settings(cluster(*NODES, *objects, *policies), has_surge=has_surge))
     assert list(found) == ["preventable-outage"]
     assert remedy in found["preventable-outage"].remedy
+
+
+def test_each_single_stateful_set_gets_the_flag_that_accepts_only_its_outage():
+    names = (DB, "shop/StatefulSet/queue")
+    objects = [*(pod(each) for each in names), *(policy(each, wait=KEEP) for each in names)]
+    report = build_report(cluster(*NODES, *objects), POOL)
+    patterns = re.findall(r"--ignore\s+(\S+)", printed(report))
+    assert [ignore(report, [each]).problems[0].subjects for each in patterns] == [names[1:], (DB,)]
+    assert ignore(report, patterns).problems == ()
+    assert not any("second" in each.remedy for each in report.problems)
+
+
+def test_stateful_set_with_an_unready_replica_is_told_to_make_it_ready():
+    pods = (pod(DB), unready(pod(DB, 1, node="node-3")))
+    found = problems(cluster(*NODES, *pods, policy(DB, wait=KEEP)))
+    assert "a second ready replica" in found["preventable-outage"].remedy
 
 
 def test_outage_without_a_remedy_stays_in_the_verdict():
