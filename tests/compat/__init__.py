@@ -24,9 +24,10 @@ FORMATS = (
     "6dac9bea",
     "cb082fc9",
     "18b351e7",
+    "de5e5ba7",
 )
-"""The first release of each storage format, oldest first."""
-LAST_RELEASE = "e7692896"
+"""The first release of each storage format, oldest first. The formats 14 to 16 share one."""
+LAST_RELEASE = "de5e5ba7"
 RELEASES = tuple(dict.fromkeys((*FORMATS, LAST_RELEASE)))
 
 every_release = pytest.mark.parametrize("release", RELEASES)

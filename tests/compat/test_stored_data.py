@@ -7,8 +7,8 @@ it replayed plain AdmissionReviews.
 
 holds.jsonl of 05c503a4 is one cordoned node with five held pods, their policies, requests and
 Eviction. That of 472f305a is described in test_stored_holds.py, the later ones in
-test_stored_drains.py, and workloads.jsonl in test_stored_workloads.py. The generated gate secrets
-are replaced by a value of the same format.
+test_stored_drains.py, workloads.jsonl in test_stored_workloads.py, and requests.jsonl in
+test_stored_requests.py. The generated gate secrets are replaced by a value of the same format.
 
 760a0b45 and later releases ran beside the imitation of KEDA in the tests of surge, and with the
 upstream controller's ClusterRole but without that controller, so their probes are unanswered.
@@ -341,13 +341,15 @@ async def test_agent_keeps_the_generated_gate_secret(release):
         ("6dac9bea", 76),
         ("cb082fc9", 76),
         ("18b351e7", 76),
-        (LAST_RELEASE, 76),
+        (LAST_RELEASE, 86),
     ],
 )
 def test_held_pods_objects_match_the_crds_and_decode_in_full(release, count):
     crds = {crd["spec"]["names"]["kind"]: crd["spec"]["versions"] for crd in definitions()}
     workloads = lines(release, "workloads.jsonl") if release in RELEASES[6:] else []
-    documents = [each for each in lines(release, "holds.jsonl") + workloads if each["kind"] in crds]
+    requests = lines(release, "requests.jsonl") if release in RELEASES[13:] else []
+    objects = lines(release, "holds.jsonl") + workloads + requests
+    documents = [each for each in objects if each["kind"] in crds]
     assert len(documents) == count
     for document in documents:
         group, version = document["apiVersion"].split("/")

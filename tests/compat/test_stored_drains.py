@@ -1,4 +1,4 @@
-"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 13).
+"""Today's gate and controller take over the drains of 760a0b45 and later (formats 6 to 16).
 
 Each release's webhook and controller wrote holds.jsonl on a real API server, with
 ``annotateHeldNodes`` on. The file also has the pods, nodes, policies and requests. Each pod has a

@@ -1,6 +1,7 @@
 """A new leader takes over the surges that test_stored_workloads.py describes."""
 
 import json
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -160,6 +161,16 @@ async def test_canceled_stored_surge_removes_its_mark_for_karpenter(snapshot, de
     await Leader(world).lead([])
     assert (world.replicas(deployment), world.pod_names(deployment)) == (1, [world.old])
     assert world.pod(world.old)["metadata"]["annotations"] == own
+
+
+async def test_stored_surge_keeps_the_name_of_its_replica_set():
+    (config_map,) = stored("de5e5ba7", "ConfigMap")
+    memory = SurgeStore(AsyncMock(get=AsyncMock(return_value=config_map)), STATE_CONFIG_MAP)
+    await memory.load()
+    surges = [entry.surge for _, entry in memory]
+    assert surges
+    for surge in surges:
+        assert surge.replica_set == surge.replacements[0].name.rpartition("-")[0]
 
 
 def handed_over_surge():

@@ -1,10 +1,11 @@
-"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 13).
+"""Today's code takes over the ``keepAvailable`` drains of a20ca2d8 and later (formats 7 to 16).
 
 Format 7 is format 6 plus ``keepAvailable``, the holds' ``status.workload`` and surge's field
 owners. Format 8 adds the holds' last place and count of ready pods, and surge's scale-up delay.
 Format 9 adds surge's mark for Karpenter. Format 10 adds tied pods, the workloads of virtual
 clusters, and the controller's failure condition. Format 11 adds the common labels, and surge's
 handover of a pod that it may not remove. Format 12 adds the gate's record of ``--then-evict``.
+Format 15 adds the ReplicaSet that had all pods when a surge began.
 
 Each release's webhook and controller wrote workloads.jsonl on a real API server, and
 test_stored_surges.py takes over its surges. Each workload was healthy, on a node of its own, when

@@ -26,6 +26,7 @@ CHART_1CFE26C3: Final = _FOLDER / "1cfe26c3.tgz"
 CHART_3B6C93FA: Final = _FOLDER / "3b6c93fa.tgz"
 CHART_A9A46B8B: Final = _FOLDER / "a9a46b8b.tgz"
 CHART_E7692896: Final = _FOLDER / "e7692896.tgz"
+CHART_DE5E5BA7: Final = _FOLDER / "de5e5ba7.tgz"
 RELEASED: Final = (
     CHART_364830D,
     CHART_8649B1B,
@@ -44,5 +45,6 @@ RELEASED: Final = (
     CHART_3B6C93FA,
     CHART_A9A46B8B,
     CHART_E7692896,
+    CHART_DE5E5BA7,
 )
 """Oldest first."""

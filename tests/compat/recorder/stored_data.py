@@ -15,20 +15,23 @@ from pathlib import Path
 from tests.chart.registration import grant
 from tests.cli.check.bed import VALUES, Bed, serving
 from tests.compat.recorder.holds import Holds, probe_endpoint
+from tests.compat.recorder.requests import Requests
 from tests.compat.recorder.scene import Scene, read_objects
 from tests.compat.recorder.workloads import Workloads
 from tests.controller.program import now_timestamp
 from tests.controller.rights import CONTROLLER
+from tests.e2e.api import MERGE_PATCH
 from tests.e2e.cluster import running_cluster
 from tests.e2e.waiting import eventually
 from tests.fakes.programs import keda
 from tests.gate.scene import CONFIGURATIONS, FIRST
 from tools.controlplane import Mode
 from tools.controlplane.process import ChildProcess
-from tools.generate.rendering import NAMESPACE
+from tools.generate.rendering import NAMESPACE, render
 
 _COMMON_LABELS = ("--common-labels", "cost-center=platform")
 _VALUES = VALUES | {"controller": {"annotateHeldNodes": True, "waitProbes": True}}
+_ALLOWED_RESPONDERS = {"db.acme.io/*": "1000-49999", "*": "1000-2000"}
 _LEASE = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/usher-controller"
 _RECORDED_REVIEWS = (
     ("Pod", "responding"),
@@ -168,6 +171,31 @@ def _forced(cluster):
         yield scene
 
 
+@contextmanager
+def _draining(scene):
+    """Run ``usher drain --force`` for the node ``drained``, until its pod's responder is active."""
+    arguments = ("drain", scene.real("drained"), "--force")
+    with _running(scene.cluster, "cli.main", *arguments, identity="admin"):
+        scene.wait_for("evictions", "pod-1-drained", lambda found: "Active" in str(found))
+        yield
+
+
+def _published_settings(cluster):
+    """Return the main webhook configuration, once it has a table of allowed responders."""
+    values = _VALUES | {
+        "enforce": {"allowed-responders": "deny"},
+        "webhook": {"allowedResponders": _ALLOWED_RESPONDERS},
+    }
+    metadata = render(values).one("ValidatingWebhookConfiguration", "usher")["metadata"]
+    change = {"metadata": {"annotations": metadata["annotations"]}}
+    answer = cluster.api("PATCH", f"{CONFIGURATIONS}/usher", change, content_type=MERGE_PATCH)
+    assert answer.ok, answer.message
+    del answer.body["metadata"]["managedFields"]
+    for webhook in answer.body["webhooks"]:
+        del webhook["clientConfig"]["caBundle"]
+    return answer.body
+
+
 def _export(cluster):
     """Export two open requests. One waits for a responder, and the other for a PDB."""
     scene = Scene(cluster)
@@ -220,11 +248,14 @@ def _selected_reviews(recording):
     return "".join(lines[each] for each in _RECORDED_REVIEWS)
 
 
-def _record_scenes(cluster, endpoint, files):
+def _record_scenes(cluster, endpoint, requests, files):
     holds, workloads = Holds(cluster, endpoint), Workloads(cluster)
     secret = _issued_secret(cluster)
     # The next leader has the default timeout, so it keeps the replacement that has timed out.
     with _controller(cluster, "--surge-timeout", "10s"):
+        requests.play()
+        with _draining(requests):
+            files.write_snapshot("requests.jsonl", requests)
         workloads.time_out_surge()
     with _controller(cluster):
         holds.drain()
@@ -235,18 +266,20 @@ def _record_scenes(cluster, endpoint, files):
         with _forced(cluster) as scene:
             files.write_snapshot("forced.jsonl", scene)
         files.write("export.jsonl", _export(cluster))
-        files.write_objects("objects.jsonl", [*_paused_objects(cluster), secret])
+        objects = [*_paused_objects(cluster), secret, _published_settings(cluster)]
+        files.write_objects("objects.jsonl", objects)
 
 
 def record(folder):
     files = _Files(folder)
     with running_cluster(Mode.CRD_1_30, workloads=True) as cluster, probe_endpoint() as endpoint:
         _prepare(cluster)
+        requests = Requests(cluster)
         recording = cluster.plane.folder / "recording.jsonl"
         flags = ("--gate-mutating", "--wait-probes", "--record", str(recording), *_COMMON_LABELS)
         with serving(cluster, cluster.plane.folder / "usher", *flags, wait_limit="24h") as webhook:
             Bed(cluster, webhook)  # registers the webhook
-            _record_scenes(cluster, endpoint, files)
+            _record_scenes(cluster, endpoint, requests, files)
             files.write("recording.jsonl", _selected_reviews(recording))
 
 
