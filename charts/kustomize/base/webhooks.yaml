@@ -313,10 +313,16 @@ webhooks:
       != "" || (request.operation == "UPDATE" && object.?spec != oldObject.?spec)'
   - name: not-a-withdrawal
     expression: request.resource.resource != "evictionrequests" || request.operation != "UPDATE" || !(object.?spec.?intent.orValue("")
-      == "Withdrawn" && oldObject.?spec.?intent.orValue("") != "Withdrawn" && object.metadata.?finalizers.orValue([]).all(each,
-      each in oldObject.metadata.?finalizers.orValue([])) && object.metadata.?ownerReferences.orValue([]).all(each, each in
-      oldObject.metadata.?ownerReferences.orValue([])) && object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/")
-      || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]))
+      == "Withdrawn" && (oldObject.?spec.?intent.orValue("") != "Withdrawn" || (request.?subResource.orValue("") == "" &&
+      object.?spec == oldObject.?spec && object.metadata.?finalizers == oldObject.metadata.?finalizers && object.metadata.?ownerReferences
+      == oldObject.metadata.?ownerReferences && object.metadata.?labels.orValue({}).all(key, object.metadata.?labels[?key]
+      == oldObject.metadata.?labels[?key]) && object.metadata.?annotations.orValue({}).all(key, object.metadata.?annotations[?key]
+      == oldObject.metadata.?annotations[?key]) && !object.metadata.?annotations[?"usher.dev/queued-time"].hasValue() && (oldObject.metadata.?annotations[?"usher.dev/queued-time"].hasValue()
+      || (object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({}) && object.metadata.?annotations.orValue({})
+      == oldObject.metadata.?annotations.orValue({}))))) && object.metadata.?finalizers.orValue([]).all(each, each in oldObject.metadata.?finalizers.orValue([]))
+      && object.metadata.?ownerReferences.orValue([]).all(each, each in oldObject.metadata.?ownerReferences.orValue([])) &&
+      object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/") || object.metadata.?annotations[?key]
+      == oldObject.metadata.?annotations[?key]))
   rules:
   - apiGroups:
     - lifecycle.k8s.io
@@ -432,11 +438,16 @@ webhooks:
       "system:serviceaccount:kube-system:namespace-controller"]) || request.operation == "CREATE" || request.?subResource.orValue("")
       != "" || (request.operation == "UPDATE" && object.?spec != oldObject.?spec)'
   - name: a-withdrawal
-    expression: request.operation == "DELETE" || (object.?spec.?intent.orValue("") == "Withdrawn" && oldObject.?spec.?intent.orValue("")
-      != "Withdrawn" && object.metadata.?finalizers.orValue([]).all(each, each in oldObject.metadata.?finalizers.orValue([]))
-      && object.metadata.?ownerReferences.orValue([]).all(each, each in oldObject.metadata.?ownerReferences.orValue([])) &&
-      object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/") || object.metadata.?annotations[?key]
-      == oldObject.metadata.?annotations[?key]))
+    expression: request.operation == "DELETE" || (object.?spec.?intent.orValue("") == "Withdrawn" && (oldObject.?spec.?intent.orValue("")
+      != "Withdrawn" || (request.?subResource.orValue("") == "" && object.?spec == oldObject.?spec && object.metadata.?finalizers
+      == oldObject.metadata.?finalizers && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences && object.metadata.?labels.orValue({}).all(key,
+      object.metadata.?labels[?key] == oldObject.metadata.?labels[?key]) && object.metadata.?annotations.orValue({}).all(key,
+      object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]) && !object.metadata.?annotations[?"usher.dev/queued-time"].hasValue()
+      && (oldObject.metadata.?annotations[?"usher.dev/queued-time"].hasValue() || (object.metadata.?labels.orValue({}) ==
+      oldObject.metadata.?labels.orValue({}) && object.metadata.?annotations.orValue({}) == oldObject.metadata.?annotations.orValue({})))))
+      && object.metadata.?finalizers.orValue([]).all(each, each in oldObject.metadata.?finalizers.orValue([])) && object.metadata.?ownerReferences.orValue([]).all(each,
+      each in oldObject.metadata.?ownerReferences.orValue([])) && object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/")
+      || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]))
   rules:
   - apiGroups:
     - lifecycle.k8s.io

@@ -114,13 +114,32 @@ caBundle: {{ b64enc . }}
      add anything that the guard requester-identity protects. */}}
 {{- define "usher.withdraws" -}}
 (object.?spec.?intent.orValue("") == "Withdrawn"
-&& oldObject.?spec.?intent.orValue("") != "Withdrawn"
+&& (oldObject.?spec.?intent.orValue("") != "Withdrawn"
+|| {{ include "usher.leavesQueue" . }})
 && object.metadata.?finalizers.orValue([]).all(each,
 each in oldObject.metadata.?finalizers.orValue([]))
 && object.metadata.?ownerReferences.orValue([]).all(each,
 each in oldObject.metadata.?ownerReferences.orValue([]))
 && object.metadata.?annotations.orValue({}).all(key, !key.startsWith("usher.dev/")
 || object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key]))
+{{- end -}}
+
+{{/* Whether an UPDATE takes a request out of the queue for slots, in which its intent is Withdrawn
+     already, or repeats a withdrawal. The first may only remove labels and annotations, and the
+     second may change nothing. */}}
+{{- define "usher.leavesQueue" -}}
+(request.?subResource.orValue("") == ""
+&& object.?spec == oldObject.?spec
+&& object.metadata.?finalizers == oldObject.metadata.?finalizers
+&& object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+&& object.metadata.?labels.orValue({}).all(key,
+object.metadata.?labels[?key] == oldObject.metadata.?labels[?key])
+&& object.metadata.?annotations.orValue({}).all(key,
+object.metadata.?annotations[?key] == oldObject.metadata.?annotations[?key])
+&& !object.metadata.?annotations[?"usher.dev/queued-time"].hasValue()
+&& (oldObject.metadata.?annotations[?"usher.dev/queued-time"].hasValue()
+|| (object.metadata.?labels.orValue({}) == oldObject.metadata.?labels.orValue({})
+&& object.metadata.?annotations.orValue({}) == oldObject.metadata.?annotations.orValue({}))))
 {{- end -}}
 
 {{/* Namespaces whose pods never wait for Usher, so that it cannot block its own recovery.
