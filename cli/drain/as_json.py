@@ -32,7 +32,7 @@ def _preflight_result_json(result: PreflightResult) -> dict[str, Any]:
         **result.pod.key._asdict(),
         "uid": result.pod.metadata.uid,
         "node": result.pod.spec.node_name,
-        "stays": result.is_skipped,
+        "stays": result.is_skipped or result.is_kept,
         "responders": list(result.responders),
         "longestSeconds": int(result.total_timeout.total_seconds()),
         "waitSeconds": int(result.wait.limit.total_seconds()),

@@ -13,6 +13,7 @@ from cli.drain.arrivals import UNCHECKED, UNCORDONED, Arrivals, is_uncordoned, r
 from cli.drain.authorization import authorize_eviction
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainHistory, DrainProgress, RemainingPod, drain_progress, plan_drain
+from cli.drain.replacements import with_replacements_of
 from cli.drain.retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
 from cli.drain.slot_queue import SlotQueue
 from cli.drain.spec import DrainSpec
@@ -82,6 +83,15 @@ class Drain:
         """The UIDs of the pods that matched the pod selector."""
         self._authorized: set[str] = set()
         """The UIDs of the pods that passed a dry-run eviction."""
+        self._judged = {pod.metadata.uid for pod in observer.pods().values()}
+        """The UIDs of the pods whose replacements have been judged."""
+        requests = observer.requests()
+        self.earlier_requests = {
+            pod.metadata.uid
+            for pod in observer.pods().values()
+            if pod.is_active and order.has_open_request(pod, requests)
+        }
+        """The UIDs of the pods for which an earlier run has left an open request."""
         self._arrivals = Arrivals(observer.pods().values())
         self._last_order_check = ZERO
         self._pod_failures = FailureTracker()
@@ -258,7 +268,9 @@ class Drain:
         requests = self._cache.requests()
         state = plan_drain(results, requests, evictions, self._spec, history, now=overview.now)
         state = state._replace(left=(*state.left, *unchecked))
-        history.seen |= {pod.metadata.uid: pod for pod in state.unfinished}
+        kept = (result.pod for result in results if result.is_kept)
+        history.seen |= {pod.metadata.uid: pod for pod in (*state.unfinished, *kept)}
+        history.running = tuple(pod for pod in state.unfinished if pod.is_active)
         for pod in state.waiting:
             history.asked.setdefault(pod.metadata.uid, ZERO)
         return drain_progress(overview, state)
@@ -266,7 +278,7 @@ class Drain:
     async def _request_due_evictions(self, progress: DrainProgress) -> None:
         """Create EvictionRequests for the pods that the user may evict, as far as PDBs allow."""
         history = self._history
-        due: Sequence[DrainedPod] = progress.standing.due
+        due = await self._skip_unjudged_pods(progress.standing.due)
         unchecked = (pod for pod in due if pod.metadata.uid not in self._authorized)
         await self._call_api_for_each_pod(self._authorize_eviction, unchecked)
         due = await self._skip_uncordoned_nodes(
@@ -280,6 +292,24 @@ class Drain:
             uid: printable(f"retrying after an error: {failure}")
             for uid, failure in self._pod_failures.failures().items()
         }
+
+    async def _skip_unjudged_pods(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
+        """Judge the replacements of the pods that came after the preflight, for the next pass.
+
+        Return the other pods.
+        """
+        new = [pod for pod in due if pod.metadata.uid not in self._judged]
+        judged = [pod for pod in due if pod.metadata.uid in self._judged]
+        if new:
+            with self._retrying("replacements"):  # the pods stay unjudged
+                self._context = await with_replacements_of(self._cluster, self._context, new)
+                self._judged.update(pod.metadata.uid for pod in new)
+                self._preflight_cache = {
+                    uid: result
+                    for uid, result in self._preflight_cache.items()
+                    if result.pod.key not in self._context.denied_replacements
+                }
+        return judged
 
     async def _start_awaited_pods(self, progress: DrainProgress) -> None:
         """Let the pods of later nodes go early if the current nodes wait for them."""
@@ -301,17 +331,23 @@ class Drain:
             self._history.out_of_order.update(pod.metadata.uid for pod in awaited)
 
     async def _withdraw_remaining_requests(self, progress: DrainProgress) -> None:
-        """Withdraw the queued and expired requests of the pods that the drain has given up on."""
+        """Withdraw the queued and expired requests of the pods that the drain has given up on.
+
+        A pod that it keeps may also have an open request from an earlier run.
+        """
         if not progress.standing.left:
             return
         evictions = self._cache.overview(PodFilter()).evictions
         expired = {each.uid for each in evictions if _has_only_expired_request(each, self._spec)}
+        kept = {uid for uid, result in self._preflight_cache.items() if result.is_kept}
+        unwanted = expired | (kept & self.earlier_requests)
         for left in progress.standing.left:
             pod = self._history.seen.get(left.uid)
-            if pod and (left.uid in expired or self._queue.has_queued(pod)):
+            if pod and (left.uid in unwanted or self._queue.has_queued(pod)):
                 self._history.refusals[left.uid] = left.reason
                 with suppress(ClusterFailure):  # without renewals, the leader withdraws it
                     await self._queue.leave(pod)
+                    self.earlier_requests.discard(left.uid)
 
     async def _skip_uncordoned_nodes(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
         """Give up on the pods whose node has been uncordoned, and return the others."""

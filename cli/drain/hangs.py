@@ -48,11 +48,15 @@ def _judge(
 ) -> tuple[PreflightResult, ...]:
     forecast = forecast_drain(reading.state, spec.nodes, None)
     waits_for_deletion = not spec.skip_wait and spec.grace_period != 0
-    remarks = DrainRemarks(forecast, results, waits_for_deletion=waits_for_deletion)
+    requested = [each for each in results if not each.is_kept]
+    remarks = DrainRemarks(forecast, requested, waits_for_deletion=waits_for_deletion)
     _print_unknown(explain_denials(reading.denials))
     _print_unknown([_TOO_LARGE] if reading.is_too_large else remarks.doubts())
-    results = remarks.results()
-    return with_lost_controller(results, forecast, spec) if reading.has_all_nodes else results
+    judged = remarks.results()
+    if reading.has_all_nodes:
+        judged = with_lost_controller(judged, forecast, spec)
+    by_pod = {each.pod.key: each for each in judged}
+    return tuple(by_pod.get(each.pod.key, each) for each in results)
 
 
 def _print_unknown(causes: Iterable[str]) -> None:

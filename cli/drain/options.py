@@ -43,14 +43,16 @@ class DrainSettings:
     grace_period: int | None = None
     skip_wait: timedelta | None = None
     keeps_requests: bool = False
+    evicts_without_replacement: bool = False
 
 
 class SharedDrainOptions(LeaseOptions):
     delete_emptydir_data: Annotated[
         bool, Option("Also evict pods with emptyDir volumes, whose data is lost.")
     ] = False
-    force: Annotated[
-        bool, Option("Also evict pods that have no controller, or whose replacement Usher denies.")
+    force: Annotated[bool, Option("Also evict pods that have no controller.")] = False
+    evict_without_replacement: Annotated[
+        bool, Option("Also evict pods whose replacement Usher would deny. They stay down.")
     ] = False
     ignore_daemonsets: Annotated[bool, Option("Skip DaemonSet pods.")] = False
     grace_period: Annotated[
@@ -125,6 +127,7 @@ class SharedDrainOptions(LeaseOptions):
             grace_period=self.grace_period if self.grace_period >= 0 else None,
             skip_wait=timedelta(seconds=max(self.skip_wait_for_delete_timeout, 0)) or None,
             keeps_requests=self.keep_requests,
+            evicts_without_replacement=self.evict_without_replacement,
         )
 
 

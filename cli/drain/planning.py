@@ -53,7 +53,9 @@ class DrainHistory:
     refusals: dict[str, str] = field(default_factory=dict)
     """Why a pod's eviction could not be requested."""
     seen: dict[str, DrainedPod] = field(default_factory=dict)
-    """Every pod that this run has meant to evict."""
+    """Every pod that this run has meant to evict, or keeps for its denied replacement."""
+    running: tuple[DrainedPod, ...] = ()
+    """The unfinished pods that had not begun to terminate when the progress was last shown."""
     attempts: dict[str, datetime] = field(default_factory=dict)
     """The last ``pods/eviction`` call for ``--then-evict``."""
     blockers: dict[str, str] = field(default_factory=dict)
@@ -181,7 +183,9 @@ def _reasons_not_evictable(
     now: datetime,
 ) -> Iterator[str]:
     uid = result.pod.metadata.uid
-    yield from (each.text for each in result.remarks if each.effect is DrainEffect.REFUSE)
+    for remark in result.remarks:
+        if remark.keeps_pod or remark.effect is DrainEffect.REFUSE:
+            yield remark.text
     if uid in history.refusals:
         yield history.refusals[uid]
     if spec.is_node_drain and _pod_ignores_cordon(result.pod, history):

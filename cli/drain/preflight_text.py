@@ -39,18 +39,19 @@ def render(
 
     The summary names ``nodes`` if they have no pod at all, and ends with ``scope``.
     """
-    evicted = [result for result in outlooks if not result.is_skipped]
-    refusals = _render_section(evicted, DrainEffect.REFUSE)
+    targets = [result for result in outlooks if not result.is_skipped]
+    evicted = [result for result in targets if not result.is_kept]
+    refusals = _render_section(targets, DrainEffect.REFUSE)
     if not is_dry_run:
-        hazards = _render_hazards(evicted, [DrainEffect.REFUSE])
+        hazards = _render_hazards(targets, [DrainEffect.REFUSE])
         return Group(*refusals, *(["", *hazards] if hazards else []), "", "Nothing was changed.")
     sections: list[list[RenderableType]] = [
         refusals,
         [Text(f"{_summary_line(outlooks, evicted, nodes)}{scope}.")],
         [_pod_table(evicted)] if evicted else [],
-        _render_section(evicted, DrainEffect.WARN, interruptions),
-        _render_section(evicted, DrainEffect.BLOCK),
-        _render_hazards(evicted, _HEADINGS),
+        _render_section(targets, DrainEffect.WARN, interruptions),
+        _render_section(targets, DrainEffect.BLOCK),
+        _render_hazards(targets, _HEADINGS),
         [Text(_REFUSAL_REMINDER, "bold red")] if refusals else [],
     ]
     parts = [part for section in sections if section for part in ("", *section)]
@@ -130,8 +131,12 @@ def _summary_line(
 ) -> str:
     nodes = dict.fromkeys(result.pod.spec.node_name for result in results) or drained
     where = f" on {', '.join(nodes)}" if nodes else ""
-    skipped = f", {len(results) - len(evicted)} skipped" if len(evicted) < len(results) else ""
-    return f"{pluralize(len(evicted), 'pod')} to evict{where}{skipped}"
+    parts = [f"{pluralize(len(evicted), 'pod')} to evict{where}"]
+    if skipped := sum(result.is_skipped for result in results):
+        parts.append(f"{skipped} skipped")
+    if kept := sum(result.is_kept for result in results):
+        parts.append(f"{kept} not evicted")
+    return ", ".join(parts)
 
 
 def _pod_table(results: Sequence[PreflightResult]) -> Table:

@@ -12,15 +12,15 @@ from cli.drain.options import DrainSettings, DryRun
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainProgress, remaining_pods
 from cli.drain.printer import DrainPrinter
+from cli.drain.replacements import with_replacements_of
 from cli.drain.retries import retry_during_startup
 from cli.drain.spec import DrainSpec
 from cli.drain.stopping import StopResult
 from cli.drain.volumes import DetachWait
-from cli.drain.withdrawal import withdraw_requests
+from cli.drain.withdrawal import WithdrawalResult, withdraw_requests
 from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.interruptions import find_interruptions
 from cli.forecast.preflight.check import DrainEffect, PreflightContext
-from cli.forecast.preflight.denials import UNKNOWN_SETTINGS, with_denied_surges
 from cli.forecast.preflight.results import PreflightResult, responders_that_reported
 from cli.forecast.preflight.upstream import TURN_OFF_UPSTREAM
 from cli.forecast.reading.preflight import (
@@ -30,7 +30,6 @@ from cli.forecast.reading.preflight import (
     holds_by_pod_uid,
     once,
 )
-from cli.forecast.reading.replacements import with_denied_replacements
 from cli.forecast.reading.targets import Targets
 from cli.forecast.state import ClusterState
 from cli.status.live import StatusCache
@@ -38,7 +37,8 @@ from cli.status.overview import PodFilter, PodSummary
 from cli.terminal.exits import CLEAN, VIOLATIONS, ClusterError, InputError
 from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
-from cluster.failures import Forbidden, Rejected
+from cluster.failures import ClusterFailure, Forbidden, Rejected
+from cluster.key import Key
 from cluster.own_objects import RUNBOOK
 from cluster.reads import if_permitted
 from cluster.resources import EVICTIONS, PODS
@@ -65,6 +65,9 @@ class DrainRun:
         """Whether the run has changed the cluster."""
         self.is_finished = False
         self.keeps_requests = wish.keeps_requests
+        self.is_dry_run = wish.dry_run is not DryRun.NONE
+        self.earlier_requests: list[Key] | None = None
+        """The pods that had an open request of this command at the start; None if unknown."""
         self.stopped = StopResult()
         """What became of the requests that were still open when the run ended."""
         self.attempt: Attempt = retry_during_startup if wish.dry_run is DryRun.NONE else once
@@ -95,12 +98,15 @@ class DrainRun:
         drain = Drain(cluster, observer, spec, context, volumes=volumes)
         await self.attempt(drain.select_pods)
         results = drain.preflight_results()
+        self.earlier_requests = [
+            each.pod.key for each in results if each.pod.metadata.uid in drain.earlier_requests
+        ]
         is_refused = any(result.has_effect(DrainEffect.REFUSE) for result in results)
         dry_run = self._settings.dry_run
         if spec.is_node_drain and (dry_run is not DryRun.NONE or not is_refused):
             results = await self._with_hangs(cluster, observer, spec, context, results)
         is_blocked = is_refused or any(result.has_effect(DrainEffect.BLOCK) for result in results)
-        interruptions = find_interruptions(results, context)
+        interruptions = find_interruptions((each for each in results if not each.is_kept), context)
         if is_refused or dry_run is not DryRun.NONE:
             overview = drain.progress().overview
             self._printer.print_preflight(
@@ -128,8 +134,14 @@ class DrainRun:
     async def withdraw(self, cluster: Cluster, targets: Targets) -> int:
         """Withdraw the EvictionRequests for the target nodes or pods. Return the exit code."""
         spec, dry_run = self._drain_spec(cluster, targets), self._settings.dry_run
-        result = await withdraw_requests(cluster, spec, self.namespace, dry_run)
-        self._printer.print_withdrawal(result, is_dry_run=dry_run is not DryRun.NONE)
+        result = WithdrawalResult()
+        try:
+            await withdraw_requests(cluster, spec, self.namespace, dry_run, result)
+        except ClusterFailure:
+            if result.count or result.left:
+                self._printer.print_withdrawal(result, is_dry_run=self.is_dry_run)
+            raise
+        self._printer.print_withdrawal(result, is_dry_run=self.is_dry_run)
         return VIOLATIONS if result.left else CLEAN
 
     async def _fill_cache(self, observer: StatusCache[DrainedPod]) -> None:
@@ -198,7 +210,7 @@ class DrainRun:
             grace_period=self._settings.grace_period,
             skip_wait=self._settings.skip_wait,
             keeps_requests=self._settings.keeps_requests,
-            force=self._settings.permits.force,
+            evicts_without_replacement=self._settings.evicts_without_replacement,
         )
 
     async def _preflight_context(
@@ -216,6 +228,7 @@ class DrainRun:
             settings=leadership.settings if leadership else ControllerSettings(),
             holds=holds_by_pod_uid(observer.holds(), observer.pods().values()),
             is_requested=True,
+            keeps_denied_pods=not spec.evicts_without_replacement,
         )
         # Usher's controller enforces the policies, so a drain works without reading them.
         # Kubernetes' own does not, and then only the preflight protects a held pod.
@@ -224,7 +237,7 @@ class DrainRun:
         pods = observer.pods().values()
         context = await complete_context(cluster, context, pods, self.namespace, denials, attempt)
         drained = [pod for pod in pods if spec.includes_pod(pod)]
-        context = await self._with_replacements(cluster, context, drained)
+        context = await with_replacements_of(cluster, context, drained)
         if context.settings.is_standing_down:
             namespaces = {pod.metadata.namespace for pod in drained}
             ungated = await if_permitted(find_ungated_namespaces(cluster, namespaces), denials)
@@ -251,19 +264,6 @@ class DrainRun:
         is_dry_run = self._settings.dry_run is not DryRun.NONE
         state = ClusterState(context, pods, leadership=leadership)
         return await with_predicted_hangs(cluster, state, spec, results, is_dry_run=is_dry_run)
-
-    async def _with_replacements(
-        self, cluster: Cluster, context: PreflightContext, pods: list[DrainedPod]
-    ) -> PreflightContext:
-        """Add the replacements that Usher would deny. Say what could not be checked."""
-        denials: list[Forbidden] = []
-        context = await with_denied_replacements(cluster, context, pods, denials)
-        causes = explain_denials(denials)
-        if context.unchecked_replacements and not causes:
-            causes = [UNKNOWN_SETTINGS]
-        for cause in causes:
-            echo_inert(f"Unknown: whether Usher admits the replacements: {cause}", err=True)
-        return with_denied_surges(context, pods)
 
 
 def _report_unreadable_pods(observer: StatusCache[DrainedPod], spec: DrainSpec) -> bool:

@@ -9,6 +9,7 @@ from typing import Any, Final
 from cli.forecast.objects.pods import DrainedPod
 from cluster.key import Key
 from controller.eviction.planning.expired_requests import has_missed_deadline
+from drain.hold.requests import is_open
 from rules.model.api import API_VERSION, EvictionRequest, Intent, PodReference
 from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
@@ -21,6 +22,7 @@ from rules.model.lifecycle.request_metadata import (
     drain_label,
     drain_request_name,
     evict_request_name,
+    is_done,
     node_cordoned_by_command,
     wants_eviction,
 )
@@ -50,7 +52,7 @@ class DrainSpec:
     """Skip pods whose deletionTimestamp is older than this."""
     keeps_requests: bool = False
     """Whether the requests stay active after the command stops, and after an uncordon."""
-    force: bool = False
+    evicts_without_replacement: bool = False
     """Whether to evict the pods whose replacements Usher would deny."""
     corrected_pods: frozenset[Key] = frozenset()
     """The pods that the gate would hold, although Usher admits the pods of their new templates."""
@@ -126,9 +128,17 @@ class DrainSpec:
         stored = requests.get(self.request_key(pod))
         if stored is None or not self._accepts_options(pod, stored):
             return False
-        if not self.call_annotations(pod).items() <= stored.metadata.annotations.items():
+        wanted = self.call_annotations(pod).get(SKIP_REPLACEMENT_CHECK)
+        if stored.metadata.annotations.get(SKIP_REPLACEMENT_CHECK) != wanted:
             return False
         return node_cordoned_by_command(stored) == self._cordoned_node(pod)
+
+    def has_open_request(self, pod: DrainedPod, requests: Mapping[Key, EvictionRequest]) -> bool:
+        """Whether this or an earlier run has an active or queued request for the pod."""
+        stored = requests.get(self.request_key(pod))
+        if stored is None or stored.spec.requester != self.requester:
+            return False
+        return is_open(stored) and not is_done(stored)
 
     def _cordoned_node(self, pod: DrainedPod) -> str:
         """Return the node whose uncordon should withdraw the pod's request, or ""."""
@@ -149,7 +159,7 @@ class DrainSpec:
 
     def call_annotations(self, pod: DrainedPod) -> dict[str, str]:
         """Return the annotations that the gate must see on the pod's ``pods/eviction`` call."""
-        skips_check = self.force or pod.key in self.corrected_pods
+        skips_check = self.evicts_without_replacement or pod.key in self.corrected_pods
         return {SKIP_REPLACEMENT_CHECK: "true"} if skips_check else {}
 
     def _option_annotations(self) -> dict[str, str]:

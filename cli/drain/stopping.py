@@ -12,9 +12,11 @@ from cli.drain.options import DryRun
 from cli.drain.planning import DrainHistory
 from cli.drain.slot_queue import SlotQueue
 from cli.drain.spec import DrainSpec
-from cli.drain.withdrawal import withdraw_request
+from cli.drain.withdrawal import MAX_CALLS, withdraw_request
 from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.reading.targets import list_pods
 from cli.status.live import StatusCache
+from cli.status.overview import PodFilter
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key, PodId
@@ -22,23 +24,29 @@ from controller.eviction.planning.expired_requests import has_missed_deadline
 from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.routing import target_uid
 from drain.hold.requests import is_open
-from rules.model.api import EvictionRequest
+from rules.model.api import EVICTOR, EvictionRequest
 from rules.model.lifecycle.request_metadata import is_done, is_queued, wants_eviction
+from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 
 STOP_SECONDS: Final = 20.0
 """The time limit of a withdrawal. A pod has 30 seconds between SIGTERM and SIGKILL by default."""
 _QUIET_SECONDS: Final = 1.0
 """A withdrawal that takes longer says what the command waits for."""
 _RETRY_SECONDS: Final = 1.0
-_MAX_CALLS: Final = 100
+_OWN_RESPONDERS: Final = (EVICTOR, SURGE_RESPONDER, WAIT_RESPONDER)
 _NO_ANSWER: Final = "the API server has not answered"
 
 
 @dataclass(slots=True)
 class StopResult:
     withdrawn: int = 0
+    """The number of withdrawn requests whose pods still run."""
     remaining: dict[Key, str] = field(default_factory=dict)
     """The pods whose requests may still be active, each with the cause."""
+    gone: list[Key] = field(default_factory=list)
+    """The pods that have gone, or begun to terminate, since the progress was last shown."""
+    canceled_responders: set[str] = field(default_factory=set)
+    """The users' responders whose turn a withdrawal has ended."""
 
 
 class DrainStop:
@@ -57,7 +65,10 @@ class DrainStop:
         self._spec = spec
         self._queue = queue
         self._history = history
-        self._calls = asyncio.Semaphore(_MAX_CALLS)
+        self._calls = asyncio.Semaphore(MAX_CALLS)
+        self._withdrawn: list[DrainedPod] = []
+        self._departed: set[str] = set()
+        """The UIDs of the pods that a list has shown to be gone or terminating."""
 
     async def withdraw(self, result: StopResult) -> None:
         """Withdraw the open requests, and fill in ``result``. A cancellation waits for that."""
@@ -69,10 +80,40 @@ class DrainStop:
 
     async def _withdraw_in_time(self, result: StopResult) -> None:
         notice = asyncio.get_running_loop().call_later(_QUIET_SECONDS, _announce)
+        responders = self._working_responders()
         with suppress(TimeoutError):
             async with asyncio.timeout(STOP_SECONDS):
                 await self._withdraw_all(result)
+                await self._read_departures()
         notice.cancel()
+        running = {pod.metadata.uid for pod in self._staying_pods()} - self._departed
+        spared = [pod.metadata.uid for pod in self._withdrawn if pod.metadata.uid in running]
+        result.withdrawn = len(spared)
+        result.canceled_responders = {responders[uid] for uid in spared if uid in responders}
+        pods = (*self._history.running, *self._withdrawn)
+        result.gone = sorted({pod.key for pod in pods if pod.metadata.uid not in running})
+        for key in result.gone:
+            result.remaining.pop(key, None)
+
+    def _working_responders(self) -> dict[str, str]:
+        """Return the user's responder that works on each pod for one request only, by pod UID."""
+        return {
+            each.uid: each.turn.responder
+            for each in self._cache.overview(PodFilter()).evictions
+            if each.turn is not None
+            and each.turn.responder not in _OWN_RESPONDERS
+            and sum(map(wants_eviction, each.requests)) == 1
+        }
+
+    async def _read_departures(self) -> None:
+        """List the pods of the withdrawn requests, because the watch may lag behind evictions."""
+        for node in {pod.spec.node_name for pod in self._withdrawn}:
+            local = [pod for pod in self._withdrawn if pod.spec.node_name == node]
+            uids = {pod.metadata.uid for pod in local}
+            namespace = "" if self._spec.is_node_drain else local[0].metadata.namespace
+            with suppress(ClusterFailure):  # the watch's view is the best that is left
+                pods = await list_pods(self._cluster, [node], "", namespace)
+                self._departed |= uids - {pod.metadata.uid for pod in pods if pod.is_active}
 
     async def _withdraw_all(self, result: StopResult) -> None:
         requests, writes = self._cache.requests(), self._queue.writes_in_flight()
@@ -126,7 +167,8 @@ class DrainStop:
                 await asyncio.sleep(_RETRY_SECONDS)
             else:
                 del result.remaining[pod.key]
-                result.withdrawn += 1 if did_exist else 0
+                if did_exist:
+                    self._withdrawn.append(pod)
                 return
 
 

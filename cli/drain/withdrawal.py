@@ -1,9 +1,12 @@
 """``--withdraw``: undo a drain. The controller then cancels the responders."""
 
+import asyncio
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import batched
+from typing import Final
 
 from cli.drain.arrivals import is_uncordoned, read_node
 from cli.drain.options import DryRun
@@ -16,7 +19,7 @@ from cli.forecast.reading.targets import list_pods
 from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster, Document
 from cluster.drain.hold.store import HoldStore
-from cluster.failures import Conflict, Forbidden, Rejected
+from cluster.failures import ClusterFailure, Conflict, Forbidden
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from cluster.responses.missing_permissions import is_permission_missing
@@ -33,6 +36,9 @@ from rules.model.lifecycle.request_metadata import (
     withdrawal_patch,
 )
 
+MAX_CALLS: Final = 100
+"""The most withdrawals at a time. Each waits for the timeout of a webhook that hangs."""
+
 
 @dataclass(slots=True)
 class WithdrawalResult:
@@ -46,34 +52,25 @@ class WithdrawalResult:
 
 
 async def withdraw_requests(
-    cluster: Cluster, spec: DrainSpec, namespace: str, dry_run: DryRun = DryRun.NONE
-) -> WithdrawalResult:
+    cluster: Cluster, spec: DrainSpec, namespace: str, dry_run: DryRun, result: WithdrawalResult
+) -> None:
     """Withdraw the drain's and the gate's EvictionRequests, clear the clocks, and uncordon.
 
     With a pod selector the nodes stay cordoned, because their other pods are still being drained.
+    ``result`` also shows what was done before a ClusterFailure.
     """
-    result = WithdrawalResult()
-    attempt: Attempt = retry_during_startup if dry_run is DryRun.NONE else once
+    attempt = _attempt_for(dry_run)
     listed = await attempt(partial(list_pods, cluster, spec.nodes, spec.pod_selector, namespace))
     pods = {(p.metadata.namespace, p.metadata.uid): p for p in listed if spec.includes_pod(p)}
     requests = await attempt(partial(_list_unfinished_requests, cluster, pods, namespace))
-    for pod, request in requests:
-        key, requester = Key(pod.metadata.namespace, request.metadata.name), request.spec.requester
-        remains = f"is still requested by {requester}"
-        if key != spec.request_key(pod) and requester != GATE_REQUESTER:
-            result.left.append(
-                RemainingPod.from_pod(pod, f"{remains} (EvictionRequest {key.name})")
-            )
-            continue
-        try:
-            if not await attempt(partial(withdraw_request, cluster, key, dry_run)):
-                continue
-        except Rejected as refused:  # usually the requester-identity guard
-            result.left.append(RemainingPod.from_pod(pod, f"{remains}: {refused}"))
-        else:
-            result.count += 1
-            if caller := request.metadata.annotations.get(CALLER_ANNOTATION):
-                result.callers.add(caller)
+    withdraw = partial(_withdraw_or_list, cluster, spec, dry_run, result)
+    # Queued requests come first, so that none of them takes a slot that a withdrawal frees.
+    queued = [(pod, request) for pod, request in requests if is_queued(request)]
+    others = [(pod, request) for pod, request in requests if not is_queued(request)]
+    for group in (queued, others):
+        for batch in batched(group, MAX_CALLS, strict=False):
+            await asyncio.gather(*map(withdraw, batch))
+    result.left.sort()
     counted = {pod.metadata.uid for pod, each in requests if each.spec.requester == GATE_REQUESTER}
     remaining = {each.uid for each in result.left}  # another requester's clock goes on
     ours = [pod for pod in pods.values() if pod.metadata.uid not in remaining]
@@ -86,7 +83,35 @@ async def withdraw_requests(
         for node in spec.whole_nodes
         if await attempt(partial(_uncordon, cluster, node, dry_run))
     ]
-    return result
+
+
+def _attempt_for(dry_run: DryRun) -> Attempt:
+    return retry_during_startup if dry_run is DryRun.NONE else once
+
+
+async def _withdraw_or_list(
+    cluster: Cluster,
+    spec: DrainSpec,
+    dry_run: DryRun,
+    result: WithdrawalResult,
+    target: tuple[DrainedPod, EvictionRequest],
+) -> None:
+    """Withdraw one request. List it in ``result`` if it is another tool's, or the write fails."""
+    pod, request = target
+    key, requester = Key(pod.metadata.namespace, request.metadata.name), request.spec.requester
+    remains = f"is still requested by {requester}"
+    if key != spec.request_key(pod) and requester != GATE_REQUESTER:
+        result.left.append(RemainingPod.from_pod(pod, f"{remains} (EvictionRequest {key.name})"))
+        return
+    try:
+        did_exist = await _attempt_for(dry_run)(partial(withdraw_request, cluster, key, dry_run))
+    except ClusterFailure as failure:
+        result.left.append(RemainingPod.from_pod(pod, f"{remains}: {failure}"))
+        return
+    if did_exist:
+        result.count += 1
+        if caller := request.metadata.annotations.get(CALLER_ANNOTATION):
+            result.callers.add(caller)
 
 
 async def _uncordon(cluster: Cluster, name: str, dry_run: DryRun) -> bool:
@@ -132,10 +157,7 @@ async def _delete_holds(
 async def _list_unfinished_requests(
     cluster: Cluster, pods: Mapping[tuple[str, str], DrainedPod], namespace: str
 ) -> list[tuple[DrainedPod, EvictionRequest]]:
-    """List the waiting, queued and active EvictionRequests for the drain's pods.
-
-    Queued requests come first, so that none of them takes a slot that a withdrawal frees.
-    """
+    """List the waiting, queued and active EvictionRequests for the drain's pods."""
     found = []
     async for page in cluster.pages(EVICTION_REQUESTS, namespace):
         for request in (decode_model(EvictionRequest, item) for item in page.items):
@@ -144,7 +166,7 @@ async def _list_unfinished_requests(
             is_active = wants_eviction(request) and not is_done(request)
             if pod and (is_active or is_queued(request) or is_in_wait_phase(request)):
                 found.append((pod, request))
-    return sorted(found, key=lambda pair: not is_queued(pair[1]))
+    return found
 
 
 async def _patch(

@@ -16,6 +16,7 @@ from cli.drain.running import DrainRun
 from cli.forecast.reading.targets import Targets
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
+from rules.model.api import RESPONDERS_ANNOTATION
 from rules.text.times import format_time
 from tests.fakes import virtual_time
 from tests.fakes.api_store import START
@@ -33,6 +34,23 @@ class Error(NamedTuple):
 UNAUTHORIZED = Error(401, "Unauthorized")
 FORBIDDEN = Error(403, 'forbidden: User "jane" cannot do that')
 UNSERVED = Error(404, "the server could not find the requested resource")
+
+_SETTINGS = {
+    "pod-policies": True,
+    "gate": "hold",
+    "enforce": ["response-budget=deny"],
+    "response-budget": 0,
+}
+DENYING_WEBHOOK = {
+    "metadata": {"annotations": {"usher.dev/admission-settings": json.dumps(_SETTINGS)}},
+    "webhooks": [{"name": "pods.validate.usher.dev"}],
+}
+"""A webhook configuration that denies each new pod with a responder."""
+WITH_DENIED_REPLACEMENT = {
+    "annotations": {RESPONDERS_ANNOTATION: '[{"name": "db.acme.io/failover", "priority": 10000}]'},
+    "ownerReferences": [{"kind": "Database", "name": "db", "uid": "d", "controller": True}],
+}
+"""The metadata of a pod whose replacement that webhook denies."""
 
 
 class Fault(NamedTuple):

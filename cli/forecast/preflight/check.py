@@ -81,6 +81,8 @@ class PreflightContext:
     """The ``Kind/name`` that sets a workload's replica count, by workload; None if unknown."""
     is_requested: bool = False
     """Whether the drain creates EvictionRequests, like ``usher drain``, or calls the gate."""
+    keeps_denied_pods: bool = False
+    """Whether the drain requests nothing for a pod whose replacement Usher would deny."""
     ungated: frozenset[str] = frozenset()
     """The namespaces in which the gate does not hold the upstream evictor, as far as is known."""
     unready_members: Mapping[Key, DrainedPod] = field(default_factory=dict)
@@ -140,6 +142,8 @@ class CheckFinding(NamedTuple):
     """``usher check`` reports only the results that have one."""
     summary: str = ""
     """What ``usher check`` prints in place of ``text``, so that several workloads share a line."""
+    keeps_pod: bool = False
+    """With ``BLOCK``: the drain requests nothing for the pod, and does not wait for it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,10 +33,11 @@ def with_last_places(
     ``stranded`` are the workloads whose ready pods fit no other node.
     """
     held: defaultdict[str, dict[HeldNeighbor, PodWait]] = defaultdict(dict)
-    down = {each.pod.key for each in results if _must_go_down(each, context, stranded)}
-    tied = [each for each in results if _is_tied(each, context) and each.pod.key not in down]
+    called = [each for each in results if not each.is_kept]
+    down = {each.pod.key for each in called if _must_go_down(each, context, stranded)}
+    tied = [each for each in called if _is_tied(each, context) and each.pod.key not in down]
     spared = _spared_together(tied, context)
-    for each in results:
+    for each in called:
         if is_held_for_itself(each, context) and each.pod.key not in spared:
             held[each.pod.spec.node_name][_as_neighbor(each, context)] = each.wait
     last = down | {each.pod.key for each in tied}

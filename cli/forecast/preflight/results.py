@@ -23,6 +23,7 @@ class PreflightFinding(NamedTuple):
     remedy: str = ""
     summary: str = ""
     """The problem as ``usher check`` prints it, or "" if only a drain reports it."""
+    keeps_pod: bool = False
 
 
 class PreflightResult(NamedTuple):
@@ -39,6 +40,11 @@ class PreflightResult(NamedTuple):
     @property
     def is_skipped(self) -> bool:
         return self.has_effect(DrainEffect.LEAVE)
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether the pod should go, but the drain does not request its eviction."""
+        return any(finding.keeps_pod for finding in self.remarks)
 
     @property
     def is_protected(self) -> bool:
@@ -84,7 +90,9 @@ def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[Prefligh
         if finding is not None:
             text = "; ".join(filter(None, (finding.text, finding.remedy)))
             summary = finding.summary or finding.text
-            yield PreflightFinding(check.name, finding.effect, text, finding.remedy, summary)
+            yield PreflightFinding(
+                check.name, finding.effect, text, finding.remedy, summary, finding.keeps_pod
+            )
             if check.ends_look:
                 return
 

@@ -211,12 +211,13 @@ def test_unknown_webhook_settings_leave_guards_unchecked_but_not_rules(settings)
 
 
 @pytest.mark.parametrize("replica_sets", [[owner(WEB, *TWO)], []], ids=["certain", "uncertain"])
-def test_drain_needs_force_for_a_denied_replacement_and_check_fails(replica_sets):
+def test_drain_needs_its_own_flag_for_a_denied_replacement_and_check_fails(replica_sets):
     state = read(owned(WEB, 0, *TWO), replicasets=replica_sets)
-    for force, effect in ((False, "refuse"), (True, "warn")):
-        context = replace(state.context, permits=AcceptedRisks(force=force))
+    for keeps, effect in ((True, "block"), (False, "warn")):
+        context = replace(state.context, permits=AcceptedRisks(force=True), keeps_denied_pods=keeps)
         (remark,) = check_pod(state.pods[0], context).remarks
         assert (remark.reason, remark.effect) == ("replacement-denied", effect)
+        assert remark.keeps_pod is keeps
     assert problem(state).subjects == (WEB,)
 
 

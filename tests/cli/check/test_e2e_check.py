@@ -397,11 +397,12 @@ def test_replacements_that_a_new_guard_denies_are_predicted(usher, bed, check, t
             assert hangs(workload) is _is_held(workload) is (workload is not lenient)
             evict = ("evict", *workload.originals, "-n", workload.namespace)
             for command in (("drain", workload.name), evict):
-                result = usher(*command, *drainer)
-                assert ("[replacement-denied]" in result.stdout) is expected
-                assert result.exit_code == int(expected)
-                forced = usher(*command, "--force", *drainer)
-                assert (forced.exit_code, forced.stderr) == (0, "")
+                for flags in ((), ("--force",)):
+                    result = usher(*command, *flags, *drainer)
+                    assert ("[replacement-denied]" in result.stdout) is expected
+                    assert result.exit_code == int(expected)
+                accepted = usher(*command, "--evict-without-replacement", *drainer)
+                assert (accepted.exit_code, accepted.stderr) == (0, "")
             assert is_denied(workload) is expected
     eventually(lambda: own.list("pods") and added.list("pods"), "a guard that warns admits them")
 
@@ -429,7 +430,34 @@ def test_pod_with_a_denied_replacement_goes_only_if_it_is_released_or_forced(
 
         evict = ("evict", *forced.originals, "-n", forced.namespace, *kubeconfig)
         assert usher(*evict).exit_code == 1
-        assert usher(*evict, "--force", "--timeout=60s").exit_code == 0
+        assert usher(*evict, "--force", "--deadline=1s", "--then-evict").exit_code == 1
+        assert (forced.list("evictionrequests"), forced.remaining()) == ([], forced.originals)
+        assert usher(*evict, "--evict-without-replacement", "--timeout=60s").exit_code == 0
+
+
+def test_forced_drain_evicts_a_bare_pod_and_keeps_those_with_a_denied_replacement(
+    usher, bed, check, tmp_path
+):
+    workload = Workload(bed.cluster).deploy(WAIT_RESPONDER, replicas=2)
+    spec = {"nodeName": workload.name, "containers": [{"name": "c", "image": "c"}]}
+    workload.call("POST", workload.path("pods"), {"metadata": {"name": "debug"}, "spec": spec})
+    drain = ("drain", workload.name, "--force", "--kubeconfig", bed.cluster.plane.kubeconfig())
+
+    def is_predicted():
+        return "[replacement-denied]" in usher(*drain, "--dry-run=client").stdout
+
+    with _denying_budget(bed, check, tmp_path, "--response-budget=0"):
+        eventually(is_predicted, "the new settings are in effect")
+        result = usher(*drain, "--timeout=60s", "-o", "json")
+        left = json.loads(result.stdout.splitlines()[-1])["left"]
+        assert (result.exit_code, {each["name"] for each in left}) == (1, workload.originals)
+        assert all("--evict-without-replacement" in each["reason"] for each in left)
+        assert {pod["metadata"]["name"] for pod in workload.list("pods")} == workload.originals
+        requested = {e["spec"]["target"]["pod"]["name"] for e in workload.list("evictionrequests")}
+        assert requested <= {"debug"}
+
+        result = usher(*drain, "--evict-without-replacement", "--timeout=60s")
+        assert (result.exit_code, workload.list("pods")) == (0, [])
 
 
 @contextmanager

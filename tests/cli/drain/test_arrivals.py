@@ -9,7 +9,15 @@ import pytest
 from cli.drain.arrivals import UNCHECKED, UNCORDONED
 from cluster.failures import Forbidden, Unreachable
 from rules.text.times import format_time
-from tests.fakes.drain_api_server import FORBIDDEN, UNSERVED, Fault, Response, ScriptedCluster
+from tests.fakes.drain_api_server import (
+    DENYING_WEBHOOK,
+    FORBIDDEN,
+    UNSERVED,
+    WITH_DENIED_REPLACEMENT,
+    Fault,
+    Response,
+    ScriptedCluster,
+)
 
 ON_CORDONED_NODE = "started on the cordoned node"
 STEP_SECONDS = 15
@@ -36,6 +44,12 @@ class Pool(ScriptedCluster):
     def add_pod(self, name):
         created = format_time(self.time.now())
         metadata = {"name": name, "namespace": "db", "uid": name, "creationTimestamp": created}
+        self._pods[name] = self.pod | {"metadata": metadata, "spec": {"nodeName": "a"}}
+        self._send("ADDED", self._pods[name])
+
+    def bind_old_pod(self, name, more):
+        """The scheduler had chosen the node before the cordon."""
+        metadata = {"name": name, "namespace": "db", "uid": name, **more}
         self._pods[name] = self.pod | {"metadata": metadata, "spec": {"nodeName": "a"}}
         self._send("ADDED", self._pods[name])
 
@@ -158,6 +172,19 @@ def test_other_new_pods_are_reported_and_not_evicted(steps, reason, capsys):
     output = capsys.readouterr().out
     assert "2 of 3 pods are gone; 1 not evicted" in output
     assert f"db/new {reason}" in output
+
+
+@pytest.mark.parametrize("outage", [0, 10])
+def test_late_pod_is_requested_only_if_usher_admits_its_replacement(outage, capsys):
+    def bind(pool):
+        pool.faults.append(Fault("list validatingwebhook", Unreachable("down"), outage))
+        pool.bind_old_pod("denied", WITH_DENIED_REPLACEMENT)
+        pool.bind_old_pod("plain", WITH_DENIED_REPLACEMENT | {"annotations": {}})
+
+    pool = Pool(bind, EMPTY, remove("plain"))
+    pool.objects["validatingwebhookconfigurations"] = [DENYING_WEBHOOK]
+    assert (pool.drain(), pool.requested) == (1, {"first", "plain", "last"})
+    assert "db/denied may stay down" in capsys.readouterr().out
 
 
 def test_timeout_names_a_new_pod_whose_node_cannot_be_read(capsys):

@@ -16,7 +16,7 @@ from cli.forecast.objects.hold_storage import REQUEST_COUNT, HoldStorage
 from cli.forecast.objects.quotas import ResourceQuota
 from cli.forecast.objects.services import Service
 from cli.forecast.prediction.forecast import forecast_drain
-from cli.forecast.preflight.check import AcceptedRisks, DeniedReplacement, DrainEffect
+from cli.forecast.preflight.check import DeniedReplacement, DrainEffect
 from cli.forecast.preflight.results import check_pod
 from cli.forecast.report.building import build_report
 from cluster.installation.registration.probe import GateAnswer, Probe
@@ -90,7 +90,7 @@ def with_denied_replacements():
     denial = DeniedReplacement("would stay down", "correct its template", is_certain=True)
     state = cluster(*NODES, *pods, pdb(WEB, 2, 1))
     denials = {each.key: denial for each in pods}
-    return with_context(state, denied_replacements=denials, permits=AcceptedRisks(force=True))
+    return with_context(state, denied_replacements=denials)
 
 
 def with_doubtful_surge():

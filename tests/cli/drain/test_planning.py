@@ -375,10 +375,17 @@ def test_later_run_decides_whether_an_uncordon_withdraws_and_keeps_the_deadline(
     assert (CORDONED_NODE_ANNOTATION in annotations) is not keeps
 
 
-def test_request_skips_the_replacement_check_only_with_force_or_for_a_corrected_pod() -> None:
+def test_request_skips_the_replacement_check_only_with_its_flag_or_for_a_corrected_pod() -> None:
     def skips(spec: DrainSpec) -> bool:
         return SKIP_REPLACEMENT_CHECK in spec.request_document(WEB)["metadata"]["annotations"]
 
-    assert skips(replace(DRAIN_SPEC, force=True))
+    assert skips(replace(DRAIN_SPEC, evicts_without_replacement=True))
     assert skips(replace(DRAIN_SPEC, corrected_pods=frozenset({WEB.key})))
     assert not skips(replace(DRAIN_SPEC, corrected_pods=frozenset({Key("shop", "other")})))
+
+
+def test_request_that_skips_the_replacement_check_is_rewritten_without_the_flag() -> None:
+    lenient = replace(DRAIN_SPEC, evicts_without_replacement=True)
+    assert drain_state(WEB, requests=stored(WEB, lenient)).due == (WEB,)
+    assert drain_state(WEB, requests=stored(WEB), order=lenient).due == (WEB,)
+    assert drain_state(WEB, requests=stored(WEB, lenient), order=lenient).waiting == (WEB,)

@@ -86,6 +86,19 @@ def test_timeout_withdraws_active_and_queued_requests():
         assert trial.finish().violations == []
 
 
+@pytest.mark.parametrize(
+    ("objects", "advises"),
+    [(SCENES["responders"].objects, True), (JOB, False)],
+    ids=["responder", "policy"],
+)
+def test_stop_advises_keep_requests_only_if_it_cancels_a_responder(objects, advises):
+    with started(scene(objects), None) as trial:
+        trial.start()
+        output = run_drain(trial, 2)
+        trial.finish()
+    assert ("pass --keep-requests" in output) is advises
+
+
 def test_failed_withdrawal_names_the_pod_and_the_command(monkeypatch):
     async def fail(*_):
         raise Unreachable("connection refused")

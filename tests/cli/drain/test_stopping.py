@@ -7,15 +7,17 @@ from math import inf
 
 import pytest
 
+from cli.commands import drain
 from cli.drain.options import DrainOptions, DryRun
 from cli.drain.printer import DrainPrinter
 from cli.drain.running import DrainRun
+from cli.drain.stop_text import describe_stop
 from cli.drain.stopping import STOP_SECONDS, StopResult
 from cli.forecast.reading.targets import Targets
 from cluster.failures import Unreachable
 from cluster.key import Key
 from tests.fakes import virtual_time
-from tests.fakes.drain_api_server import FORBIDDEN, Fault, ScriptedCluster
+from tests.fakes.drain_api_server import FORBIDDEN, UNSERVED, Fault, ScriptedCluster
 
 POD = Key("db", "db-0")
 TIMEOUT = timedelta(seconds=10)
@@ -43,8 +45,33 @@ class SlowCluster(ScriptedCluster):
         return await super().send_with_reauth(request)
 
 
-def stop(cluster, *, cancel_after=None, **flags):
+class RacingCluster(ScriptedCluster):
+    """The controller evicts the pod just before the withdrawal. No watch shows that in time."""
+
+    def __init__(self, *, terminates):
+        super().__init__(hold=inf)
+        self._terminates = terminates
+
+    async def send_with_reauth(self, request):
+        if request.call.name == "evictionrequests" and request.body and is_withdrawal(request):
+            metadata = self.pod["metadata"] | {"deletionTimestamp": "2026-07-01T12:00:00Z"}
+            self.objects["pods"] = [self.pod | {"metadata": metadata}] if self._terminates else []
+        return await super().send_with_reauth(request)
+
+
+def stop(cluster, **how):
     """Return the result of the withdrawal, and the seconds that the drain has run."""
+    run, seconds = run_until_stopped(cluster, **how)
+    return run.stopped, seconds
+
+
+def last_words(cluster, **how):
+    run, _ = run_until_stopped(cluster, **how)
+    with drain.command.make_context("usher drain", ["old"]):
+        return "\n".join(describe_stop(run, is_interrupted=True))
+
+
+def run_until_stopped(cluster, *, cancel_after=None, **flags):
     run = DrainRun(DrainOptions(nodes=("old",), force=True, **flags).settings())
 
     async def work():
@@ -61,8 +88,7 @@ def stop(cluster, *, cancel_after=None, **flags):
         await asyncio.sleep(STOP_SECONDS)
         return seconds
 
-    seconds = virtual_time.run(work(), "cluster")
-    return run.stopped, seconds
+    return run, virtual_time.run(work(), "cluster")
 
 
 @pytest.mark.parametrize("how", [{"timeout": TIMEOUT}, {"cancel_after": 10}], ids=str)
@@ -119,6 +145,50 @@ def test_request_of_a_killed_run_is_withdrawn_by_the_next():
     cluster = ScriptedCluster(hold=inf)
     stop(cluster, timeout=TIMEOUT, keep_requests=True)
     assert (stop(cluster, timeout=TIMEOUT)[0], cluster.intents) == (StopResult(1), ["Withdrawn"])
+
+
+@pytest.mark.parametrize("how", [{"timeout": TIMEOUT}, {"cancel_after": 10}], ids=str)
+@pytest.mark.parametrize("terminates", [False, True])
+def test_pod_that_went_meanwhile_is_named_and_does_not_count_as_withdrawn(how, terminates):
+    assert last_words(RacingCluster(terminates=terminates), **how).startswith(
+        "\nThese pods went before the command had stopped:\n  db/db-0\n\n0 requests withdrawn.\n"
+    )
+
+
+def test_pod_that_went_during_a_failing_withdrawal_is_not_said_to_be_at_risk():
+    cluster = ScriptedCluster(Fault(PATCH, FORBIDDEN, inf, is_withdrawal), hold=15)
+    assert stop(cluster, timeout=TIMEOUT)[0] == StopResult(gone=[POD])
+
+
+def test_failed_list_of_pods_does_not_count_as_their_departure():
+    def is_stopped(_request):
+        return cluster.intents == ["Withdrawn"]
+
+    cluster = ScriptedCluster(Fault("list pods", FORBIDDEN, inf, is_stopped), hold=inf)
+    assert stop(cluster, timeout=TIMEOUT)[0] == StopResult(1)
+
+
+def test_signal_before_the_first_write_names_the_requests_of_an_earlier_run():
+    def is_dry_run(request):
+        return "dryRun" in request.query
+
+    cluster = ScriptedCluster(Fault("patch nodes", UNSERVED, 2, is_dry_run), hold=inf)
+    assert last_words(cluster, cancel_after=1) == ""
+
+    cluster = ScriptedCluster(hold=inf)
+    stop(cluster, timeout=TIMEOUT, keep_requests=True)
+    cluster.faults = [Fault("patch nodes", UNSERVED, 2, is_dry_run)]
+    assert last_words(cluster, cancel_after=1) == (
+        "\nThese pods can still be evicted, because an earlier run's requests are open:\n"
+        "  db/db-0\n"
+        "To stop: usher drain --withdraw old"
+    )
+
+
+def test_signal_before_the_first_read_says_that_earlier_requests_may_be_open():
+    words = last_words(ScriptedCluster(), cancel_after=0.001)
+    assert "If an earlier run has left requests" in words
+    assert words.endswith("To stop: usher drain --withdraw old")
 
 
 @pytest.mark.parametrize("dry_run", DryRun)

@@ -1,9 +1,9 @@
 """Usher would deny a pod's replacement.
 
 Such a pod is older than a rule or guard that its pod template breaks, or than a policy whose
-responders make it break a guard. ``usher drain`` and ``usher evict`` refuse it without
-``--force``, and ``usher check`` fails. The gate holds a pod whose own responders would be denied,
-even if its template has been corrected since.
+responders make it break a guard. Without ``--evict-without-replacement``, ``usher drain`` and
+``usher evict`` keep it, evict the other pods, and exit with 1. ``usher check`` fails. The gate
+holds a pod whose own responders would be denied, even if its template has been corrected since.
 
 Remedy: Correct the policy, or the pod template (restarts the pods). Until then, do not evict,
 delete or restart the workload's pods, because they would stay down.
@@ -21,15 +21,19 @@ from cli.forecast.preflight.check import (
     PreflightCheck,
     PreflightContext,
 )
+from rules.admission.responders import effective_responders_pod, responder_list_error
 from rules.text.hazards import RESTARTS
 
 
 def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     if denial := context.denied_replacements.get(pod.key):
-        if context.permits.force:
+        if not context.keeps_denied_pods:
             return CheckFinding(DrainEffect.WARN, denial.problem, denial.remedy)
-        remedy = f"{denial.remedy}. With --force, it is evicted anyway"
-        return CheckFinding(DrainEffect.REFUSE, denial.problem, remedy)
+        remedy = denial.remedy
+        # No flag helps a pod with an invalid list, because its EvictionRequest would be invalid.
+        if responder_list_error(effective_responders_pod(pod), context.now) is None:
+            remedy += ". With --evict-without-replacement, it is evicted anyway"
+        return CheckFinding(DrainEffect.BLOCK, denial.problem, remedy, keeps_pod=True)
     cause = context.gate_denials.get(pod.key)
     if cause is None or context.is_requested:
         return None
@@ -43,7 +47,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
 REASON = PreflightCheck(
     "replacement-denied",
     __doc__,
-    (DrainEffect.WARN, DrainEffect.REFUSE),
+    (DrainEffect.WARN, DrainEffect.BLOCK),
     _check,
     explains_hang=True,
 )
