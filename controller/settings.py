@@ -17,6 +17,7 @@ from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
 from controller.add_ons.keep_available.add_on import AvailabilityAddOn
 from controller.add_ons.node_health.add_on import NodeHealthAddOn
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from controller.add_ons.outcomes.add_on import OutcomeAddOn
 from controller.add_ons.policy_status import PolicyReconciler
 from controller.add_ons.surge.add_on import SurgeAddOn
 from controller.add_ons.surge.reconciler import SurgeSettings
@@ -82,6 +83,7 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
     yield AvailabilityAddOn(core, prompts, has_surge=settings.has_surge)
     yield GateAddOn(settings.gate_patience, core)
     yield AbsentResponderAddOn(core)
+    yield OutcomeAddOn(core)
     yield AutoscalerWarningAddOn(core, can_pause=settings.annotate_held_nodes)
     if settings.annotate_held_nodes:
         yield AutoscalerAddOn(settings.installation, core)

@@ -10,13 +10,12 @@ from aiohttp.web import HTTPException
 from prometheus_client import Counter, Histogram, disable_created_metrics
 
 from cluster.process.containment import ContainedRegistry
-from cluster.process.metrics import MetricFactory, register_process_metrics
+from cluster.process.metrics import MetricFactory, NamespaceCounter, register_process_metrics
 from rules.catalog import GUARDS
 from rules.evaluate import Verdict
 from rules.model.decode import KIND_SCHEMAS
 from rules.model.request import STATUS
 from rules.mutate import MutationResult
-from rules.text.formats import is_dns_label
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, resource_plural
@@ -35,38 +34,6 @@ _RESOURCES: Final = frozenset(resource_plural(kind) for _, _, kind in KIND_SCHEM
 _SUBRESOURCES: Final = ("", STATUS, "eviction")
 
 
-MAX_SERIES: Final = 2000
-OTHER_NAMESPACES: Final = "(other)"
-"""No namespace can have this name."""
-
-
-class ViolationCounter:
-    """Counts violations in each namespace, in a bounded number of series."""
-
-    def __init__(self, new: MetricFactory, name: str, subject: str, *labels: str) -> None:
-        """``subject`` begins the metric's description. ``labels`` must have few values."""
-        # Prometheus gives the label `namespace` to the pod that it scrapes.
-        self._counter = new.counter(
-            name,
-            f"{subject}, by the object's namespace. After {MAX_SERIES:,} "
-            f"series, further namespaces count as {OTHER_NAMESPACES}.",
-            *labels,
-            "resource_namespace",
-        )
-        self._series: dict[tuple[str, ...], Counter] = {}
-
-    def count(self, namespace: str, *labels: str) -> None:
-        """``namespace`` is "" for a cluster-scoped object."""
-        series = self._series.get((*labels, namespace)) or self._add_series(namespace, *labels)
-        series.inc()
-
-    def _add_series(self, namespace: str, *labels: str) -> Counter:
-        if len(self._series) >= MAX_SERIES or (namespace and not is_dns_label(namespace)):
-            namespace = OTHER_NAMESPACES
-        series = self._series[*labels, namespace] = self._counter.labels(*labels, namespace)
-        return series
-
-
 class WebhookMetrics:
     def __init__(self) -> None:
         # The *_created series would double the output.
@@ -83,10 +50,10 @@ class WebhookMetrics:
             buckets=BUCKETS,
         )
         self._violations = new.counter("violations", "Rule violations.", "rule", "enforcement")
-        self._guard_violations = ViolationCounter(
+        self._guard_violations = NamespaceCounter(
             new, "guard_violations", "Guard violations in any mode", "guard"
         )
-        self._namespace_violations = ViolationCounter(
+        self._namespace_violations = NamespaceCounter(
             new, "namespace_violations", "Rule violations except in dry runs", "rule", "enforcement"
         )
         self._mutations = new.counter("mutations", "Mutations applied.", "mutation")

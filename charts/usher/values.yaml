@@ -565,7 +565,7 @@ metrics:
     labels: {}
     # Labels of each alert, for your Alertmanager.
     alertLabels: {}
-    # Namespaces for which `UsherEvictionOverdue` does not fire.
+    # Namespaces for which `UsherEvictionOverdue` and `UsherPodsUnprepared` do not fire.
     ignoredNamespaces: []
     # Overrides of `threshold`, `for`, `severity` and `enabled` by alert name: `UsherQueueSlow:
     # {threshold: 30, for: 30m}`.

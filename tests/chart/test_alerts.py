@@ -40,6 +40,7 @@ STORED = "usher_controller_stored_objects"
 CONTROLLER_READS = "usher_controller_reading_failures_total"
 WEBHOOK_READS = "usher_webhook_gate_reading_failures_total"
 VIOLATIONS = "usher_webhook_namespace_violations_total"
+OUTCOMES = "usher_controller_pod_outcomes_total"
 BUNDLE_WRITES = "usher_certs_ca_bundle_writes_total"
 AGENTS = [target(f"usher-{index}", "certs-health") for index in range(3)]
 CONFIGURATIONS = 9
@@ -182,6 +183,11 @@ SINGLE_EVENTS = {
         {"name": "validate.usher.dev", "error_type": "calling_webhook_error"},
     ),
     "UsherCertificateUnusable": ("usher_webhook_certificate_reload_failures_total", WEBHOOK, {}),
+    "UsherPodsUnprepared": (
+        OUTCOMES,
+        LEADER,
+        {"outcome": "unprepared", "resource_namespace": "shop"},
+    ),
     "UsherPlannedWriteRefused": ("usher_controller_planned_writes_refused_total", LEADER, {}),
 }
 """The alerts for which one event is enough, with their counters."""
@@ -257,6 +263,27 @@ def test_dashboard_tells_a_denied_namespace_from_a_warned_one():
     query = re.sub(r"\$(namespace|job)", ".*", query).replace("$__range", "40m")
     assert metrics.label_values(query, "resource_namespace") == {"shop", "warned"}
     assert metrics.label_values(query, "enforcement") == {"deny", "warn"}
+
+
+def count_outcomes(metrics, **namespaces):
+    for namespace, outcome in namespaces.items():
+        metrics.set(OUTCOMES, LEADER, fresh(1), outcome=outcome, resource_namespace=namespace)
+
+
+def test_only_unprepared_pods_outside_the_ignored_namespaces_raise_an_alert():
+    metrics = Metrics()
+    count_outcomes(metrics, shop="prepared", db="not-replaced", ci="unprepared")
+    rule = {"enabled": True, "ignoredNamespaces": ["ci"]}
+    assert metrics.fired({"metrics": {"prometheusRule": rule}}) == set()
+    assert metrics.fired() == {"UsherPodsUnprepared"}
+
+
+def test_dashboard_names_the_namespaces_whose_pods_did_not_go_prepared():
+    metrics = Metrics()
+    count_outcomes(metrics, shop="prepared", db="not-replaced", ci="unprepared")
+    _, query = dashboard_queries("Outcomes of pods")
+    query = re.sub(r"\$(namespace|job)", ".*", query).replace("$__rate_interval", "5m")
+    assert metrics.label_values(query, "resource_namespace") == {"db", "ci"}
 
 
 def dashboard_queries(title):

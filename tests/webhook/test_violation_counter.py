@@ -2,12 +2,11 @@
 
 from prometheus_client import CollectorRegistry
 
-from cluster.process.metrics import MetricFactory
+from cluster.process.metrics import MAX_SERIES, OTHER_NAMESPACES, MetricFactory, NamespaceCounter
 from rules.evaluate import Policy
 from rules.rule import Enforcement
 from tests.builders.reviews import eviction_request, review
 from tests.webhook.running import running
-from webhook.metrics import MAX_SERIES, OTHER_NAMESPACES, ViolationCounter
 
 METRIC = "usher_webhook_guard_violations_total"
 BY_MODE = "usher_webhook_namespace_violations_total"
@@ -16,7 +15,7 @@ GUARD = "response-budget"
 
 def counted(namespaces):
     registry = CollectorRegistry()
-    counter = ViolationCounter(
+    counter = NamespaceCounter(
         MetricFactory(registry, "usher_webhook_"), "guard_violations", "Violations", "guard"
     )
     for namespace in namespaces:

@@ -15,6 +15,7 @@ from prometheus_client.registry import Collector
 from certs.metrics import AgentMetrics as CertificateMetrics
 from controller.add_ons.gate_requests.reconciler import withdrawals_counter
 from controller.add_ons.node_health.metrics import NodeMetrics, ZoneCollector
+from controller.add_ons.outcomes.reporter import outcomes_counter
 from controller.add_ons.surge.metrics import SurgeMetrics
 from controller.add_ons.wait_responder.add_on import waiting_pods_gauge
 from controller.eviction.caches import InformerCaches
@@ -71,6 +72,7 @@ def controller() -> list[Family]:
         )
     )
     withdrawals_counter(registry)
+    outcomes_counter(registry)
     NodeMetrics(registry)
     registry.register(ZoneCollector(lambda: None, lambda: datetime.now(UTC)))
     SurgeMetrics(registry)

@@ -335,6 +335,17 @@ count_over_time((
   severity: warning
   summary: An Eviction in namespace {{ "{{" }} $labels.target_namespace }} is overdue ({{ "{{" }} $labels.reason }}).
   description: Run usher status -n {{ "{{" }} $labels.target_namespace }} to see the cause.
+- alert: UsherPodsUnprepared
+  {{- $ignored := "" }}
+  {{- with .values.metrics.prometheusRule.ignoredNamespaces }}{{ $ignored = printf `,resource_namespace!~"%s"` (join "|" .) }}{{ end }}
+  expr: |-
+    sum by (resource_namespace) (
+      {{- include "usher.increase" (dict "counter" (printf `usher_controller_pod_outcomes_total{%s,outcome="unprepared"%s}` $release $ignored) "range" $long) | nindent 6 }}
+    )
+  above: 0
+  severity: warning
+  summary: A protected pod in namespace {{ "{{" }} $labels.resource_namespace }} has left unprepared.
+  description: Its work may be lost. The Event LeftUnprepared and the controller container's log name the pod and the reason.
 - alert: UsherObjectsPileUp
   # With 30,000 pods, the leader needs 185 MiB of its default 256Mi for twice as many objects.
   expr: sum(max by (resource) (usher_controller_stored_objects{ {{- $release }},resource=~"evictions|evictionrequests"}))

@@ -26,7 +26,6 @@ from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.model.lifecycle.request_metadata import (
     ANNOTATION_PREFIX,
     CACHED_ANNOTATIONS,
-    CALLER_ANNOTATION,
     CALLER_PREFIX,
 )
 from rules.pod.responder_lists import OWN_RESPONDERS, annotation_path
@@ -39,7 +38,6 @@ _ANNOTATIONS: Final = (
     RESPONDERS_ANNOTATION,
     OWN_RESPONDERS,
     KARPENTER_MARK,
-    CALLER_ANNOTATION,
     *CACHED_ANNOTATIONS,
     UNBLOCK_ANNOTATION,
     RELEASE_ANNOTATION,

@@ -5,11 +5,18 @@ entry's timestamps.
 """
 
 from collections.abc import Sequence
+from typing import Final
 
 from msgspec import Struct
 
 from rules.field import Path
 from rules.model.api import MAX_TARGET_RESPONDERS, EvictionStatus, ResponderState, ResponderStatus
+
+GAVE_UP_PREFIX: Final = "Gave up:"
+"""Starts the last message of a responder that completes without having prepared its pod.
+
+The API has no field for that, so this is part of the responder protocol.
+"""
 
 _FIELD = Path("status.responders")
 _UNSET = ResponderStatus()

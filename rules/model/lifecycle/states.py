@@ -38,6 +38,8 @@ EVICTION_INVALID: Final = "EvictionInvalid"
 """The Failed reason for an invalid target. It is final for an EvictionRequest too."""
 CANCELED: Final = "CanceledDueToNoRequesters"
 """The Failed reason after all requesters have withdrawn."""
+DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
+"""The Failed reason after a deadline. The upstream controller has no deadlines."""
 FINAL_CONDITIONS: Final = (ConditionType.TARGET_EVICTED, ConditionType.FAILED)
 """The conditions that end an eviction when they are True."""
 

@@ -1,0 +1,1 @@
+"""Reports whether each pod that Usher has held or evicted went prepared."""
