@@ -17,6 +17,7 @@ from rules.model.facts import NO_FACTS, Facts, Lookup
 from rules.model.request import Request
 from rules.mutate import UNCHANGED, MutationPolicy, MutationResult, MutationRun
 from rules.rule_parts.patch import Document
+from rules.warnings.finished_requests import FinishedRequest, finished_request
 from webhook.denial_recorder import DenialRecorder
 from webhook.metrics import WebhookMetrics
 from webhook.policy_warnings import with_effectiveness
@@ -72,14 +73,32 @@ class ValidatingEndpoint:
             verdict = type_error_verdict(review, self._policy)
             return PendingReview({}, lambda _: self._decide(review, verdict, began))
         validation = Validation(review.request, self._policy)
+        if finished := finished_request(review.request, self._policy.controllers):
+            return self._start_with_warning(review, validation, finished, began)
         return PendingReview(
             validation.needed_lookups(),
             lambda facts: self._decide(review, validation.verdict(facts), began),
         )
 
-    def _decide(self, review: Review, verdict: Verdict, began: float) -> bytes:
+    def _start_with_warning(
+        self, review: Review, validation: Validation, finished: FinishedRequest, began: float
+    ) -> PendingReview:
+        """Also check whether another pod has the name of a finished request's target."""
+
+        def decide(facts: Facts) -> bytes:
+            return self._decide(review, validation.verdict(facts), began, finished.warnings(facts))
+
+        lookups = validation.needed_lookups()
+        # Overload or a timeout must not fail a write that only the warning has made wait.
+        return PendingReview(
+            finished.needed_lookups() | lookups, decide, answers_anyway=lambda _: not lookups
+        )
+
+    def _decide(
+        self, review: Review, verdict: Verdict, began: float, warnings: Sequence[str] = ()
+    ) -> bytes:
         verdict = with_effectiveness(verdict, review, self._policy)
-        body = encode(review, verdict)
+        body = encode(review, verdict, warnings)
         self._metrics.record_validation(review, verdict, perf_counter() - began)
         if verdict.violations:
             _log.info(**_verdict_log_fields(review, verdict))

@@ -164,10 +164,11 @@ class ReviewHandlers:
                         await side_effect(leave)
                     return facts
         except OverloadedError as error:
-            if pending.answers_anyway(error):
+            if not pending.answers_anyway(error):
+                raise
+            if gate:
                 self._metrics.count_shed_gate_call()
-                return NO_FACTS
-            raise
+            return NO_FACTS
         except (ClusterLookupError, TimeoutError) as error:
             _log.error(
                 "API server lookup failed",

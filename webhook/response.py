@@ -54,15 +54,18 @@ def decision(verdict: Verdict) -> str:
     return result
 
 
-def encode(review: Review, verdict: Verdict) -> bytes:
+def encode(review: Review, verdict: Verdict, other_warnings: Sequence[str] = ()) -> bytes:
     """Encode the response of /validate."""
-    return _to_json(respond(review, verdict))
+    return _to_json(respond(review, verdict, other_warnings))
 
 
-def respond(review: Review, verdict: Verdict) -> dict[str, Any]:
-    """Build the AdmissionReview response of /validate, deterministically."""
+def respond(review: Review, verdict: Verdict, other_warnings: Sequence[str] = ()) -> dict[str, Any]:
+    """Build the AdmissionReview response of /validate, deterministically.
+
+    ``other_warnings`` come from no rule, and do not change the verdict.
+    """
     response: dict[str, Any] = {"uid": review.uid, "allowed": True}
-    warnings = unjudged_warnings(review, verdict)
+    warnings = [*unjudged_warnings(review, verdict), *other_warnings]
     if verdict.violations:
         warned = verdict.violations_by_enforcement(Enforcement.WARN)
         warnings += [f"{each.error} (rule {each.rule})" for each in warned]

@@ -34,6 +34,7 @@ from rules.model.facts import (
     EvictPermissionLookup,
     EvictPermissionResult,
     Facts,
+    FreshPodLookup,
     LivePod,
     Lookup,
     LookupResult,
@@ -266,6 +267,8 @@ class CachingStateFinder:
         match lookup:
             case Permission():
                 return await self._has_permission(batch, lookup)
+            case FreshPodLookup(namespace, name):
+                return await self._read_shared(batch, PodLookup(namespace, name), required=True)
             case TargetLookup():
                 return await self._find_target_pod(batch, lookup, required=required)
             case EvictPermissionLookup(target):
@@ -463,8 +466,8 @@ def _access_review_key(user: User, permission: Permission, name: str) -> _Access
 def _describe_lookup(lookup: Lookup) -> str:  # noqa: PLR0911 - one case per lookup type
     """Name a lookup for error messages and logs."""
     match lookup:
-        case PodLookup(namespace, name) | PodToEvictLookup(namespace, name):
-            return f"get pod {namespace}/{name}"
+        case PodLookup() | FreshPodLookup() | PodToEvictLookup():
+            return f"get pod {lookup.namespace}/{lookup.name}"
         case TargetLookup(namespace, name, uid):
             return f"find pod {namespace}/{name} with UID {uid}"
         case EvictPermissionLookup(target):

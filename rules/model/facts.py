@@ -86,6 +86,14 @@ class LivePod(NamedTuple):
 
 # The lookups below are dataclasses, because NamedTuples of different types can compare equal.
 @dataclass(frozen=True, slots=True)
+class FreshPodLookup:
+    """A :class:`PodLookup` that no cache answers, even if it can only cause a warning."""
+
+    namespace: str
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
 class TargetLookup:
     """Looks up a target's pod by name and by UID. The result is a :class:`PodsByNameAndUid`."""
 
@@ -219,6 +227,7 @@ NATIVE_RESPONDERS: Final = NativeApiLookup()
 Lookup: TypeAlias = (
     Permission
     | PodLookup
+    | FreshPodLookup
     | TargetLookup
     | EvictPermissionLookup
     | UserLookup
@@ -248,7 +257,7 @@ class Facts(NamedTuple):
     def permits(self, permission: Permission) -> bool:
         return self.answers[permission] is True
 
-    def pod(self, lookup: PodLookup) -> LivePod | None:
+    def pod(self, lookup: PodLookup | FreshPodLookup) -> LivePod | None:
         pod = self.answers[lookup]
         return pod if isinstance(pod, LivePod) else None
 

@@ -41,6 +41,18 @@ def eviction_request(**spec: Any) -> Json:
     }
 
 
+def finished_eviction_request(outcome: str = "TargetEvicted", status: str = "True") -> Json:
+    """Return an EvictionRequest whose condition ``outcome`` has ``status``."""
+    condition = {
+        "type": outcome,
+        "status": status,
+        "reason": "PodDeleted" if outcome == "TargetEvicted" else "EvictionInvalid",
+        "message": "",
+        "lastTransitionTime": "2026-07-01T08:13:00Z",
+    }
+    return eviction_request() | {"status": {"conditions": [condition]}}
+
+
 def eviction(heartbeat: str = "2026-07-01T11:59:00Z") -> Json:
     """Return an Eviction under way, whose first responder last reported at ``heartbeat``."""
     waiting = {
