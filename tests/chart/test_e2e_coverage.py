@@ -12,7 +12,7 @@ from rules.model.policies import POLICY_API_VERSION, ClusterResponderPolicy
 from tests.chart.cluster import Cluster
 from tests.chart.holds import NO_DIALING, STILL_HELD, Pods
 from tests.chart.release import RELEASE, Release, flags
-from tests.chart.released import CHART_E7692896
+from tests.chart.released import CHART_E7692896, RELEASED
 from tests.chart.scene import RESPONDER
 from tests.e2e.waiting import eventually
 from tests.examples.shell import blocks, page
@@ -172,7 +172,7 @@ def test_gates_selectors_exempt_calls_but_a_condition_that_fails_does_not(releas
     upgrade()
 
 
-def test_uninstallation_and_a_rollback_to_0_15_leave_nothing_that_blocks_a_drain(release):
+def test_coverage_starts_with_an_upgrade_outlives_a_rollback_and_ends_with_the_release(release):
     pods = _with_pod(release, "upgraded", WAIT)
     pods.wait_for("job", 403)
     release.uninstall()
@@ -181,5 +181,13 @@ def test_uninstallation_and_a_rollback_to_0_15_leave_nothing_that_blocks_a_drain
     release.helm("install", RELEASE, str(CHART_E7692896), *flags(_values(release)))
     release.upgrade({})
     pods.wait_for("job", 403)
+    release.uninstall()
+    pods.wait_for("job", 201)
+
+    release.helm("install", RELEASE, str(RELEASED[-1]), *flags(_values(release)))
+    release.upgrade({})
+    pods.wait_for("job", 403)
     release.helm("rollback", RELEASE)
+    assert pods.try_evict("job") == 403
+    release.uninstall()
     pods.wait_for("job", 201)
