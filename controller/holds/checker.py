@@ -26,6 +26,7 @@ from controller.eviction.planning.policy_responders import policy_responders
 from controller.eviction.pod_labels import PartialLabels
 from controller.holds.newly_ready import NewlyReadyPods
 from controller.holds.pod_cache import HeldPodCache
+from controller.holds.replacements import Replacements
 from controller.workloads.causes import ReplacementCauses
 from drain.disruption.tolerations import Toleration
 from drain.hold.clock import reset_clocks
@@ -45,12 +46,19 @@ from drain.hold.phases import (
 from drain.hold.pod_view import waiting_pod
 from drain.hold.requests import first_hold, is_open
 from drain.hold.responders import has_disruption_started, has_surge_ended
+from drain.hold.review import StoppedCommand
 from rules.model.api import Eviction, EvictionRequest, EvictionResponder, PodReference
 from rules.model.decode import DecodeError, decode
 from rules.model.facts import PodToEvict
 from rules.model.hold_record import Clocks, ConditionKind, EvictionHold, is_recent, new_hold
 from rules.model.lifecycle.current_eviction import has_ended
-from rules.model.lifecycle.request_metadata import GATE_REQUESTER, is_descheduler_request
+from rules.model.lifecycle.request_metadata import (
+    GATE_REQUESTER,
+    drain_request_name,
+    evict_request_name,
+    is_descheduler_request,
+    node_cordoned_by_command,
+)
 from rules.model.policies import AnyPolicy
 
 _CONTROLLER: Final = "usher-controller"
@@ -104,6 +112,7 @@ class WaitChecker:
         self.newly_ready = NewlyReadyPods(holds, self.nodes, view.pods)
         self.causes = ReplacementCauses(cluster)
         self.events = events
+        self.replacements = Replacements()
         self.sizes_without_surge: dict[Key, int] = {}
         """By workload, the replicas that the owner of a surging Deployment wants. Surge sets it."""
 
@@ -233,6 +242,20 @@ class WaitChecker:
         now = self._cluster.time.now()
         requests = self._view.open_requests(namespace, uid)
         return (each for each in requests if not has_request_expired(each, now))
+
+    def stopped_command(self, hold: EvictionHold) -> StoppedCommand | None:
+        """Describe the ``usher drain`` or ``usher evict`` that has withdrawn the pod's request."""
+        namespace, uid = hold.metadata.namespace, hold.spec.pod.uid
+        names = drain_request_name(hold.spec.node, uid), evict_request_name(uid)
+        entries = (self._view.requests.get(Key(namespace, name)) for name in names)
+        withdrawn = [entry.value for entry in entries if entry and not is_open(entry.value)]
+        if not withdrawn:
+            return None
+        workload = Key(namespace, hold.status.workload.name)
+        return StoppedCommand(
+            has_cordoned=all(map(node_cordoned_by_command, withdrawn)),
+            is_replacement_starting=self.replacements.may_be_starting(workload, uid),
+        )
 
     def goes_last(self, namespace: str, uid: str) -> bool:
         """Whether the pod's record says that it waits for the other pods of its node."""

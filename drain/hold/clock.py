@@ -50,6 +50,12 @@ def last_call_time(status: HoldStatus, now: datetime) -> datetime:
     return now if (status.requested or status.deferred) and is_renewed else recorded
 
 
+def has_reached_limit(status: HoldStatus, now: datetime) -> bool:
+    """Whether a call has come after the limit. ``expired`` alone may be about another policy."""
+    limit = status.limit_time
+    return status.expired and limit is not None and limit <= last_call_time(status, now)
+
+
 def met_policies(status: HoldStatus) -> Mapping[str, datetime]:
     """Return the policies whose conditions are all met, each with the time since when."""
     clocks = status.clocks.policies

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from drain.hold.clock import last_call_time
 from drain.hold.limits import WaitDecision
 from drain.hold.phases import HoldInputs, decide_hold, record_interval
-from drain.hold.workload_answer import WorkloadAnswer, record_answer
+from drain.hold.workload_answer import WorkloadAnswer, is_idle, record_answer
 from rules.model.hold_record import EvictionHold, LastPlace, Phase, Protection
 
 _CALL_DELAY: Final = timedelta(minutes=1)
@@ -59,7 +59,7 @@ def held_neighbor(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> Held
     """Describe a pod that others must wait for. None waits for a PDB or a user's responder."""
     decision = _own_decision(hold, inputs, now)
     limit = _own_limit(decision, inputs)
-    if limit is None or inputs.is_disrupted or not hold.is_open:
+    if limit is None or inputs.is_disrupted or not hold.is_open or is_idle(hold):
         return None
     status = hold.status
     if status.phase == Phase.RELEASED and decision.is_provisional:

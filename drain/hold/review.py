@@ -7,6 +7,7 @@ from drain.hold.autoscaler import end_pause
 from drain.hold.clock import (
     LONGEST_SILENCE,
     MET_TIME,
+    has_reached_limit,
     last_call_time,
     note_conditions,
     reset_clocks,
@@ -57,6 +58,8 @@ class StoppedCommand(NamedTuple):
     """A ``usher drain`` or ``usher evict`` whose request is withdrawn. It may be run again."""
 
     has_cordoned: bool
+    is_replacement_starting: bool = False
+    """Whether surge has added a replica for the pod, and its new pod is not ready."""
 
 
 class Observation(NamedTuple):
@@ -162,16 +165,36 @@ def _follow_calls(hold: EvictionHold, seen: Observation, now: datetime) -> Evict
             hold = _given_up(hold, "its request was withdrawn")
         else:
             hold = take_step(hold, Step.FINISH, reason=_FINISHED_REASON)
-    return _with_conditions(hold, seen, now)
+    return _without_idle_availability_clocks(_with_conditions(hold, seen, now), seen, now)
+
+
+def _without_idle_availability_clocks(
+    hold: EvictionHold, seen: Observation, now: datetime
+) -> EvictionHold:
+    """After a stop, the clock of ``keepAvailable`` runs only while a replacement is awaited.
+
+    In any other time, a running command would have moved the pod, or started its surge. If that
+    time counted, the next run could find the limit passed, and take the workload down.
+    """
+    status, command = hold.status, seen.stopped_command
+    has_other_caller = status.deferred or status.last_call_time in status.callers.values()
+    if command is None or has_other_caller or has_reached_limit(status, now):
+        return hold
+    if status.workload.is_surged and not command.is_replacement_starting:
+        return without_clocks(hold, lambda clock: clock.is_availability)
+    return without_clocks(hold, lambda clock: clock.is_availability and bool(clock.met_time))
 
 
 def _awaits_next_run(hold: EvictionHold, seen: Observation) -> bool:
     """Whether a stopped command counts as a caller that has stopped retrying.
 
-    Giving its drain up at once would reset a clock, and a loop of short runs would never end.
+    Giving its drain up at once would reset a clock and undo a surge, and a loop of short runs would
+    never end.
     """
     has_clock = any(clock.ends_with_drain for clock in hold.status.clocks.policies)
-    return has_clock and seen.stopped_command is not None
+    workload = hold.status.workload
+    has_progress = has_clock or workload.is_surged or workload.takes_turns
+    return has_progress and seen.stopped_command is not None
 
 
 def _with_conditions(hold: EvictionHold, seen: Observation, now: datetime) -> EvictionHold:
@@ -218,8 +241,8 @@ def _end_stopped_drain(
     # Retries are recorded rarely, so the last one may have come this late.
     drain = Drain(max(calls) + RARE_RECORD, status.cordoned, status.autoscaler)
     node = seen.inputs.node.drain
-    if not patience:  # an uncordon ends nothing, but the record must not stay forever
-        patience, node = LONGEST_SILENCE, None
+    if not patience:  # an uncordon ends only a command's drain, but no record may stay forever
+        patience, node = LONGEST_SILENCE, None if status.callers else node
     if (cause := give_up_cause(drain, node, patience, now)) is None:
         return hold, None
     reason = describe_withdrawal(cause, hold.spec.node, patience)

@@ -44,11 +44,23 @@ def concerns_workload(hold: EvictionHold) -> bool:
 
 def wants_turn(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> bool:
     """Whether nothing but a turn keeps the pod from being evicted."""
+    if is_idle(hold):
+        return False  # it could not use a turn, which costs a write every few seconds
     stored, workload = hold.status.workload, WorkloadStatus()
     if stored.takes_turns:  # a pod that goes last can still use a turn after its atMost
         workload = WorkloadStatus(protection=Protection.TURNS, last=stored.last)
     without_turn = hold.with_status(workload=workload)
     return hold.is_open and decide_hold(without_turn, inputs, now).awaits_workload
+
+
+def is_idle(hold: EvictionHold) -> bool:
+    """Whether the pod waits for nothing but the next run of a stopped command."""
+    return _is_stopped(hold) and bool(hold.status.workload.name) and not hold.has_availability_clock
+
+
+def _is_stopped(hold: EvictionHold) -> bool:
+    """Whether the pod has had only requests, which have ended. No retry is then on its way."""
+    return not (hold.status.requested or hold.status.deferred or hold.status.callers)
 
 
 def availability_limit(inputs: HoldInputs) -> timedelta:
@@ -175,7 +187,7 @@ def _note_room(
     if answer.protection is Protection.SURGE and not (inputs.pod and inputs.pod.workload):
         return hold  # the pod has crashed, so every other writer records its condition as met
     since = answer.room_since
-    if since is not None and now - since < _BRIEF_ROOM:
+    if since is not None and now - since < _BRIEF_ROOM and not _is_stopped(hold):
         return hold
 
     def is_met(clock: PolicyClock) -> bool | None:

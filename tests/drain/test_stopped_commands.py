@@ -1,16 +1,25 @@
-"""A stopped ``usher drain`` keeps its clocks as long as a ``kubectl drain`` that has stopped."""
+"""A stopped ``usher drain`` keeps its hold as long as a ``kubectl drain`` that has stopped."""
+
+from datetime import timedelta
 
 import pytest
 
+from drain.hold.order import held_neighbor
 from drain.hold.phases import Step, take_step
 from drain.hold.review import Observation, StoppedCommand, review_hold
+from drain.hold.workload_answer import record_answer, wants_turn
 from rules.model.hold_record import Phase
 from rules.model.lifecycle.request_metadata import drain_request_name, evict_request_name
-from tests.builders.availability_holds import serving
-from tests.builders.holds import NEW, OPEN, PATIENCE, at, call, inputs, request
+from tests.builders.availability_holds import NO_ROOM, SURGED, TURN, serving
+from tests.builders.holds import NEW, OPEN, PATIENCE, at, call, inputs, policy, request
 
 DRAIN, EVICT = StoppedCommand(has_cordoned=True), StoppedCommand(has_cordoned=False)
+STARTING = DRAIN._replace(is_replacement_starting=True)
 REQUESTED = request(NEW, serving())
+
+
+def with_answer(answer, hold=REQUESTED, minutes=0):
+    return record_answer(hold, answer, serving(), at(minutes))
 
 
 def reviewed(hold, command, seen, *minutes, **more):
@@ -54,3 +63,65 @@ def test_hold_with_only_lasting_clocks_is_abandoned_at_once_and_keeps_them():
     hold = request(NEW, inputs("job"))
     after = reviewed(hold, DRAIN, inputs("job"), 1)
     assert (after.status.phase, after.status.clocks) == (Phase.ABANDONED, hold.status.clocks)
+
+
+def test_clock_runs_on_while_a_replacement_is_starting():
+    hold = reviewed(with_answer(SURGED), STARTING, serving(), 1, 2, 20)
+    assert hold.status.clocks == REQUESTED.status.clocks
+
+
+def test_clock_is_reset_if_no_replacement_is_starting_but_the_drain_is_not_given_up():
+    hold = reviewed(with_answer(SURGED), DRAIN, serving(), 1, 2, 20)
+    assert hold.is_kept_available
+    assert not hold.has_availability_clock
+    assert reviewed(hold, DRAIN, serving(), 26) is None
+
+
+def test_other_policies_keep_their_clocks():
+    seen = serving("job")
+    before = record_answer(request(NEW, seen), SURGED, seen, at(0))
+    (job,) = (each for each in before.status.clocks.policies if not each.is_availability)
+    assert reviewed(before, DRAIN, seen, 1).status.clocks.policies == (job,)
+
+
+def test_limit_that_a_run_has_reached_stays_reached():
+    hold = request(with_answer(SURGED), serving(), 11)
+    assert reviewed(hold, DRAIN, serving(), 11, 12).status.expired
+
+
+def test_another_policys_limit_does_not_keep_the_clock():
+    seen = serving(policy("job", atMost="1m"))
+    hold = request(record_answer(request(NEW, seen), SURGED, seen, at(0)), seen, 2)
+    assert hold.status.expired
+    assert not reviewed(hold, DRAIN, seen, 2).has_availability_clock
+
+
+def test_clock_that_another_tool_has_started_since_is_kept():
+    hold = reviewed(with_answer(SURGED), DRAIN, serving(), 1)
+    hold = call(hold, serving(), 2, Step.AWAIT)
+    assert reviewed(hold, DRAIN, serving(), 2.1).has_availability_clock
+
+
+@pytest.mark.parametrize(
+    ("answer", "is_reset"),
+    [(NO_ROOM, False), (NO_ROOM._replace(room_since=at(1)), True), (TURN, True)],
+    ids=["no room", "room for another pod", "its turn"],
+)
+def test_clock_of_a_replica_is_reset_as_soon_as_its_workload_has_room(answer, is_reset):
+    hold = with_answer(answer, reviewed(with_answer(NO_ROOM), DRAIN, serving(), 1), 1)
+    hold = reviewed(hold, DRAIN, serving(), 1)
+    assert hold.is_open
+    assert hold.has_availability_clock is not is_reset
+    assert wants_turn(hold, serving(), at(1)) is not is_reset
+
+
+def test_no_pod_waits_for_one_that_only_awaits_the_next_run():
+    surged = with_answer(SURGED)
+    assert held_neighbor(reviewed(surged, STARTING, serving(), 1), serving(), at(1))
+    assert held_neighbor(reviewed(surged, DRAIN, serving(), 1), serving(), at(1)) is None
+
+
+def test_uncordon_gives_up_a_stopped_drain_even_without_patience():
+    hold = reviewed(with_answer(SURGED), STARTING, serving(), 1)
+    seen = Observation(serving(node=OPEN), stopped_command=STARTING)
+    assert review_hold(hold, seen, timedelta(), at(2)).hold is None

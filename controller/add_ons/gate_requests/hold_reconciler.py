@@ -18,24 +18,12 @@ from drain.hold.clock import met_policies
 from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs
 from drain.hold.requests import awaits_responders, has_old_hold, is_open
-from drain.hold.review import (
-    Observation,
-    OpenRequests,
-    StoppedCommand,
-    may_have_missed_cordon,
-    review_hold,
-)
+from drain.hold.review import Observation, OpenRequests, may_have_missed_cordon, review_hold
 from drain.node import NodeDrainState
 from rules.model.api import TERMINAL_PHASES, EvictionRequest
 from rules.model.hold_record import EvictionHold, Phase
 from rules.model.lifecycle import old_hold_format
-from rules.model.lifecycle.request_metadata import (
-    drain_request_name,
-    evict_request_name,
-    is_done,
-    last_eviction_call_time,
-    node_cordoned_by_command,
-)
+from rules.model.lifecycle.request_metadata import is_done, last_eviction_call_time
 from rules.text.times import ZERO
 
 GATE_HOLD: Final = "gate-hold"
@@ -54,6 +42,7 @@ class HoldReconciler:
         self._holds = core.waits.holds
         self._withdrawals = withdrawals
         self._holds.listeners.append(lambda key: self._enqueue(*key))
+        self._waits.replacements.listeners.append(self._replacement_changed)
 
     async def enqueue_all(self) -> None:
         await self._holds.informer.synced.wait()
@@ -65,6 +54,11 @@ class HoldReconciler:
 
     def enqueue_pod(self, namespace: str, uid: str) -> None:
         if self._holds.get(namespace, uid) or self._unrecorded_request(namespace, uid):
+            self._enqueue(namespace, uid)
+
+    def _replacement_changed(self, namespace: str, uid: str) -> None:
+        hold = self._holds.get(namespace, uid)
+        if hold and self._waits.stopped_command(hold):
             self._enqueue(namespace, uid)
 
     def _enqueue(self, namespace: str, uid: str) -> None:
@@ -133,17 +127,8 @@ class HoldReconciler:
             requests=self._open_requests(namespace, uid),
             is_withdrawn=gate_request is not None and not is_open(gate_request),
             is_usher_paused=self._core.lead.pause is not None,
-            stopped_command=self._stopped_command(hold),
+            stopped_command=self._waits.stopped_command(hold),
         )
-
-    def _stopped_command(self, hold: EvictionHold) -> StoppedCommand | None:
-        namespace, uid = hold.metadata.namespace, hold.spec.pod.uid
-        names = drain_request_name(hold.spec.node, uid), evict_request_name(uid)
-        entries = (self._core.view.requests.get(Key(namespace, name)) for name in names)
-        withdrawn = [entry.value for entry in entries if entry and not is_open(entry.value)]
-        if not withdrawn:
-            return None
-        return StoppedCommand(has_cordoned=all(map(node_cordoned_by_command, withdrawn)))
 
     def _open_requests(self, namespace: str, uid: str) -> OpenRequests | None:
         requests = partial(self._waits.open_requests, namespace, uid)

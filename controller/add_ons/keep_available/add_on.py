@@ -258,7 +258,7 @@ class AvailabilityAddOn(AddOn):
         turn = self._turn_of(key, holds, workload.available, now)
         answers = plan_answers(workload, applicants, turn, now)
         for uid in sorted(called.keys() - answers.keys()):
-            if called[uid].hold.status.workload.is_surged:
+            if self._is_surged(pods[uid]):
                 has_ended = called[uid].inputs.has_surge_ended
                 answers[uid] = answer_during_surge(workload, has_ended=has_ended)
         neighbors = WorkloadNeighbors(self._neighbors, key)
@@ -410,20 +410,37 @@ class AvailabilityAddOn(AddOn):
     def _replica(self, pod: CachedPod, doubtful: Collection[str]) -> Replica:
         is_doubtful, since = pod.uid in doubtful, self._unready.since(pod)
         is_available = pod.value.health.is_ready and not (is_doubtful or self._is_leaving(pod))
+        is_available &= pod.uid not in self._core.waits.replacements.of(workload_key(pod)).surplus
         return Replica(pod.key.name, pod.uid, is_available, template_of(pod), since, is_doubtful)
 
     def _is_leaving(self, pod: CachedPod) -> bool:
         namespace, waits = pod.key.namespace, self._core.waits
         if pod.value.health.is_deleted or waits.has_disruption_started(namespace, pod.uid):
             return True
-        eviction = waits.unfinished_eviction(namespace, pod.uid)
-        has_started = eviction is not None and SURGE_RESPONDER in started_responders(eviction)
-        return has_started and self._is_replaced_by_surge(pod)
+        return self._is_replaced_by_surge(pod) and self._may_have_begun_surge(pod)
+
+    def _may_have_begun_surge(self, pod: CachedPod) -> bool:
+        """A replacement can outlast the Eviction in which surge has started it."""
+        waits = self._core.waits
+        if self._has_replacement(pod) or not waits.replacements.is_complete:
+            return True
+        eviction = waits.unfinished_eviction(pod.key.namespace, pod.uid)
+        return eviction is not None and SURGE_RESPONDER in started_responders(eviction)
+
+    def _has_replacement(self, pod: CachedPod) -> bool:
+        return pod.uid in self._core.waits.replacements.of(workload_key(pod)).replaced
+
+    def _is_surged(self, pod: CachedPod) -> bool:
+        """The next drain of an only pod can begin before the last one's surge has been undone."""
+        hold = self._holds.get(pod.key.namespace, pod.uid)
+        if hold is None:
+            return False
+        is_only_pod = self._core.waits.sizes_without_surge.get(workload_key(pod)) == 1
+        return hold.status.workload.is_surged or (is_only_pod and self._has_replacement(pod))
 
     def _is_replaced_by_surge(self, pod: CachedPod) -> bool:
         """Whether the policy has asked for a surge, and the owner still wants only this pod."""
-        hold = self._holds.get(pod.key.namespace, pod.uid)
-        if hold is None or not hold.status.workload.is_surged:
+        if not self._is_surged(pod):
             return False
         key = workload_key(pod)
         without_surge = self._core.waits.sizes_without_surge.get(key)

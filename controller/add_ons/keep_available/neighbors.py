@@ -12,6 +12,7 @@ from controller.add_on_base import AddOnContext
 from controller.add_ons.keep_available.ties import TiedPods
 from controller.reads.held_pods import read_pod
 from drain.hold.order import HeldNeighbor, held_neighbor
+from drain.hold.workload_answer import is_idle
 from rules.model.hold_record import Phase
 
 _ARRIVAL_SECONDS: Final = 2.5
@@ -41,7 +42,7 @@ class Neighbors:
         hold = self._holds.get(*key)
         if hold is not None:
             self._decisions.get(hold.spec.node, {}).pop(key, None)
-        if hold is None or not hold.is_open:
+        if hold is None or not hold.is_open or is_idle(hold):
             self._called.discard(key)
         elif key not in self._called and self._core.view.pods.find("uid", key):
             self._called.add(key)

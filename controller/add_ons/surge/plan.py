@@ -491,9 +491,14 @@ def _unremovable_pods(
 
 def _is_removing_surplus(surge: Surge, deployment: Deployment, now: datetime) -> bool:
     """Whether a handover must wait: an eviction now would let a misplaced pod survive."""
-    surplus = surge.replacements_in_phases(ReplacementPhase.SURPLUS)
     is_scaling_down = len(deployment.pods) > surge.replicas.wanted
-    return is_scaling_down and any(now - each.since < _SCALE_DOWN_TIMEOUT for each in surplus)
+    return is_scaling_down and bool(recent_surplus(surge, now))
+
+
+def recent_surplus(surge: Surge, now: datetime) -> set[str]:
+    """Return the surplus pods whose deletion is still worth waiting for."""
+    surplus = surge.replacements_in_phases(ReplacementPhase.SURPLUS)
+    return {each.pod for each in surplus if now - each.since < _SCALE_DOWN_TIMEOUT}
 
 
 def _pending_writes(

@@ -13,8 +13,11 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
 from controller.add_on_base import AddOnContext
 from controller.add_ons.surge.deployments import ReplicaPod
+from controller.add_ons.surge.model import ReplacementPhase, Surge
+from controller.add_ons.surge.plan import recent_surplus
 from controller.eviction.planning.events import object_reference
 from controller.holds.checker import only_keep_available
+from controller.holds.replacements import SurgedPods
 from controller.prompts.prompter import Prompts
 from controller.workloads.pdb_inputs import to_eviction_candidate
 from drain.hold.limits import WaitDecision
@@ -94,6 +97,15 @@ class PodStates:
 
     def forget_size(self, deployment: Key) -> None:
         self._core.waits.sizes_without_surge.pop(_workload(deployment), None)
+
+    def note_replacements(self, deployment: Key, surge: Surge | None, *, are_ready: bool) -> None:
+        """Tell ``keepAvailable`` which pods have a replacement, and which are about to go."""
+        pods = SurgedPods()
+        if surge:
+            replaced = surge.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
+            surplus = recent_surplus(surge, self._core.cluster.time.now()) & surge.departing_pods
+            pods = SurgedPods(replaced, are_ready, surplus)
+        self._core.waits.replacements.note(_workload(deployment), pods)
 
     def is_only_pod(self, namespace: str, uid: str) -> bool:
         """Whether ``keepAvailable`` takes the pod for an only one, and so gives it no turn."""

@@ -97,7 +97,7 @@ class ProtectionReader:
         is_cache_enough: bool,
     ) -> PodToReplace:
         """Find out whether a wait policy holds the pod, and whether its PDB would."""
-        pod, deployment = observed.pods[waiter.pod], observed.deployment
+        pod = observed.pods[waiter.pod]
         key = Key(pod.metadata.namespace, pod.metadata.name)
         is_cache_enough = is_cache_enough or await self._states.needs_only_a_replacement(pod)
         decision = await self._states.decide_for_turn(
@@ -107,17 +107,13 @@ class ProtectionReader:
         needs_replacement = pod.is_out_of_service or (surge and waiter.pod in surge.marked_pods)
         if await self._is_abandoned(waiter, pod) and not needs_replacement:
             hold = hold or _ABANDONED
-        pdbs, checked = observed.pdbs, pod.for_pdb_check()
-        if surge:
-            original = replicas_without_surge(surge, deployment.replicas)
-            pdbs = without_surge(pdbs, deployment, lowest_safe_replicas(deployment, original))
-        denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
-        waiter.refused_since = denial and (waiter.refused_since or self._cluster.time.now())
+        refusing, now = refusing_pdbs(pod, surge, observed), self._cluster.time.now()
+        waiter.refused_since = (waiter.refused_since or now) if refusing else None
         return PodToReplace(
             waiter.pod,
             waiter.since,
             hold,
-            ", ".join(each.metadata.name for each in denial.budgets) if denial else "",
+            refusing,
             waiter.refused_since,
             pod.is_out_of_service,
             may_recover=self._may_recover(waiter, pod),
@@ -133,3 +129,13 @@ class ProtectionReader:
             return True
         since = lost_readiness_time(status.conditions, status.start_time)
         return since is not None and since >= waiter.since
+
+
+def refusing_pdbs(pod: ReplicaPod, surge: Surge | None, observed: ObservedDeployment) -> str:
+    """Name the PDBs that would refuse the pod's eviction without the surge, or return ""."""
+    pdbs, checked, deployment = observed.pdbs, pod.for_pdb_check(), observed.deployment
+    if surge:
+        original = replicas_without_surge(surge, deployment.replicas)
+        pdbs = without_surge(pdbs, deployment, lowest_safe_replicas(deployment, original))
+    denial = find_pdb_denial(checked, pdbs_for_pod(checked, pdbs))
+    return ", ".join(each.metadata.name for each in denial.budgets) if denial else ""

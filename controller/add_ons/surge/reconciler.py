@@ -60,6 +60,7 @@ from controller.add_ons.surge.registration import SurgePolicyManager
 from controller.add_ons.surge.removal import RemovalChecker
 from controller.add_ons.surge.rollouts import lowest_safe_replicas
 from controller.add_ons.surge.scaler import Scaler, WorkloadWrite, deployment_reference
+from controller.add_ons.surge.stopped_commands import StoppedCommands
 from controller.add_ons.surge.store import SurgeStore
 from controller.add_ons.surge.turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
@@ -146,6 +147,8 @@ class SurgeReconciler:
         self._departing: LRUCache[str, WorkItem] = LRUCache(_MAX_DEPARTING_PODS)
         """By pod UID, the Deployment whose scale-down deletes it. It outlasts reads in flight."""
         self._kept_replicas = KeptReplicaEvents(record)
+        self._stopped = StoppedCommands(core)
+        self._replacements = core.waits.replacements
 
     @property
     def handlers(self) -> Mapping[str, Handler]:
@@ -153,12 +156,16 @@ class SurgeReconciler:
 
     async def run_responder(self) -> None:
         """Resume the stored surges and respond to Evictions until cancelled."""
+        self._replacements.is_complete = False
         await self._retry_until_success(self._store.load)
         self._metrics.running.set(len(tuple(self._store)))
         self._departing.clear()
         for uid, stored in self._store:
             item = WorkItem(SURGE, Key(stored.namespace, stored.name), uid)
             self._departing.update(dict.fromkeys(stored.surge.departing_pods, item))
+            self._items.add(item)
+            self._states.note_replacements(item.key, stored.surge, are_ready=False)
+        self._replacements.is_complete = True
         async with asyncio.TaskGroup() as group:
             group.create_task(self._keep_policy())
             if self._settings.respond is not None:
@@ -315,6 +322,7 @@ class SurgeReconciler:
         self._kept_replicas.forget(item)
         self._scaler.interference.pop(item, None)
         self._states.forget_size(item.key)
+        self._states.note_replacements(item.key, None, are_ready=False)
         self._states.request_prompts(item.key, is_needed=False)
 
     def _waiting_turns(self, item: WorkItem) -> Iterator[WaitingTurn]:
@@ -340,6 +348,8 @@ class SurgeReconciler:
             self._observer.invalidate(item)
             return True
         self._note_departures(item, after, seen.observed)
+        are_ready = after is not None and after.has_available_replacements(seen.observed.deployment)
+        self._states.note_replacements(item.key, after, are_ready=are_ready)
         try:
             await self._report(item, planned, seen)
             await self._change_workload(item, surge, write, seen)
@@ -441,6 +451,8 @@ class SurgeReconciler:
         turns = [t for t in turns if not await self._stop_at_limit(item, t, surge, observed)]
         if wanted > 1:
             turns = [turn for turn in turns if not await self._leave_to_turns(item, turn)]
+        elif surge:
+            turns += self._stopped.find_pods(item, surge, observed, {each.pod for each in waiters})
         turns.sort(key=lambda turn: (turn.since, turn.pod))
         replicas = await self._protection.read_replicas(surge, observed)
         deployment = self._scaler.interference[item].observe(observed, owner.scaled_object)
@@ -456,7 +468,10 @@ class SurgeReconciler:
             margins=[each._replace(healthy=each.healthy - taken) for each in margins],
             last_failure=self._store.last_failure(item.target, observed.revision),
         )
-        return plan(SurgeInputs(surge, deployment, turns, now, self._timeout()))
+        planned = plan(SurgeInputs(surge, deployment, turns, now, self._timeout()))
+        # A pod without a turn cannot be handed over, so it needs no uncached read for that.
+        given_up = {uid: cause for uid, cause in planned.given_up.items() if uid in active}
+        return planned._replace(given_up=given_up)
 
     async def _report(self, item: WorkItem, planned: SurgePlan, seen: Observation) -> None:
         """Store a failure, report progress in the pods' Evictions, and hand pods over."""

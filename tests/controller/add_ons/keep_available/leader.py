@@ -13,6 +13,7 @@ from cluster.resources import PODS
 from controller.add_ons.keep_available import add_on, neighbors, owner_sizes
 from controller.eviction.caches import read_pod
 from controller.eviction.routing import WorkItem
+from controller.holds.replacements import Replacements
 from controller.prompts.prompter import Prompts
 from controller.workloads import index
 from controller.workloads.causes import ReplacementCauses
@@ -94,6 +95,7 @@ class Leader(Objects):
         core.view.pods = PodCache()
         waits = core.waits
         waits.holds, waits.sizes_without_surge = self.holds, {}
+        waits.replacements = Replacements()
         waits.causes = Mock(ReplacementCauses)
         waits.causes.of_surge.return_value = waits.causes.of_missing_pod.return_value = ""
         waits.causes.of_unready_pod.return_value = ""
