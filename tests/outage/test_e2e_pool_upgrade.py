@@ -167,7 +167,7 @@ def upgrade(request, cluster_run):
 
 def test_only_the_workload_that_check_named_goes_down(upgrade):
     assert upgrade.history.went_down - BROKEN.keys() == {CANNOT_STAY_UP}
-    assert upgrade.predicted == {CANNOT_STAY_UP: "replica"}
+    assert upgrade.predicted == {CANNOT_STAY_UP: "accept"}
 
 
 def test_at_most_a_quarter_of_a_workload_is_unavailable(upgrade):
@@ -217,4 +217,4 @@ def test_without_the_policy_the_workloads_that_check_named_go_down(cluster_run, 
     with recording(pool) as history:
         pool.kubectl_all_at_once()
         eventually(lambda: history.went_down == HEALTHY.keys(), "every workload is down")
-    assert predicted == dict.fromkeys(HEALTHY, "policy") | {CANNOT_STAY_UP: "replica"}
+    assert predicted == dict.fromkeys(HEALTHY, "policy") | {CANNOT_STAY_UP: "accept"}

@@ -7,11 +7,10 @@ from typing import Final
 from cli.forecast.finding import Findings, Occurrence
 from cli.forecast.findings.surge import ALLOW_SHARED_WRITES
 from cli.forecast.prediction.forecast import Forecast
-from cli.forecast.prediction.outages import Outage, OutageRemedy, find_outages
+from cli.forecast.prediction.outages import OutageRemedy, find_outages
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.surge_remedies import is_capped_by_autoscaler
-from cluster.key import Key
 from drain.disruption.surge import ObstacleReason
 from rules.text.hazards import BEFORE_SURGE, IF_IT_CAN_RUN_TWICE
 
@@ -44,23 +43,16 @@ def _preventable_outages(forecast: Forecast) -> Iterator[Occurrence]:
         if each.policies:
             selected[each.subject].append(each)
     outages = [each for each in find_outages(forecast) if each.subject in selected]
-    to_accept = [each.subject for each in outages if _can_only_be_accepted(each, forecast)]
+    to_accept = [each.subject for each in outages if each.remedy is OutageRemedy.ACCEPT]
     flags = " ".join(f"--ignore preventable-outage={subject}" for subject in to_accept)
     for outage in outages:
-        if outage.subject in to_accept:
+        if outage.remedy is OutageRemedy.ACCEPT:
             remedy = f"pass {flags} to accept the outage"
         else:
             remedy = _remedy(outage.remedy, selected[outage.subject], forecast)
         if remedy:
             message = "will have no ready pod for a time, although a policy selects it"
             yield Occurrence(outage.subject, message, remedy)
-
-
-def _can_only_be_accepted(outage: Outage, forecast: Forecast) -> bool:
-    """Whether it would take a second pod of a StatefulSet that has one replica."""
-    size = forecast.state.context.workload_sizes.get(Key(outage.namespace, outage.workload), 1)
-    needs_second_pod = outage.remedy in (OutageRemedy.REPLICA, OutageRemedy.ROOM)
-    return needs_second_pod and outage.workload.startswith("StatefulSet/") and size == 1
 
 
 def _remedy(kind: OutageRemedy, pods: Sequence[PodForecast], forecast: Forecast) -> str:

@@ -8,7 +8,7 @@ from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast, is_kept_by_pdb
 from cli.forecast.preflight.predicted_protection import keeps_available, predict_protection
-from cli.forecast.preflight.workloads import can_add_replica
+from cli.forecast.preflight.workloads import can_add_replica, is_single_stateful_set
 from cluster.key import Key
 from drain.disruption.surge import ObstacleReason
 from drain.disruption.workload_protection import can_surge, opts_out_of_surge
@@ -23,6 +23,8 @@ class OutageRemedy(StrEnum):
     POLICY = "policy"
     """A policy with ``keepAvailable``, and surge for a single replica."""
     REPLICA = "replica"
+    ACCEPT = "accept"
+    """Nothing: it is a StatefulSet with one replica, and a second one would start without data."""
     PDB = "pdb"
     """A stricter one, or one in a namespace that the gate skips."""
     NODE = "node"
@@ -104,11 +106,14 @@ def _remedy(pods: Sequence[PodForecast], forecast: Forecast) -> OutageRemedy | N
         is_unsuited = opts_out_of_surge(pod.metadata.labels) or obstacle is not None
         is_savable = is_alone and may_surge and not (is_unsuited or settings.is_standing_down)
         spare = OutageRemedy.REPLICA if can_add_replica(pod, state.context) else OutageRemedy.NONE
+        if spare is OutageRemedy.REPLICA and is_single_stateful_set(pod, state.context):
+            spare = OutageRemedy.ACCEPT
         if obstacle and obstacle.reason in _LACKS_ROOM and spare is OutageRemedy.REPLICA:
             spare = OutageRemedy.ROOM
         remedy = OutageRemedy.POLICY if is_savable else spare
         lacks_room = any(each and each.shortage.missing for each in strandings)
-        return OutageRemedy.ROOM if lacks_room and remedy is not OutageRemedy.NONE else remedy
+        needs_second_pod = remedy not in (OutageRemedy.NONE, OutageRemedy.ACCEPT)
+        return OutageRemedy.ROOM if lacks_room and needs_second_pod else remedy
     if is_excluded or protection is Protection.PDB:
         return OutageRemedy.PDB
     return if_protected if _takes_turns(pods) else OutageRemedy.POLICY

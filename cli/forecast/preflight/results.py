@@ -98,7 +98,7 @@ def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[Prefligh
 
 
 def responders_that_reported(evictions: Iterable[Eviction]) -> frozenset[str]:
-    """Return the responders that have sent a heartbeat or completed in ``evictions``.
+    """Return the responders that have written a report in ``evictions``.
 
     A start time does not count, because the controller writes it.
     """
@@ -106,5 +106,8 @@ def responders_that_reported(evictions: Iterable[Eviction]) -> frozenset[str]:
         report.name
         for eviction in evictions
         for report in eviction.status.responders
-        if report.heartbeat_time or report.completion_time
+        if report.heartbeat_time
+        or report.completion_time
+        or report.expected_completion_time
+        or report.message
     )

@@ -131,6 +131,12 @@ def can_add_replica(pod: DrainedPod, context: PreflightContext) -> bool:
     return context.scalable.get(pod.workload_key, not shares_volume)
 
 
+def is_single_stateful_set(pod: DrainedPod, context: PreflightContext) -> bool:
+    """Whether the pod is a StatefulSet's only replica. A second one would start without data."""
+    is_alone = context.workload_sizes.get(pod.workload_key) == 1
+    return is_alone and pod.workload.startswith("StatefulSet/")
+
+
 def _as_replica(pod: DrainedPod) -> ReplicaPod:
     containers = (*pod.spec.init_containers, *pod.spec.containers)
     spec = {

@@ -45,6 +45,7 @@ _UNAPPLIED_PROTECTION: Final = (
 _OUTAGE_REMEDIES: Final = {
     OutageRemedy.POLICY: f"remedy: keepAvailable with surge, {IF_IT_CAN_RUN_TWICE}",
     OutageRemedy.REPLICA: f"remedy: a second ready replica, {IF_IT_CAN_RUN_TWICE}",
+    OutageRemedy.ACCEPT: "surge cannot replace the only pod of a StatefulSet",
     OutageRemedy.PDB: "remedy: a PDB that keeps one pod",
     OutageRemedy.EVICTION: "remedy: see never-evicted",
     OutageRemedy.ROOM: "a quota or the nodes leave no room for a second pod",

@@ -222,7 +222,7 @@ def test_blocking_pdb_names_the_claim_even_if_no_other_node_can_mount_it():
         (pod(WEB, spec=claim("data")), {}, ""),
         (pod(WEB, spec=claim("data")), disk("ReadWriteMany"), "run 2 replicas"),
         (pod("shop/StatefulSet/web", spec=claim("data")), disk("ReadWriteOnce"), ""),
-        (pod("shop/StatefulSet/web", spec=claim("data-web-0")), {}, "run 2 replicas"),
+        (pod("shop/StatefulSet/web", spec=claim("data-web-0")), {}, ""),
         (pod(WEB), autoscaler(1), "raise the minimum and maximum of"),
         (pod(WEB), autoscaler(2), "raise the minimum of"),
     ],

@@ -31,7 +31,7 @@ from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
         ([pod(WEB)], ["policy"], []),
         (pair(WEB), ["policy"], []),
         (pair(DB), ["policy"], []),
-        ([pod(DB)], ["replica"], ["replica"]),
+        ([pod(DB)], ["accept"], ["accept"]),
         ([pod(WEB), unready(pod(WEB, 1, node="node-3"))], ["replica"], ["replica"]),
         ([*pair(WEB), pdb(WEB, healthy=2, desired=0)], ["pdb"], ["pdb"]),
         (
@@ -98,7 +98,7 @@ def test_outages_share_one_paragraph_of_the_verdict_and_do_not_fail_the_check():
     text = " ".join(printed(report).split())
     assert (
         f"No ready pod for a time: {WEB} (remedy: keepAvailable with surge, if it can run twice); "
-        f"{DB} (remedy: a second ready replica, if it can run twice). Running twice: "
+        f"{DB} (surge cannot replace the only pod of a StatefulSet). Running twice: "
     ) in text
     assert "0 other workloads with no expected outage" in text
     assert report.problems == ()

@@ -226,8 +226,9 @@ def test_verdict_advises_a_higher_maximum_only_if_surge_then_works():
 def test_single_replica_under_a_shared_pdb_gets_a_second_pod_only_if_it_can_run_twice():
     other = pod("shop/StatefulSet/db", labels={"app": "web"})
     report = build_report(cluster(*NODES, pod(WEB), other, pdb(WEB, 2, 2)))
-    assert len(report.problems) >= 1
-    assert all("if it can run twice, run 3 replicas" in each.remedy for each in report.problems)
+    remedies = {subject: each.remedy for each in report.problems for subject in each.subjects}
+    assert "if it can run twice, run 3 replicas" in remedies[WEB]
+    assert "replicas" not in remedies["shop/StatefulSet/db"]
 
 
 def explained(text):

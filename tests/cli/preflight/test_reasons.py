@@ -215,9 +215,10 @@ def test_responder_with_only_a_start_time_does_not_count_as_having_reported() ->
         {"name": "a.io/started", "startTime": instant},
         {"name": "a.io/alive", "startTime": instant, "heartbeatTime": instant},
         {"name": "a.io/swift", "startTime": instant, "completionTime": instant},
+        {"name": "a.io/failing", "startTime": instant, "message": "Failed: OSError"},
     ]
     eviction = decode_model(Eviction, {"status": {"responders": reports}})
-    assert responders_that_reported([eviction]) == {"a.io/alive", "a.io/swift"}
+    assert responders_that_reported([eviction]) == {"a.io/alive", "a.io/swift", "a.io/failing"}
 
 
 def test_preflight_lists_a_pods_responders_and_their_total_timeout() -> None:

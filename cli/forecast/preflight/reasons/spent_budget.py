@@ -39,7 +39,7 @@ from cli.forecast.preflight.spent_pdb import (
     is_always_closed,
 )
 from cli.forecast.preflight.surge_remedies import is_capped_by_autoscaler, steps_to_surge
-from cli.forecast.preflight.workloads import can_add_replica
+from cli.forecast.preflight.workloads import can_add_replica, is_single_stateful_set
 from drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from drain.disruption.pdbs import DisruptionBudget
@@ -175,6 +175,8 @@ def _more_replicas(
     else:
         return
     owner = context.owners.get(pod.workload_key)
+    if is_single_stateful_set(pod, context) and not owner:
+        return  # Only an operator would copy the data to a second replica.
     if owner and pod.workload_key not in (context.autoscalers or ()):
         kind = pod.workload.partition("/")[0]
         yield f"ask for {replicas} replicas in {owner}, which owns the {kind}"
