@@ -3,17 +3,22 @@
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from cli.drain.outcomes import DepartedPod
 from cli.drain.planning import RemainingPod
 from cli.forecast.preflight.check import DrainEffect
 from cli.forecast.preflight.results import PreflightResult
+lazy from cli.forecast.prediction.outages import Outage
 
 
-def preflight_json(outlooks: Sequence[PreflightResult]) -> dict[str, Any]:
+def preflight_json(
+    outlooks: Sequence[PreflightResult], outages: Sequence[Outage] = ()
+) -> dict[str, Any]:
     """Build the JSON output of ``--dry-run``: the preflight result of each pod."""
     return {
         "isRefused": any(result.has_effect(DrainEffect.REFUSE) for result in outlooks),
         "isBlocked": any(result.has_effect(DrainEffect.BLOCK) for result in outlooks),
         "pods": [_preflight_result_json(result) for result in outlooks],
+        "goesDown": [each.subject for each in outages],
     }
 
 
@@ -23,6 +28,21 @@ def remaining_pods_json(left: Iterable[RemainingPod]) -> dict[str, Any]:
         "left": [
             {**each.pod._asdict(), "uid": each.uid, "node": each.node, "reason": each.reason}
             for each in left
+        ]
+    }
+
+
+def departed_pods_json(departed: Iterable[DepartedPod]) -> dict[str, Any]:
+    return {
+        "notPrepared": [
+            {
+                **pod.key._asdict(),
+                "uid": pod.metadata.uid,
+                "node": pod.spec.node_name,
+                "outcome": verdict.outcome.value,
+                "reason": verdict.reason,
+            }
+            for pod, verdict in departed
         ]
     }
 

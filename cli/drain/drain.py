@@ -36,9 +36,9 @@ from cluster.key import Key
 from cluster.reads import list_decoded
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from cluster.responses.missing_permissions import is_permission_missing
-from controller.eviction.planning.conditions import DEADLINE_EXCEEDED
 from drain.hold.clock import running_waits
 from rules.model.lifecycle.request_metadata import deadline_of
+from rules.model.lifecycle.states import DEADLINE_EXCEEDED
 from rules.text.texts import printable
 from rules.text.times import ZERO
 
@@ -99,6 +99,11 @@ class Drain:
         self._failures = FailureTracker()
         """Of all other calls. A final failure ends the drain."""
         self.stop = DrainStop(cluster, observer, order, self._queue, self._history)
+
+    @property
+    def requested_pods(self) -> set[str]:
+        """The UIDs of the pods for which this run has written or taken over a request."""
+        return set(self._history.asked)
 
     async def select_pods(self) -> None:
         """Record which pods match ``--pod-selector`` now. Raises InputError or ClusterFailure.

@@ -7,7 +7,7 @@ from typing import Final
 from cli.drain.own_controller import with_lost_controller
 from cli.drain.spec import DrainSpec
 from cli.forecast.drain_remarks import DrainRemarks
-from cli.forecast.prediction.forecast import forecast_drain
+from cli.forecast.prediction.forecast import Forecast, forecast_drain
 from cli.forecast.preflight.results import PreflightResult
 from cli.forecast.reading.drain import DrainReading, read_for_drain
 from cli.forecast.reading.preflight import explain_denials
@@ -30,23 +30,26 @@ async def with_predicted_hangs(
     results: tuple[PreflightResult, ...],
     *,
     is_dry_run: bool,
-) -> tuple[PreflightResult, ...]:
-    """Add the forecast's remarks to ``results``, and print what it could not judge."""
+) -> tuple[tuple[PreflightResult, ...], Forecast | None]:
+    """Add the forecast's remarks to ``results``, and print what it could not judge.
+
+    Also return the forecast, if it has all pods and nodes.
+    """
     try:
         async with asyncio.timeout(None if is_dry_run else _READ_SECONDS):
             reading = await read_for_drain(cluster, state, spec.nodes, is_dry_run=is_dry_run)
-        return _judge(reading, spec, results)
+        forecast = forecast_drain(reading.state, spec.nodes, None)
+        return _judge(reading, forecast, spec, results), forecast if reading.has_all_nodes else None
     except TimeoutError:
         _print_unknown(["the API server is too slow"])
     except Exception as failure:  # noqa: BLE001 - no object elsewhere in the cluster may stop a drain
         _print_unknown([str(failure) or repr(failure)])
-    return results
+    return results, None
 
 
 def _judge(
-    reading: DrainReading, spec: DrainSpec, results: tuple[PreflightResult, ...]
+    reading: DrainReading, forecast: Forecast, spec: DrainSpec, results: tuple[PreflightResult, ...]
 ) -> tuple[PreflightResult, ...]:
-    forecast = forecast_drain(reading.state, spec.nodes, None)
     waits_for_deletion = not spec.skip_wait and spec.grace_period != 0
     requested = [each for each in results if not each.is_kept]
     remarks = DrainRemarks(forecast, requested, waits_for_deletion=waits_for_deletion)

@@ -13,7 +13,7 @@ from cli.forecast.preflight.results import PreflightResult
 from cli.status import formatting
 from cli.status.overview import Overview, Phase, PodEviction, stuck_terminating_cause
 from cluster.key import Key
-from controller.eviction.planning.conditions import DEADLINE_EXCEEDED, parse_requested_deadline
+from controller.eviction.planning.conditions import parse_requested_deadline
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from controller.eviction.planning.request_deadlines import is_overdue
 from rules.model.api import ConditionType, EvictionRequest
@@ -24,7 +24,12 @@ from rules.model.lifecycle.request_metadata import (
     is_queued,
     wants_eviction,
 )
-from rules.model.lifecycle.states import EVICTION_INVALID, HEARTBEAT_DEADLINE, condition_of
+from rules.model.lifecycle.states import (
+    DEADLINE_EXCEEDED,
+    EVICTION_INVALID,
+    HEARTBEAT_DEADLINE,
+    condition_of,
+)
 from rules.model.policies import WAIT_RESPONDER
 from rules.text.times import ZERO, add_duration
 

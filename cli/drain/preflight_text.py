@@ -16,6 +16,7 @@ from cluster.key import Key
 from rules.text.hazards import find_hazards
 from rules.text.texts import list_first, pluralize, printable
 from rules.text.times import format_duration
+lazy from cli.forecast.prediction.outages import Outage
 
 _HEADINGS: Final = {
     DrainEffect.WARN: ("Warnings:", "bold"),
@@ -32,6 +33,7 @@ def render(
     *,
     is_dry_run: bool = True,
     interruptions: Collection[Interruption] = (),
+    outages: Sequence[Outage] = (),
     nodes: Sequence[str] = (),
     scope: str = "",
 ) -> RenderableType:
@@ -51,11 +53,18 @@ def render(
         [_pod_table(evicted)] if evicted else [],
         _render_section(targets, DrainEffect.WARN, interruptions),
         _render_section(targets, DrainEffect.BLOCK),
+        _render_outages(outages),
         _render_hazards(targets, _HEADINGS),
         [Text(_REFUSAL_REMINDER, "bold red")] if refusals else [],
     ]
     parts = [part for section in sections if section for part in ("", *section)]
     return Group(*parts[1:])
+
+
+def _render_outages(outages: Sequence[Outage]) -> list[RenderableType]:
+    names = printable(_list_names([each.subject for each in outages]))
+    text = f" {names}. Run 'usher check' for the remedies."
+    return [Text.assemble(("No ready pod for a time:", "bold yellow"), text)] if outages else []
 
 
 def render_findings(

@@ -11,8 +11,9 @@ from rich.live import Live
 from rich.text import Text
 
 from cli.drain import preflight_text, progress_text
-from cli.drain.as_json import preflight_json, remaining_pods_json
+from cli.drain.as_json import departed_pods_json, preflight_json, remaining_pods_json
 from cli.drain.drain import Show
+from cli.drain.outcomes import DepartedPod, describe_departures
 from cli.drain.planning import DrainProgress, RemainingPod, remaining_pods
 from cli.drain.spec import DrainSpec
 from cli.drain.volumes import occupied_nodes
@@ -26,6 +27,7 @@ from cli.status.overview import Overview
 from cli.terminal.log_lines import echo_inert
 from rules.text.texts import pluralize, printable
 from rules.text.times import format_time
+lazy from cli.forecast.prediction.outages import Outage
 
 _PIPE_WIDTH: Final = 10_000
 """The console width for pipes, wide enough that no line wraps."""
@@ -47,17 +49,19 @@ class DrainPrinter:
         *,
         is_dry_run: bool = True,
         interruptions: Collection[Interruption] = (),
+        outages: Sequence[Outage] = (),
         nodes: Sequence[str] = (),
     ) -> None:
         """Print a dry run or a refusal, and warn if no controller is active."""
         if self._as_json:
-            echo_inert(json.dumps(preflight_json(outlooks)))
+            echo_inert(json.dumps(preflight_json(outlooks, outages)))
         else:
             self._print(
                 preflight_text.render(
                     outlooks,
                     is_dry_run=is_dry_run,
                     interruptions=interruptions,
+                    outages=outages,
                     nodes=nodes,
                     scope=self._scope,
                 )
@@ -138,14 +142,16 @@ class DrainPrinter:
                 progress_text.render(progress, console.height), refresh=True
             )
 
-    def print_summary(self, progress: DrainProgress) -> None:
+    def print_summary(self, progress: DrainProgress, departed: Sequence[DepartedPod] = ()) -> None:
         left = remaining_pods(progress)
         if self._as_json:
-            echo_inert(json.dumps(remaining_pods_json(left)))
+            echo_inert(json.dumps(remaining_pods_json(left) | departed_pods_json(departed)))
             return
         echo_inert(progress_text.summary_line(progress) + self._scope)
         if left:
             self._print("\nRemaining pods:", *_render_remaining_pods(left))
+        for line in describe_departures(departed):
+            echo_inert(line)
 
     def print_withdrawal(self, result: WithdrawalResult, *, is_dry_run: bool) -> None:
         """Print what ``--withdraw`` did, and whose requests remain."""

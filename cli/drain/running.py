@@ -1,6 +1,7 @@
 """Run a drain from start to finish: preflight checks, cordon, evictions and summary."""
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -9,6 +10,7 @@ from cli.connection.controller_settings import ControllerSettings
 from cli.connection.upstream import find_ungated_namespaces
 from cli.drain.drain import Drain
 from cli.drain.options import DrainSettings, DryRun
+from cli.drain.outcomes import DepartedPod, OutcomeTracker
 from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainProgress, remaining_pods
 from cli.drain.printer import DrainPrinter
@@ -48,6 +50,11 @@ from rules.model.decode import decode
 from rules.rule_parts.mutation import ApiMode
 from rules.text.texts import printable
 
+# usher evict and --withdraw start faster without the whole forecast.
+lazy from cli.drain.hangs import with_predicted_hangs
+lazy from cli.drain.outages import predict_outages
+lazy from cli.forecast.prediction.outages import Outage
+
 _MAX_WATCHES: Final = 20
 """Up to this many nodes get a pod watch each. Above it, one watch covers all pods of the cluster,
 to limit connections.
@@ -70,6 +77,9 @@ class DrainRun:
         """The pods that had an open request of this command at the start; None if unknown."""
         self.stopped = StopResult()
         """What became of the requests that were still open when the run ended."""
+        self.unreported: list[DepartedPod] = []
+        """The pods that did not go prepared, and that no summary has named."""
+        self._reported: set[str] = set()
         self.attempt: Attempt = retry_during_startup if wish.dry_run is DryRun.NONE else once
         """Makes the calls before the first eviction. A dry run reports a refusal at once."""
 
@@ -103,8 +113,9 @@ class DrainRun:
         ]
         is_refused = any(result.has_effect(DrainEffect.REFUSE) for result in results)
         dry_run = self._settings.dry_run
-        if spec.is_node_drain and (dry_run is not DryRun.NONE or not is_refused):
-            results = await self._with_hangs(cluster, observer, spec, context, results)
+        outages: Sequence[Outage] = ()
+        if self.is_dry_run or (spec.is_node_drain and not is_refused):
+            results, outages = await self._with_forecast(cluster, observer, spec, context, results)
         is_blocked = is_refused or any(result.has_effect(DrainEffect.BLOCK) for result in results)
         interruptions = find_interruptions((each for each in results if not each.is_kept), context)
         if is_refused or dry_run is not DryRun.NONE:
@@ -114,6 +125,7 @@ class DrainRun:
                 overview,
                 is_dry_run=dry_run is not DryRun.NONE,
                 interruptions=interruptions,
+                outages=outages,
                 nodes=spec.nodes,
             )
             self._printer.warn_of_suspended_deadline(spec.deadline, overview)
@@ -122,13 +134,15 @@ class DrainRun:
         if is_refused or dry_run is not DryRun.NONE:
             return VIOLATIONS if _report_unreadable_pods(observer, spec) or is_blocked else CLEAN
         self._printer.print_findings(results, interruptions=interruptions)
+        outcomes = OutcomeTracker(observer)
         async with observer.run_informers():
             await drain.wait_for_watches()
             try:
-                code = await self._cordon_and_evict(drain, spec, volumes)
+                code = await self._cordon_and_evict(drain, spec, volumes, outcomes)
             finally:
                 if not spec.keeps_requests:
                     await drain.stop.withdraw(self.stopped)
+                self.unreported = outcomes.not_prepared(drain.requested_pods - self._reported)
         return VIOLATIONS if _report_unreadable_pods(observer, spec) else code
 
     async def withdraw(self, cluster: Cluster, targets: Targets) -> int:
@@ -173,7 +187,9 @@ class DrainRun:
                 )
             raise ClusterError(message) from None
 
-    async def _cordon_and_evict(self, drain: Drain, spec: DrainSpec, volumes: DetachWait) -> int:
+    async def _cordon_and_evict(
+        self, drain: Drain, spec: DrainSpec, volumes: DetachWait, outcomes: OutcomeTracker
+    ) -> int:
         self.has_written = True
         await self.attempt(drain.cordon)
         display = self._printer.progress(spec.whole_nodes, unconfirmed=volumes.unconfirmed)
@@ -195,7 +211,11 @@ class DrainRun:
         progress = drain.progress()
         self.is_finished = progress.standing.is_over
         volumes.warn_of_timeout(progress.standing)
-        self._printer.print_summary(progress)
+        if self.is_finished:  # otherwise, the requests must be withdrawn at once
+            await outcomes.await_reports(drain.requested_pods)
+        departed = outcomes.not_prepared(drain.requested_pods)
+        self._reported = {each.pod.metadata.uid for each in departed}
+        self._printer.print_summary(progress, departed)
         return VIOLATIONS if remaining_pods(progress) or volumes.unconfirmed else CLEAN
 
     def _drain_spec(self, cluster: Cluster, targets: Targets) -> DrainSpec:
@@ -246,24 +266,28 @@ class DrainRun:
             echo_inert(f"Unknown: how long policies and PDBs hold the pods: {cause}", err=True)
         return context
 
-    async def _with_hangs(
+    async def _with_forecast(
         self,
         cluster: Cluster,
         observer: StatusCache[DrainedPod],
         spec: DrainSpec,
         context: PreflightContext,
         results: tuple[PreflightResult, ...],
-    ) -> tuple[PreflightResult, ...]:
+    ) -> tuple[tuple[PreflightResult, ...], Sequence[Outage]]:
+        """Add a drain's predicted hangs to ``results``. A dry run also gets its outages."""
         if all(each.is_skipped for each in results):
-            return results
-        # usher evict and --withdraw start faster without the whole forecast.
-        from cli.drain.hangs import with_predicted_hangs  # noqa: PLC0415
-
+            return results, ()
         pods = [pod for pod in observer.pods().values() if spec.includes_pod(pod)]
         leadership = observer.overview(PodFilter()).leadership
-        is_dry_run = self._settings.dry_run is not DryRun.NONE
-        state = ClusterState(context, pods, leadership=leadership)
-        return await with_predicted_hangs(cluster, state, spec, results, is_dry_run=is_dry_run)
+        state = ClusterState(context, pods, leadership=leadership, namespace=self.namespace)
+        forecast = None
+        if spec.is_node_drain:
+            results, forecast = await with_predicted_hangs(
+                cluster, state, spec, results, is_dry_run=self.is_dry_run
+            )
+        if not self.is_dry_run:
+            return results, ()
+        return results, await predict_outages(cluster, state, spec, results, forecast)
 
 
 def _report_unreadable_pods(observer: StatusCache[DrainedPod], spec: DrainSpec) -> bool:

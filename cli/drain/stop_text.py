@@ -8,6 +8,7 @@ import click
 from click.core import ParameterSource
 
 from cli.connection.clients import ClusterOptions
+from cli.drain.outcomes import describe_departures
 from cli.drain.running import DrainRun
 from cluster.key import Key
 from rules.text.texts import pluralize, printable
@@ -17,6 +18,7 @@ _SCOPE: Final = {"namespace", "selector", "pod_selector", *ClusterOptions.model_
 
 
 def describe_stop(course: DrainRun, *, is_interrupted: bool) -> Iterator[str]:
+    yield from describe_departures(course.unreported)
     if course.has_written:
         yield from _describe_own_requests(course)
     elif course.earlier_requests:

@@ -15,7 +15,7 @@ from cli.status.overview import Overview, PodFilter, PodSummary, pod_evictions
 from cli.status.summary import HELD_PODS, with_unlisted
 from cli.terminal.exits import InputError
 from cluster.caches.informer import Informer
-from cluster.caches.store import Store
+from cluster.caches.store import Change, Store
 from cluster.caches.watch_check import WatchGroup
 from cluster.client import Cluster
 from cluster.drain.hold.store import HOLDS
@@ -70,6 +70,8 @@ class StatusCache[PodT]:
         self._namespace = namespace
         self._upstream_doubt = ""
         self._changed = asyncio.Event()
+        self.listeners: list[Callable[[Change[Any]], None]] = []
+        """Called for each change of a cached object of any kind."""
         self._tasks: list[asyncio.Task[None]] = []
         self._failures = Counter(
             "usher_status_reading_failures", "Failed reads.", ["resource", "kind"], registry=None
@@ -93,12 +95,17 @@ class StatusCache[PodT]:
             resource,
             partial(try_read, resource, read),
             Store(),
-            lambda _: self._changed.set(),
+            self._note_change,
             self._failures,
             lambda _: None,
             namespace=self._namespace,
             **options,
         )
+
+    def _note_change(self, change: Change[Any]) -> None:
+        self._changed.set()
+        for listener in self.listeners:
+            listener(change)
 
     @property
     def _informers(self) -> tuple[Informer[Any], ...]:

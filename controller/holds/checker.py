@@ -292,6 +292,11 @@ class WaitChecker:
         return hold, inputs._replace(trusted_since=self._cluster.time.last_correction)
 
     def _attempt_for(self, hold: EvictionHold, inputs: HoldInputs) -> Attempt | None:
+        """The record of a pod that is leaving stays as it is, because it shows the outcome."""
+        pods, uid = self._view.pods, hold.spec.pod.uid
+        cached = pods.find("uid", (hold.metadata.namespace, uid))
+        if pods.was_deleted(uid) or any(each.value.health.is_deleted for each in cached):
+            return None
         requests = partial(self.open_requests, hold.metadata.namespace, hold.spec.pod.uid)
         if request := next(filter(needs_no_retry, requests()), None):
             return Attempt(Step.PROCEED, inputs, request.spec.requester, Source.REQUEST)

@@ -12,6 +12,10 @@ from typing import Final, NamedTuple
 from rules.model.api import ObjectMeta, OwnerReference
 from rules.model.policies import SURGE_LABEL
 
+REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
+"""Surge's last message after its own scale-down. A deletion by anything else ends its turn too."""
+AWAITS_EVICTION: Final = "a replacement is ready, and the pod awaits its eviction"
+"""The ``problem`` in the hold of a pod that surge has replaced, but may not remove."""
 DEFAULT_SURGE_TIMEOUT: Final = timedelta(minutes=10)
 
 

@@ -284,10 +284,12 @@ def _with_decision(hold: EvictionHold, attempt: Attempt, decision: WaitDecision)
     status, clocks, is_pause = hold.status, hold.status.clocks, attempt.source is Source.PAUSE
     if decision.clocks and status.phase != Phase.RELEASED:  # an admitted call starts no clock
         clocks = start_clocks(clocks, decision.clocks, truncate(attempt.caller, MAX_TEXT))
+    # Once a responder has started, probes and turns count as met, but the limit has ended the wait.
+    is_expired = decision.is_expired or (status.expired and attempt.inputs.is_disrupted)
     return hold.with_status(
         clocks=clocks,
         limit_time=decision.recorded_limit,
-        expired=decision.is_expired and not is_pause,  # the call that releases the pod reports it
+        expired=is_expired and not is_pause,  # the call that releases the pod reports it
         requested=status.requested or attempt.source is Source.REQUEST,
         deferred=is_pause or (status.deferred and decision.holds),
     )

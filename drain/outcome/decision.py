@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from drain.disruption.surge import AWAITS_EVICTION, REPLACED_MESSAGE
 from drain.hold.responders import has_disruption_started, may_disrupt
 from drain.outcome.departure import Cause, Departure
 from drain.outcome.turns import EndedTurn, TurnEnd, ended_turns
@@ -24,10 +25,6 @@ from rules.model.lifecycle.states import PROCESSED
 from rules.model.policies import SURGE_RESPONDER
 from rules.text.texts import printable, truncate
 
-REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
-"""Surge's last message after its own scale-down. A deletion by anything else ends its turn too."""
-AWAITS_EVICTION: Final = "a replacement is ready, and the pod awaits its eviction"
-"""The ``problem`` in the hold of a pod that surge has replaced, but may not remove."""
 _MAX_MESSAGE: Final = 600
 """Characters quoted of a responder's message, which may have 4000."""
 _FAILURES: Final = {TurnEnd.GAVE_UP: "gave up", TurnEnd.TIMED_OUT: "timed out"}

@@ -5,10 +5,9 @@ from datetime import timedelta
 import pytest
 from usher_responder import protocol
 
-from drain.hold.phases import HoldInputs
+from drain.disruption.surge import AWAITS_EVICTION, REPLACED_MESSAGE
+from drain.hold.phases import Attempt, HoldInputs, Step, record_attempt
 from drain.outcome.decision import (
-    AWAITS_EVICTION,
-    REPLACED_MESSAGE,
     Outcome,
     awaits_reports,
     decide_outcome,
@@ -296,3 +295,13 @@ def test_last_version_of_the_pod_corrects_a_late_record(recorded, busy, outcome)
 def test_deleted_policy_leaves_no_unmet_probe():
     record = with_current_conditions(hold(kind="Probe"), HoldInputs(WaitingPod(NOW, {}, [])), NOW)
     assert decide_outcome(left("evicted", record)).outcome is Outcome.PREPARED
+
+
+def test_limit_of_a_probe_is_remembered_while_the_responders_work():
+    wait = {"atMost": "30s", "until": {"httpGet": {"port": 80}}}
+    policy = decode(ResponderPolicy, {"metadata": {"name": "jobs"}, "spec": {"wait": wait}})
+    inputs, record = HoldInputs(WaitingPod(at(-600), {}, [policy])), hold(kind="Probe")
+    for each in (inputs, inputs._replace(is_disrupted=True)):
+        record = record_attempt(record, Attempt(Step.AWAIT, each, "jane"), NOW)
+    outcome, reason = decide_outcome(left("evicted", record, DONE, EVICTING))
+    assert (outcome, reason) == ("unprepared", f"the limit of {POLICY} ended the wait")

@@ -12,6 +12,7 @@ from cli.connection.unreadable import list_readable
 from cli.forecast.objects.pdb_index import pdb_index, selecting_pdbs
 from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.webhooks import covers_pod, required_pod_webhooks
+from cli.forecast.reading.preflight import list_volumes, list_workloads
 from cli.forecast.reading.scheduling import list_pods_with_gaps
 from cli.forecast.reading.surroundings import with_quotas, with_surroundings
 from cli.forecast.state import GATE_WEBHOOKS, ClusterState
@@ -60,6 +61,29 @@ async def read_for_drain(
         state = await _without_other_nodes(cluster, state, nodes, denials)
     state = await with_quotas(cluster, state, denials)
     return DrainReading(state, denials, is_too_large, has_all_nodes)
+
+
+async def read_for_outages(
+    cluster: Cluster, state: ClusterState, denials: list[Forbidden], *, is_node_drain: bool
+) -> ClusterState:
+    """Add the workloads' other pods, and what decides on surge. Raises ClusterFailure.
+
+    Without a cordon, a replacement can take its predecessor's place, so no node is read.
+    """
+    if is_node_drain:
+        pods = await list_pods_with_gaps(cluster, "", denials)
+        state = await with_surroundings(cluster, replace(state, pods=pods), denials)
+    else:
+        found = await list_workloads(cluster, state.namespace, denials)
+        has_claims = any(pod.claims for pod in state.pods)
+        state = replace(
+            state,
+            pods=await list_readable(cluster, PODS, DrainedPod, state.namespace),
+            deployments=found.deployments,
+            autoscalers=found.autoscalers,
+            volumes=await list_volumes(cluster, denials) if has_claims else {},
+        )
+    return await with_quotas(cluster, state, denials)
 
 
 async def _with_webhooks(

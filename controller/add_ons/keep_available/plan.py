@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from controller.workloads.turns import WorkloadState, WorkloadTurn
+from drain.disruption.surge import AWAITS_EVICTION
 from drain.disruption.workload_protection import (
     choose_protection,
     free_places,
@@ -18,7 +19,6 @@ from drain.sizes import Sizes
 from rules.model.hold_record import CLOCK_ERROR, Protection
 
 _PAIR: Final = 2
-_AWAITS_EVICTION: Final = "a replacement is ready, and the pod awaits its eviction"
 _TOO_MANY_TIED: Final = "it cannot spare all of its pods that can return only to this node"
 
 
@@ -132,7 +132,7 @@ def answer_during_surge(workload: Workload, *, has_ended: bool) -> WorkloadAnswe
     """Answer for a pod whose surge has begun. With a ready replacement, it need not go last."""
     answer = WorkloadAnswer(workload.name, Protection.SURGE)
     if has_ended and workload.available:
-        return answer._replace(problem=_AWAITS_EVICTION, is_replaced=True)
+        return answer._replace(problem=AWAITS_EVICTION, is_replaced=True)
     return answer._replace(may_go_down=True, is_handed_over=has_ended)
 
 

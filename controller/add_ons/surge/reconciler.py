@@ -62,14 +62,14 @@ from controller.add_ons.surge.rollouts import lowest_safe_replicas
 from controller.add_ons.surge.scaler import Scaler, WorkloadWrite, deployment_reference
 from controller.add_ons.surge.stopped_commands import StoppedCommands
 from controller.add_ons.surge.store import SurgeStore
-from controller.add_ons.surge.turn import REPLACED_MESSAGE, ReportProgress, WaitingTurn
+from controller.add_ons.surge.turn import ReportProgress, WaitingTurn
 from controller.eviction.loop import PERMISSION_SECONDS, Handler
 from controller.eviction.planning.events import object_reference
 from controller.eviction.routing import SURGE, WorkItem
 from controller.eviction.writer import NotLeadingError
 from controller.prompts.prompter import Prompts
 from drain.disruption.pdbs import DisruptionBudget
-from drain.disruption.surge import DEFAULT_SURGE_TIMEOUT
+from drain.disruption.surge import DEFAULT_SURGE_TIMEOUT, REPLACED_MESSAGE
 from rules.model.decode import DecodeError, Encoded, decode
 from rules.model.hold_record import is_recent
 

@@ -10,12 +10,11 @@ from msgspec.structs import replace
 
 from controller.add_ons.surge.model import FailureReason, ReplacementProblem
 from controller.eviction.routing import WorkItem
+from drain.disruption.surge import REPLACED_MESSAGE
 from drain.time_limits import limit_text, truncate_keeping_limit
 from rules.model.api import MAX_MESSAGE
 from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 
-REPLACED_MESSAGE: Final = "a replacement is ready, and the pod is deleted"
-"""It is written with the turn's completion."""
 INTERIM_MESSAGES: Final = ("started", REPLACED_MESSAGE)
 """Not worth a write of their own, because another follows at once. The first is the SDK's own."""
 _HEARTBEAT_INTERVAL: Final = HEARTBEAT_DEADLINE / 4

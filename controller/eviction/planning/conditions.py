@@ -14,9 +14,6 @@ from rules.model.lifecycle import states
 from rules.model.lifecycle.states import condition_of
 from rules.text.times import ZERO, format_time, parse_time
 
-DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
-"""The reason of Failed after a deadline. The upstream controller has no deadlines."""
-
 
 class ConditionValue(NamedTuple):
     status: str
@@ -60,7 +57,7 @@ def invalid_target_outcome(message: str) -> Outcome:
 def missed_deadline_outcome(asked: datetime) -> Outcome:
     """Return the conditions of an eviction that missed its requests' deadline, ``asked``."""
     message = f"The eviction has not ended by {_DEADLINE_PHRASE}, {format_time(asked)}."
-    return _failure_outcome(DEADLINE_EXCEEDED, message)
+    return _failure_outcome(states.DEADLINE_EXCEEDED, message)
 
 
 def timeout_outcome(longest: timedelta, asked: datetime | None) -> Outcome:
@@ -68,7 +65,7 @@ def timeout_outcome(longest: timedelta, asked: datetime | None) -> Outcome:
     message = f"The eviction has not ended within {longest.total_seconds():g} s of its creation"
     if asked is not None:
         message += f", which was before {_DEADLINE_PHRASE}, {format_time(asked)}"
-    return _failure_outcome(DEADLINE_EXCEEDED, f"{message}.")
+    return _failure_outcome(states.DEADLINE_EXCEEDED, f"{message}.")
 
 
 # Storage format: parse_requested_deadline() reads this ending of the message back, also after an

@@ -34,7 +34,7 @@ from rules.model.lifecycle.request_metadata import (
     earliest_deadline,
     wants_eviction,
 )
-from rules.model.lifecycle.states import condition_of
+from rules.model.lifecycle.states import DEADLINE_EXCEEDED, condition_of
 from rules.text.times import ZERO
 
 
@@ -125,7 +125,7 @@ def skip_retry_after_deadline(plan: Plan, key: Key, snapshot: Snapshot) -> Plan:
         return plan
     overdue = relevant_eviction(snapshot.evictions_of(key.namespace, pod))
     failed = condition_of(overdue.status.conditions, ConditionType.FAILED) if overdue else None
-    if overdue is None or failed is None or failed.reason != conditions.DEADLINE_EXCEEDED:
+    if overdue is None or failed is None or failed.reason != DEADLINE_EXCEEDED:
         return plan
     if ResolvedTarget.find(snapshot, key.namespace, pod).is_evicted:
         return plan
@@ -175,6 +175,6 @@ def _created_at(item: Eviction | EvictionRequest) -> datetime:
 def deadline_failure_time(item: Eviction | EvictionRequest) -> datetime | None:
     """Return when ``item`` failed with DeadlineExceeded, or None if it has not."""
     failed = condition_of(item.status.conditions, ConditionType.FAILED)
-    if failed is None or failed.reason != conditions.DEADLINE_EXCEEDED:
+    if failed is None or failed.reason != DEADLINE_EXCEEDED:
         return None
     return failed.last_transition_time or ZERO

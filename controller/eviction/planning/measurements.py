@@ -15,7 +15,7 @@ from rules.model.api import (
     ResponderState,
 )
 from rules.model.lifecycle.progress import EvictionStage, classify_eviction
-from rules.model.lifecycle.states import EVICTION_INVALID, PROCESSED, is_final
+from rules.model.lifecycle.states import DEADLINE_EXCEEDED, EVICTION_INVALID, PROCESSED, is_final
 
 
 class OutcomeLabel(StrEnum):
@@ -62,7 +62,7 @@ REASONS: Final = (
     conditions.CANCELED.failed.reason,
     conditions.NO_FURTHER_RESPONDER.failed.reason,
     EVICTION_INVALID,
-    conditions.DEADLINE_EXCEEDED,
+    DEADLINE_EXCEEDED,
 )
 """Every reason with which the controller ends an Eviction."""
 

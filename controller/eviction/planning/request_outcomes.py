@@ -21,7 +21,7 @@ from controller.eviction.planning.writes import (
 )
 from rules.model.api import ConditionType, EvictionRequest, PodReference
 from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_eviction
-from rules.model.lifecycle.states import EVICTION_INVALID
+from rules.model.lifecycle.states import DEADLINE_EXCEEDED, EVICTION_INVALID
 
 _OVERDUE_RECHECK: Final = timedelta(seconds=1)
 """When to check an overdue request again whose Eviction should fail. Another may yet join it."""
@@ -41,7 +41,7 @@ def without_earlier_outcome(plan: Plan, key: Key, snapshot: Snapshot, now: datet
         return plan
     target, reason = ResolvedTarget.find(snapshot, key.namespace, pod), _final_reason(plan)
     is_for_others = requests_with_time_left(snapshot.requests_of(key.namespace, pod), now)
-    has_own_failure = reason == conditions.DEADLINE_EXCEEDED or has_missed_deadline(request)
+    has_own_failure = reason == DEADLINE_EXCEEDED or has_missed_deadline(request)
     if is_for_others and has_own_failure and is_overdue(request, now):
         return plan  # see fail_overdue_request
     if reason == EVICTION_INVALID and target.responders_error(now):

@@ -124,7 +124,7 @@ def test_evict_removes_only_the_named_pod_and_does_not_cordon(bed: Bed) -> None:
     run = bed.run("evict", "web-0", "-n", bed.users.namespace, "--force", "-o", "json")
     assert run.returncode == 0, run.stderr
     *changes, last = map(json.loads, run.stdout.splitlines())
-    assert last == {"left": []}
+    assert last == {"left": [], "notPrepared": []}
     assert changes[-1]["pod"]["state"] == "gone"
     assert [pod["metadata"]["name"] for pod in bed.users.list("pods")] == ["web-1"]
     assert not bed.is_cordoned

@@ -92,7 +92,10 @@ def test_timeout_while_volumes_detach_fails_and_the_next_run_waits_again(cluster
     run = bed.run("evict", "db-0", "-n", bed.users.namespace, "--force")
     assert (run.returncode, "volumes" in run.stderr) == (0, False)
     run = bed.run("drain", bed.node, *FLAGS, "--timeout=1s", "-o", "json")
-    assert (run.returncode, json.loads(run.stdout.splitlines()[-1])) == (1, {"left": []})
+    assert (run.returncode, json.loads(run.stdout.splitlines()[-1])) == (
+        1,
+        {"left": [], "notPrepared": []},
+    )
     assert f"not drained, still waiting for volumes to detach: {bed.disk}\n" in run.stderr
     bed.detach()
     run = bed.run("drain", bed.node, *FLAGS)
