@@ -34,10 +34,10 @@ def test_every_flag_is_accepted():
         assert takes_value == flag.endswith("="), (ctx.info_name, flag)
 
 
-@pytest.mark.parametrize("removed", sorted(REMOVED))
-def test_removed_flag_has_an_upgrade_step(removed):
-    command, _, flag = removed.removesuffix("=").rpartition(" ")
-    assert any(command in step and flag in step for step in upgrade_steps())
+def test_removed_flag_has_an_upgrade_step():
+    for removed in REMOVED:
+        command, _, flag = removed.removesuffix("=").rpartition(" ")
+        assert any(command in step and flag in step for step in upgrade_steps()), removed
 
 
 def test_every_configuration_key_and_variable_is_read(monkeypatch):
