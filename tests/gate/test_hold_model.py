@@ -1,10 +1,11 @@
-"""The real gate and controller in virtual time, judged from outside by three models.
+"""The real gate and controller in virtual time, judged from outside by four models.
 
 A schedule is one pod. Set USHER_HOLD_SCHEDULES to run more; the clock model gets a third.
 The availability model runs the whole number again, a sixth for each theme about surge, and an
 eighth for each theme about turns. A half has owners that change their workloads, and another half
 has replacements that are denied or late. A quarter has workloads that only waiting keeps up, a
 quarter has surges that are undone in broken rollouts, and a third has pods that turn unready.
+The stop model gets a fifth.
 """
 
 import math
@@ -29,9 +30,10 @@ from controller.add_ons.surge.model import Deployment
 from controller.add_ons.surge.pod_states import PodStates
 from controller.add_ons.surge.reconciler import SurgeReconciler
 from controller.add_ons.surge.removal import RemovalChecker
+from controller.add_ons.surge.stopped_commands import StoppedCommands
 from controller.prompts.prompter import Prompts
 from drain.hold import clock as product_clock
-from drain.hold import phases, pod_view
+from drain.hold import phases, pod_view, review
 from drain.hold import workload_answer as product_availability
 from drain.hold.conditions import PolicyWait
 from drain.hold.node import NodeState
@@ -60,6 +62,9 @@ from tests.gate.model import (
     expected_failures,
     node_model,
     node_schedules,
+    stop_judge,
+    stop_model,
+    stop_schedules,
 )
 from tests.gate.model.availability_schedules import (
     LONG_LIMIT,
@@ -85,6 +90,7 @@ OWNER_SEEDS = range(math.ceil(SCHEDULES / 2 / availability_schedules.PER_CLUSTER
 PATIENCE_SEEDS = range(math.ceil(SCHEDULES / 4 / availability_schedules.PER_CLUSTER))
 UNDO_SEEDS = PATIENCE_SEEDS
 PEER_SEEDS = range(math.ceil(SCHEDULES / 3 / availability_schedules.PER_CLUSTER))
+STOP_SEEDS = range(math.ceil(SCHEDULES / 5 / stop_schedules.PER_CLUSTER))
 OWNERS = availability_owner_schedules.THEME
 PATIENCE = availability_patience_schedules.THEME
 PEERS = availability_peer_schedules.THEME
@@ -204,6 +210,20 @@ def test_undoing_a_surge_in_a_rollout_costs_no_working_pod(seed):
 def test_pods_that_the_drain_may_have_made_unready_do_not_go_together(seed):
     result = availability_model.run(seed, theme=PEERS)
     assert not result.violations, result.report()
+
+
+@pytest.mark.parametrize("seed", STOP_SEEDS)
+def test_stop_costs_no_more_availability_than_running_on(seed):
+    result = stop_model.run(seed)
+    assert not result.violations, result.report()
+
+
+def test_model_check_fails_if_a_clock_outlasts_its_replacement(monkeypatch):
+    monkeypatch.setattr(StoppedCommands, "find_pods", lambda *_: ())
+    monkeypatch.setattr(review, "_without_idle_availability_clocks", lambda hold, *_: hold)
+    scene = stop_schedules.scene_of(stop_schedules.only_pod(startup=35))
+    violations = stop_model.run(0, scene, stop_schedules.Stop(10, 100)).violations
+    assert any(stop_judge.LONGER_OUTAGE in each for each in violations)
 
 
 def test_model_check_fails_if_surge_ignores_the_split_of_a_scale_down(monkeypatch):

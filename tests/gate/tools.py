@@ -4,6 +4,7 @@ The real tools sleep between rounds. The imitations do not, because no test depe
 """
 
 import os
+import signal
 import subprocess
 import weakref
 from collections.abc import Callable
@@ -78,6 +79,11 @@ class KubectlDrain:
 
         eventually(worked, "the drain ends")
         self.wait()
+
+    def interrupt(self) -> None:
+        """Press Ctrl-C, and wait until it has ended."""
+        self._process.send_signal(signal.SIGINT)
+        self._process.wait(PATIENCE)
 
     def kill(self) -> None:
         """Abandon the drain."""

@@ -62,9 +62,9 @@ class Single(Shop):
         path = self.path("deployments", "web") + "?fieldManager=helm"
         self.call("PATCH", path, document, content_type=APPLY)
 
-    def set_ready(self, value):
+    def set_ready(self, value, pod=""):
         status = {"phase": "Running", "conditions": [{"type": "Ready", "status": value}]}
-        self.patch(self.path("pods", self.old, "status"), {"status": status})
+        self.patch(self.path("pods", pod or self.old, "status"), {"status": status})
 
     def crash(self):
         state = {"waiting": {"reason": "CrashLoopBackOff"}}
@@ -161,6 +161,33 @@ def test_replacement_that_is_still_starting_is_kept_when_surge_gives_up(
     shop.wait_until_undone()
     assert shop.names() == {replacement}
     assert shop.annotations(replacement) == {START_SECONDS: "inf"}
+
+
+def test_stopped_drain_keeps_both_pods_and_the_next_run_needs_no_other_replacement(
+    cluster, tmp_path
+):
+    shop = Single(cluster, annotations={START_SECONDS: "inf"})
+    version, uid = shop.version(), shop.get("pods", shop.old)["metadata"]["uid"]
+    hold = f"/apis/usher.dev/v1alpha1/namespaces/{shop.namespace}/evictionholds/{uid}"
+
+    def status():
+        return shop.call("GET", hold).body["status"]
+
+    drain = UsherDrain(shop, tmp_path)
+    replacement = shop.wait_for_replacement()
+    drain.interrupt()
+    eventually(lambda: not shop.marked(), "surge no longer marks the pod for its scale-down")
+    assert status()["clocks"]["policies"]
+
+    shop.set_ready("True", replacement)
+    eventually(lambda: not status().get("clocks"), "the ready replacement resets the clock")
+    assert shop.names() == {shop.old, replacement}
+    assert status()["workload"]["protection"] == "Surge"
+
+    UsherDrain(shop, tmp_path).wait()
+    shop.wait_until_undone()
+    assert shop.names() == {replacement}
+    assert shop.course(version) == (1, 1)
 
 
 @pytest.mark.exhaustive
