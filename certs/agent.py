@@ -255,8 +255,24 @@ class Agent:
             await self._repair_bundles(state, trusted_for)
             return decision
         self._repairs_in_a_row = 0
+        if decision.step is RenewalStep.NONE and not await self._may_have_certificate_in_use(state):
+            decision = RenewalDecision(
+                RenewalStep.ISSUE_LEAF, "there is no serving certificate, and no pod serves"
+            )
         self._up_to_date = state if decision.is_up_to_date else None
         return await self._take_step(decision, state, now)
+
+    async def _may_have_certificate_in_use(self, state: _ObservedState) -> bool:
+        """Return whether a pod may serve a certificate, which the wait for a new CA protects."""
+        if state.contents.serving is not None or self._delivered is not None:
+            return True
+        try:
+            may_be_served = await self._bundles.may_be_served(state.configurations)
+        except ClusterFailure as failure:
+            self._log_once("pods", f"cannot tell whether a pod serves: {describe_failure(failure)}")
+            return True
+        self._log_once("pods", "")
+        return may_be_served
 
     def _decide(self, state: _ObservedState, now: datetime) -> RenewalDecision:
         agreed_for = self._time_since_bundles_synced(state)

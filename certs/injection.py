@@ -14,6 +14,7 @@ from cryptography import x509
 
 from certs.contents import decode_bundle, encode_bundle
 from certs.gate_secret import wanted_path
+from certs.serving_pods import may_be_served
 from cluster.client import Cluster, Document
 from cluster.installation.registration.webhooks import KINDS
 from cluster.key import Key
@@ -76,6 +77,11 @@ class CaBundleClient:
                 continue  # it may be installed later; certs.monitor reports it
             found.append(WebhookConfiguration(target, document))
         return found
+
+    async def may_be_served(self, configurations: Iterable[WebhookConfiguration]) -> bool:
+        """Return whether a pod may be answering these webhooks. Raises ClusterFailure."""
+        documents = (each.document for each in configurations)
+        return self._cluster is None or await may_be_served(self._cluster, documents)
 
     async def write(
         self,

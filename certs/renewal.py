@@ -4,7 +4,8 @@ A CA rotation has five steps, each at most one write:
 
 1. Add a new CA to the store, beside the old ones.
 2. Write all CAs to every caBundle (:mod:`certs.injection`), and read them back.
-3. Wait for the API servers to see the change (:attr:`Lifetimes.wait`).
+3. Wait for the API servers to see the change (:attr:`Lifetimes.wait`). The agent skips this if
+   the store has no serving certificate and no pod serves (:mod:`certs.serving_pods`).
 4. Replace the serving certificate with one signed by the new CA.
 5. Drop the old CA once every certificate that it could have signed has expired.
 

@@ -114,7 +114,7 @@ def test_lost_secret_is_replaced_soon_after_the_propagation_wait() -> None:
     replicas = [Replica(world, index) for index in range(3)]
     settle(world, *replicas)
     world.delete()
-    world.served.clear()
+    world.served = {len(replicas): world.served[0]}  # an old pod that still serves
     for replica in replicas:
         replica.crash()
     began = world.steady

@@ -135,6 +135,10 @@ class Bundles:
             found.append(WebhookConfiguration(target, document))
         return found
 
+    async def may_be_served(self, _configurations: list[WebhookConfiguration]) -> bool:
+        await _Pause()
+        return bool(self._world.served)
+
     async def write(
         self,
         read: WebhookConfiguration,
