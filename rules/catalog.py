@@ -43,7 +43,7 @@ from rules.model.changes import PARTS
 from rules.model.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.model.request import ValidatedObject
 from rules.pod import fixed_pod_responders, no_scheduling_group, readable_annotation
-from rules.policy import selectors, wait
+from rules.policy import selectors, size_limits, wait
 from rules.rule import Check, Rule
 
 CONSTRAINT_RULES: Final[tuple[Rule[Any], ...]] = tuple(
@@ -101,10 +101,15 @@ POD: Final[tuple[Rule[Any], ...]] = (
 
 POLICY: Final[tuple[Rule[Any], ...]] = (object_metadata.RULE, selectors.RULE, wait.RULE)
 
-NAMESPACED_POLICY: Final[tuple[Rule[Any], ...]] = (*POLICY, allowed_responders.RULE)
+NAMESPACED_POLICY: Final[tuple[Rule[Any], ...]] = (
+    *POLICY,
+    size_limits.RULE,
+    allowed_responders.RULE,
+)
 
 RULES: Final[dict[str, Rule[Any]]] = {
-    rule.name: rule for rule in (*CONSTRAINT_RULES, *EVICTION_REQUEST, *EVICTION, *POD, *POLICY)
+    rule.name: rule
+    for rule in (*CONSTRAINT_RULES, *EVICTION_REQUEST, *EVICTION, *POD, *NAMESPACED_POLICY)
 }
 """Every rule by its id."""
 

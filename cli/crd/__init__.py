@@ -28,6 +28,7 @@ from cli.crd.columns import EVICTION_COLUMNS, POLICY_COLUMNS, REQUEST_COLUMNS
 from cli.crd.descriptions import DESCRIPTIONS
 from cli.crd.hold import HOLD_COLUMNS
 from cli.crd.schema import object_schema
+from cli.crd.size_limits import add_size_limits
 from cli.crd.type_hints import Schema
 from rules.model.api import GROUP, ApiType, Eviction, EvictionRequest
 from rules.model.decode import KIND_SCHEMAS
@@ -94,6 +95,9 @@ def _build_crd(
 
 def _root_schema(model: type[ApiType]) -> Schema:
     types = {info.name: info.type for info in structs.fields(model)}
+    spec = object_schema(types["spec"])
+    if model is ResponderPolicy:
+        add_size_limits(spec)
     schema = {
         "type": "object",
         "description": DESCRIPTIONS[model][""],
@@ -101,7 +105,7 @@ def _root_schema(model: type[ApiType]) -> Schema:
             "apiVersion": {"type": "string", "description": DESCRIPTIONS[model]["apiVersion"]},
             "kind": {"type": "string", "description": DESCRIPTIONS[model]["kind"]},
             "metadata": {"type": "object"},
-            "spec": object_schema(types["spec"]),
+            "spec": spec,
             # The default makes the CEL rules on status run for its first write too.
             "status": {**object_schema(types["status"]), "default": {}},
         },

@@ -4,7 +4,7 @@ from typing import Final
 
 from cli.crd.type_hints import Schema
 from rules.model.api import ConditionType, Intent, ResponderState
-from rules.warnings.policy_status import EFFECTIVE
+from rules.model.policies import EFFECTIVE
 
 _FAILED: Final = f'.status.conditions[?(@.type=="{ConditionType.FAILED}")]'
 _REPORT: Final = ".status.responders[0]"

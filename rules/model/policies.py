@@ -23,6 +23,7 @@ from rules.model.api import (
     ObservedGeneration,
     PodResponders,
 )
+from rules.text.formats import MAX_LABEL_BYTES, MAX_LONG_NAME_BYTES
 
 POLICY_GROUP: Final = "usher.dev"
 POLICY_VERSION: Final = "v1alpha1"
@@ -34,9 +35,24 @@ SURGE_LABEL: Final = "usher.dev/surge"
 """The label with which a pod opts in to surge, or out of it."""
 WAIT_RESPONDER: Final = "wait.usher.dev/policy"
 """The built-in responder that a policy's ``wait`` registers."""
+EFFECTIVE: Final = "Effective"
+"""The type of a policy's only condition, and its reason when it is True."""
 WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 """Day names in the order of ``date.weekday``."""
 MAX_WINDOWS: Final = 20
+MAX_PROBE_PATH: Final = 1024
+
+# The size limits of a ResponderPolicy. They are not field constraints, which would also apply to a
+# ClusterResponderPolicy, and would make a larger stored policy invalid.
+MAX_SELECTOR_TERMS: Final = 50
+"""For a selector's ``matchLabels``, and for its ``matchExpressions``."""
+MAX_SELECTOR_VALUES: Final = 1000
+"""For all of a selector's expressions together."""
+TOO_MANY_VALUES: Final = f"must have at most {MAX_SELECTOR_VALUES} values in total"
+MAX_LABEL_KEY: Final = MAX_LONG_NAME_BYTES + len("/") + MAX_LABEL_BYTES
+MAX_WAIT_TEXT: Final = 64
+"""For a duration, a day, a time of day, a time zone and a port's name."""
+
 _DAY_NAMES: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _DAYS: Final = {word: name[:3].title() for name in _DAY_NAMES for word in (name, name[:3])}
 

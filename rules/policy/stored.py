@@ -11,7 +11,13 @@ from rules.field import FieldError
 from rules.model.api import ObjectMeta
 from rules.model.decode import Encoded
 from rules.model.partial_decoding import decode_partially
-from rules.model.policies import AnyPolicy, ClusterResponderPolicySpec, LabelSelector, WaitSpec
+from rules.model.policies import (
+    EFFECTIVE,
+    AnyPolicy,
+    ClusterResponderPolicySpec,
+    LabelSelector,
+    WaitSpec,
+)
 
 
 class UnreadableWait(WaitSpec):
@@ -27,7 +33,7 @@ class UnreadableSpec(ClusterResponderPolicySpec):
 
 
 def decode_policy(model: type[AnyPolicy], document: Encoded) -> AnyPolicy:
-    """Decode a policy with only the metadata that identifies it.
+    """Decode a policy with only the metadata that identifies it, and only Usher's condition.
 
     Raises DecodeError if ``document`` is not a JSON object.
     """
@@ -53,7 +59,9 @@ def decode_policy(model: type[AnyPolicy], document: Encoded) -> AnyPolicy:
         resource_version=metadata.resource_version,
         generation=metadata.generation,
     )
-    decoded: AnyPolicy = replace(policy, metadata=identity, spec=spec)
+    conditions = tuple(each for each in policy.status.conditions if each.type == EFFECTIVE)
+    status = replace(policy.status, conditions=conditions)
+    decoded: AnyPolicy = replace(policy, metadata=identity, spec=spec, status=status)
     return decoded
 
 

@@ -7,16 +7,13 @@ from typing import Final, NamedTuple
 from rules.field import Path
 from rules.model.api import Condition, ConditionStatus
 from rules.model.lifecycle.states import condition_of
-from rules.model.policies import AnyPolicy, PolicyStatus
+from rules.model.policies import EFFECTIVE, AnyPolicy, PolicyStatus
 from rules.policy.validation import field_and_selector_errors
 from rules.policy.wait import validate_wait
 from rules.rule_parts.installation import Installation
 from rules.text.hazards import RESTARTS, TEMPLATE_DOCS
 from rules.text.texts import pluralize, printable, truncate
 from rules.warnings.policies import excluded_namespace_warning, policy_warnings
-
-EFFECTIVE: Final = "Effective"
-"""The type of a policy's only condition, and its reason when it is True."""
 
 _MAX_MESSAGE: Final = 8192
 """In characters of up to four bytes. A condition's message may have 32 KiB."""

@@ -1343,6 +1343,7 @@ spec:
                       properties:
                         key:
                           description: The label key.
+                          maxLength: 317
                           type: string
                         operator:
                           description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn also
@@ -1356,6 +1357,7 @@ spec:
                         values:
                           description: The values for In and NotIn; empty for Exists and DoesNotExist.
                           items:
+                            maxLength: 63
                             type: string
                           type: array
                           x-kubernetes-list-type: atomic
@@ -1363,13 +1365,30 @@ spec:
                       - key
                       - operator
                       type: object
+                    maxItems: 50
                     type: array
                     x-kubernetes-list-type: atomic
+                    x-kubernetes-validations:
+                    - message: must have at most 1000 values in total (rule size-limits)
+                      optionalOldSelf: true
+                      reason: FieldValueInvalid
+                      rule: 'oldSelf.hasValue() || self.map(e, has(e.values) ? size(e.values) : 0).sum() <= 1000'
+                    - message: must have at most 1000 values in total (rule size-limits)
+                      reason: FieldValueInvalid
+                      rule: 'self == oldSelf || self.map(e, has(e.values) ? size(e.values) : 0).sum() <= 1000 || self.map(e,
+                        has(e.values) ? size(e.values) : 0).sum() <= oldSelf.map(e, has(e.values) ? size(e.values) : 0).sum()'
                   matchLabels:
                     additionalProperties:
+                      maxLength: 63
                       type: string
                     description: Labels that must have exactly these values.
+                    maxProperties: 50
                     type: object
+                    x-kubernetes-validations:
+                    - message: keys may not be more than 317 characters (rule size-limits)
+                      optionalOldSelf: true
+                      reason: FieldValueInvalid
+                      rule: (oldSelf.hasValue() && self == oldSelf.value()) || self.all(key, size(key) <= 317)
                 type: object
                 x-kubernetes-map-type: atomic
               responders:
@@ -1414,6 +1433,7 @@ spec:
                   atMost:
                     description: Longest wait, such as 4h or 7d, counted from the first attempt to evict the pod. The cluster's
                       administrator can set a lower limit. Required.
+                    maxLength: 64
                     type: string
                   keepAvailable:
                     description: Hold a ready pod while its workload cannot spare it. Without a PodDisruptionBudget, a quarter
@@ -1422,6 +1442,7 @@ spec:
                     type: boolean
                   minAge:
                     description: Hold the pod until it is this old, such as 30m.
+                    maxLength: 64
                     type: string
                   until:
                     description: Hold the pod until it answers that it is safe to evict.
@@ -1432,9 +1453,11 @@ spec:
                         properties:
                           path:
                             description: The path, such as /safe-to-evict, with an optional query. Defaults to /.
+                            maxLength: 1024
                             type: string
                           port:
                             description: Name or number of a port that a container of the pod declares. Required.
+                            maxLength: 64
                             x-kubernetes-int-or-string: true
                         required:
                         - port
@@ -1452,6 +1475,7 @@ spec:
                           properties:
                             key:
                               description: The label key.
+                              maxLength: 317
                               type: string
                             operator:
                               description: In and NotIn compare with values, Exists and DoesNotExist test for the key. NotIn
@@ -1465,6 +1489,7 @@ spec:
                             values:
                               description: The values for In and NotIn; empty for Exists and DoesNotExist.
                               items:
+                                maxLength: 63
                                 type: string
                               type: array
                               x-kubernetes-list-type: atomic
@@ -1472,13 +1497,30 @@ spec:
                           - key
                           - operator
                           type: object
+                        maxItems: 50
                         type: array
                         x-kubernetes-list-type: atomic
+                        x-kubernetes-validations:
+                        - message: must have at most 1000 values in total (rule size-limits)
+                          optionalOldSelf: true
+                          reason: FieldValueInvalid
+                          rule: 'oldSelf.hasValue() || self.map(e, has(e.values) ? size(e.values) : 0).sum() <= 1000'
+                        - message: must have at most 1000 values in total (rule size-limits)
+                          reason: FieldValueInvalid
+                          rule: 'self == oldSelf || self.map(e, has(e.values) ? size(e.values) : 0).sum() <= 1000 || self.map(e,
+                            has(e.values) ? size(e.values) : 0).sum() <= oldSelf.map(e, has(e.values) ? size(e.values) : 0).sum()'
                       matchLabels:
                         additionalProperties:
+                          maxLength: 63
                           type: string
                         description: Labels that must have exactly these values.
+                        maxProperties: 50
                         type: object
+                        x-kubernetes-validations:
+                        - message: keys may not be more than 317 characters (rule size-limits)
+                          optionalOldSelf: true
+                          reason: FieldValueInvalid
+                          rule: (oldSelf.hasValue() && self == oldSelf.value()) || self.all(key, size(key) <= 317)
                     type: object
                     x-kubernetes-map-type: atomic
                   whileAnnotated:
@@ -1494,18 +1536,22 @@ spec:
                           description: 'Days on which the window opens: Mon, Tue, Wed, Thu, Fri, Sat or Sun. Defaults to every
                             day.'
                           items:
+                            maxLength: 64
                             type: string
                           maxItems: 7
                           type: array
                           x-kubernetes-list-type: atomic
                         for:
                           description: Elapsed time for which the window stays open, such as 3h; at most 168h. Required.
+                          maxLength: 64
                           type: string
                         from:
                           description: Local time at which the window opens, such as 02:00. Required.
+                          maxLength: 64
                           type: string
                         timeZone:
                           description: IANA time zone, such as Europe/Berlin. Defaults to UTC.
+                          maxLength: 64
                           type: string
                       required:
                       - from

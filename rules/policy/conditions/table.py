@@ -13,6 +13,7 @@ from zoneinfo import available_timezones
 from rules.field import FieldError, Path, invalid, not_supported, too_long
 from rules.model.hold_record import ConditionKind, LastPlace
 from rules.model.policies import (
+    MAX_PROBE_PATH,
     WEEKDAYS,
     HttpGet,
     LabelSelector,
@@ -33,7 +34,6 @@ MAX_WAIT_HOURS: Final = 365 * 24
 _MAX_WINDOW_HOURS: Final = 7 * 24
 _is_time_of_day = re.compile(r"([01][0-9]|2[0-3]):[0-5][0-9]").fullmatch
 _MAX_PORT: Final = 65535
-_MAX_PATH: Final = 1024
 # apimachinery's ``IsValidPortName``.
 _is_port_name = re.compile(r"(?=.{1,15}\Z)(?=.*[a-z])[a-z0-9]+(-[a-z0-9]+)*").fullmatch
 # The path and query of RFC 3986. A second leading slash would start a host name.
@@ -111,8 +111,8 @@ def validate_http_get(path: Path, endpoint: HttpGet) -> Iterator[FieldError]:
     elif isinstance(port, str) and port and not _is_port_name(port):
         detail = "must be the name of a container port, such as 'admin', or an unquoted number"
         yield invalid(path.child("port"), port, detail)
-    if len(endpoint.path) > _MAX_PATH:
-        yield too_long(path.child("path"), _MAX_PATH, "characters")
+    if len(endpoint.path) > MAX_PROBE_PATH:
+        yield too_long(path.child("path"), MAX_PROBE_PATH, "characters")
     elif endpoint.path and not _is_path(endpoint.path):
         detail = (
             "must start with a single '/' and percent-encode special characters, such as "

@@ -27,7 +27,7 @@ DEFINITIONS = {definition["spec"]["names"]["kind"]: definition for definition in
 # What a structural schema may hold, as far as we use it (apiextensions/v1 JSONSchemaProps).
 KEYWORDS = {
     "additionalProperties", "default", "description", "enum", "format", "items", "maxItems",
-    "maxLength", "maximum", "minimum", "pattern", "properties", "required", "type",
+    "maxLength", "maxProperties", "maximum", "minimum", "pattern", "properties", "required", "type",
     "x-kubernetes-list-map-keys", "x-kubernetes-list-type", "x-kubernetes-map-type",
     "x-kubernetes-validations", "x-kubernetes-int-or-string",
 }  # fmt: skip

@@ -69,7 +69,15 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
+                      maxLength: 63
                     description: Labels that must have exactly these values.
+                    maxProperties: 50
+                    x-kubernetes-validations:
+                    - rule: (oldSelf.hasValue() && self == oldSelf.value()) || self.all(key, size(key)
+                        <= 317)
+                      message: keys may not be more than 317 characters (rule size-limits)
+                      reason: FieldValueInvalid
+                      optionalOldSelf: true
                   matchExpressions:
                     type: array
                     items:
@@ -82,6 +90,7 @@ spec:
                         key:
                           type: string
                           description: The label key.
+                          maxLength: 317
                         operator:
                           type: string
                           enum:
@@ -95,10 +104,23 @@ spec:
                           type: array
                           items:
                             type: string
+                            maxLength: 63
                           x-kubernetes-list-type: atomic
                           description: The values for In and NotIn; empty for Exists and DoesNotExist.
                     x-kubernetes-list-type: atomic
                     description: Set-based label requirements.
+                    maxItems: 50
+                    x-kubernetes-validations:
+                    - rule: 'oldSelf.hasValue() || self.map(e, has(e.values) ? size(e.values) : 0).sum()
+                        <= 1000'
+                      message: must have at most 1000 values in total (rule size-limits)
+                      reason: FieldValueInvalid
+                      optionalOldSelf: true
+                    - rule: 'self == oldSelf || self.map(e, has(e.values) ? size(e.values) : 0).sum()
+                        <= 1000 || self.map(e, has(e.values) ? size(e.values) : 0).sum() <= oldSelf.map(e,
+                        has(e.values) ? size(e.values) : 0).sum()'
+                      message: must have at most 1000 values in total (rule size-limits)
+                      reason: FieldValueInvalid
                 x-kubernetes-map-type: atomic
               responders:
                 type: array
@@ -148,6 +170,7 @@ spec:
                     type: string
                     description: Longest wait, such as 4h or 7d, counted from the first attempt to evict
                       the pod. The cluster's administrator can set a lower limit. Required.
+                    maxLength: 64
                   while:
                     type: object
                     description: Hold the pod while its current labels match; {} holds it until it ends.
@@ -156,7 +179,15 @@ spec:
                         type: object
                         additionalProperties:
                           type: string
+                          maxLength: 63
                         description: Labels that must have exactly these values.
+                        maxProperties: 50
+                        x-kubernetes-validations:
+                        - rule: (oldSelf.hasValue() && self == oldSelf.value()) || self.all(key, size(key)
+                            <= 317)
+                          message: keys may not be more than 317 characters (rule size-limits)
+                          reason: FieldValueInvalid
+                          optionalOldSelf: true
                       matchExpressions:
                         type: array
                         items:
@@ -169,6 +200,7 @@ spec:
                             key:
                               type: string
                               description: The label key.
+                              maxLength: 317
                             operator:
                               type: string
                               enum:
@@ -182,14 +214,28 @@ spec:
                               type: array
                               items:
                                 type: string
+                                maxLength: 63
                               x-kubernetes-list-type: atomic
                               description: The values for In and NotIn; empty for Exists and DoesNotExist.
                         x-kubernetes-list-type: atomic
                         description: Set-based label requirements.
+                        maxItems: 50
+                        x-kubernetes-validations:
+                        - rule: 'oldSelf.hasValue() || self.map(e, has(e.values) ? size(e.values) : 0).sum()
+                            <= 1000'
+                          message: must have at most 1000 values in total (rule size-limits)
+                          reason: FieldValueInvalid
+                          optionalOldSelf: true
+                        - rule: 'self == oldSelf || self.map(e, has(e.values) ? size(e.values) : 0).sum()
+                            <= 1000 || self.map(e, has(e.values) ? size(e.values) : 0).sum() <= oldSelf.map(e,
+                            has(e.values) ? size(e.values) : 0).sum()'
+                          message: must have at most 1000 values in total (rule size-limits)
+                          reason: FieldValueInvalid
                     x-kubernetes-map-type: atomic
                   minAge:
                     type: string
                     description: Hold the pod until it is this old, such as 30m.
+                    maxLength: 64
                   windows:
                     type: array
                     items:
@@ -203,6 +249,7 @@ spec:
                           type: array
                           items:
                             type: string
+                            maxLength: 64
                           maxItems: 7
                           x-kubernetes-list-type: atomic
                           description: 'Days on which the window opens: Mon, Tue, Wed, Thu, Fri, Sat or
@@ -210,13 +257,16 @@ spec:
                         from:
                           type: string
                           description: Local time at which the window opens, such as 02:00. Required.
+                          maxLength: 64
                         for:
                           type: string
                           description: Elapsed time for which the window stays open, such as 3h; at most
                             168h. Required.
+                          maxLength: 64
                         timeZone:
                           type: string
                           description: IANA time zone, such as Europe/Berlin. Defaults to UTC.
+                          maxLength: 64
                     maxItems: 20
                     x-kubernetes-list-type: atomic
                     description: Hold the pod until one of these maintenance windows is open.
@@ -241,10 +291,12 @@ spec:
                             x-kubernetes-int-or-string: true
                             description: Name or number of a port that a container of the pod declares.
                               Required.
+                            maxLength: 64
                           path:
                             type: string
                             description: The path, such as /safe-to-evict, with an optional query. Defaults
                               to /.
+                            maxLength: 1024
                   keepAvailable:
                     type: boolean
                     description: Hold a ready pod while its workload cannot spare it. Without a PodDisruptionBudget,
