@@ -14,7 +14,7 @@ class SurgedPods(NamedTuple):
     """The pods for which surge has added a replica."""
     are_replacements_ready: bool = False
     surplus: AbstractSet[str] = frozenset()
-    """The replacements that are no longer needed, and that a scale-down is about to delete."""
+    """The replacements of a surge that has just been undone."""
 
 
 _NO_SURGE: Final = SurgedPods()

@@ -76,9 +76,11 @@ def test_undoing_the_drain_removes_the_replacement_at_once(undo):
     assert 0 < new.deleted - (BEGIN + stop.after + stop.pause) < 10
 
 
-@pytest.mark.parametrize("seconds", [0, 0.4, 1])
-def test_run_during_the_undo_does_not_rely_on_the_replacement_that_is_about_to_go(seconds):
-    assert not stopped(Stop(10, 60, undo=Undo.WITHDRAW, undo_before=seconds)).outages
+@pytest.mark.parametrize("seconds", [0, 1, 2.5])
+def test_run_just_after_the_undo_does_not_take_the_replacement_for_a_replica(seconds):
+    """The pod would be left to its PDB, which never lets it go."""
+    stop = Stop(10, 60, undo=Undo.WITHDRAW, undo_before=seconds)
+    assert not stopped(stop, only_pod(startup=35, passing_pdb=CLOSED_PDB)).outages
 
 
 def test_replacement_ends_by_itself_if_nobody_returns():

@@ -134,7 +134,7 @@ class AvailabilityAddOn(AddOn):
         if new:
             self._index.add(new)
         before, after = (workload_key(pod) if pod and is_replica(pod) else None for pod in change)
-        if old and before and before != after and not self._is_replaced_by_surge(old):
+        if old and before and before != after and not self._is_removed_by_surge(old):
             self._index.note_departure(before)
         if after and before != after:
             self._index.note_arrival(after)
@@ -410,7 +410,6 @@ class AvailabilityAddOn(AddOn):
     def _replica(self, pod: CachedPod, doubtful: Collection[str]) -> Replica:
         is_doubtful, since = pod.uid in doubtful, self._unready.since(pod)
         is_available = pod.value.health.is_ready and not (is_doubtful or self._is_leaving(pod))
-        is_available &= pod.uid not in self._core.waits.replacements.of(workload_key(pod)).surplus
         return Replica(pod.key.name, pod.uid, is_available, template_of(pod), since, is_doubtful)
 
     def _is_leaving(self, pod: CachedPod) -> bool:
@@ -428,7 +427,14 @@ class AvailabilityAddOn(AddOn):
         return eviction is not None and SURGE_RESPONDER in started_responders(eviction)
 
     def _has_replacement(self, pod: CachedPod) -> bool:
-        return pod.uid in self._core.waits.replacements.of(workload_key(pod)).replaced
+        """One that has just become surplus counts too, so that it is not taken for a replica."""
+        surge = self._core.waits.replacements.of(workload_key(pod))
+        return pod.uid in surge.replaced or (bool(surge.surplus) and pod.uid not in surge.surplus)
+
+    def _is_removed_by_surge(self, pod: CachedPod) -> bool:
+        """Whether the workload lacks no pod without this one."""
+        surplus = self._core.waits.replacements.of(workload_key(pod)).surplus
+        return pod.uid in surplus or self._is_replaced_by_surge(pod)
 
     def _is_surged(self, pod: CachedPod) -> bool:
         """The next drain of an only pod can begin before the last one's surge has been undone."""

@@ -103,7 +103,7 @@ class PodStates:
         pods = SurgedPods()
         if surge:
             replaced = surge.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
-            surplus = recent_surplus(surge, self._core.cluster.time.now()) & surge.departing_pods
+            surplus = recent_surplus(surge, self._core.cluster.time.now())
             pods = SurgedPods(replaced, are_ready, surplus)
         self._core.waits.replacements.note(_workload(deployment), pods)
 

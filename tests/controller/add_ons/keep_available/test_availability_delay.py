@@ -8,6 +8,7 @@ from cluster.caches.store import Change, Store, build_cache_entry
 from cluster.key import Key
 from controller.add_ons.keep_available.add_on import AvailabilityAddOn
 from controller.eviction.caches import read_pod
+from controller.holds.replacements import Replacements
 from rules.model.hold_record import WorkloadStatus
 from tests.builders.holds import NEW, at
 
@@ -26,6 +27,7 @@ def delay(size, change, hold=None):
     core = Mock()
     core.view.pods, core.cluster.time.now = Store(), lambda: at(0)
     core.waits.holds.get.return_value = hold
+    core.waits.replacements = Replacements()
     core.view.pods.replace(map(cached, range(size)), 1)
     add_on = AvailabilityAddOn(core, Mock(), has_surge=False)
     add_on._records[DB].add("called")
