@@ -3,16 +3,20 @@
 import asyncio
 from collections.abc import Collection, Iterator
 from contextlib import suppress
+from datetime import datetime
 from typing import Any, Final, NamedTuple
 
 from cli.forecast.objects.pods import DrainedPod
+from cli.forecast.preflight.check import PreflightContext
+from cli.forecast.preflight.waits import selecting_policies
 from cli.status.live import StatusCache
 from cluster.caches.store import Change
 from cluster.key import PodId
 from controller.eviction.planning.progression import COMPLETION_GRACE
 from controller.eviction.routing import target_uid
+from drain.hold.pod_view import observe_pod, waiting_pod
 from drain.outcome.decision import Outcome, Verdict, awaits_reports, decide_outcome
-from drain.outcome.departure import Departure, departure_cause
+from drain.outcome.departure import Departure, departure_cause, with_met_conditions
 from drain.outcome.evictions import FollowedEviction, follow_eviction
 from rules.model.api import Eviction
 from rules.model.hold_record import EvictionHold, Phase
@@ -43,9 +47,10 @@ class OutcomeTracker:
     Each kind has its own watch, so their changes arrive in any order.
     """
 
-    def __init__(self, cache: StatusCache[DrainedPod]) -> None:
+    def __init__(self, cache: StatusCache[DrainedPod], context: PreflightContext) -> None:
         """Start from the filled ``cache``."""
         self._cache = cache
+        self._context = context
         self._holds: dict[PodId, EvictionHold] = {}
         self._evictions: dict[PodId, FollowedEviction] = {}
         self._departures: dict[PodId, tuple[DrainedPod, Departure]] = {}
@@ -104,7 +109,17 @@ class OutcomeTracker:
         for pod_id, (pod, departure) in self._departures.items():
             hold, followed = self._holds.get(pod_id), self._evictions.get(pod_id)
             if pod_id.uid in uids and (hold or followed):
+                hold = hold and self._with_met_conditions(hold, pod, departure.time)
                 yield pod, departure._replace(hold=hold, followed=followed)
+
+    def _with_met_conditions(
+        self, hold: EvictionHold, pod: DrainedPod, time: datetime
+    ) -> EvictionHold:
+        """A pod can meet a condition and be deleted before the controller has recorded that."""
+        running = observe_pod(pod)._replace(is_terminating=False)
+        waiting = waiting_pod(running, selecting_policies(pod, self._context))
+        known = self._context.policies or ()
+        return with_met_conditions(hold, waiting, known, time) if waiting else hold
 
 
 def _may_change(departure: Departure) -> bool:

@@ -134,7 +134,7 @@ class DrainRun:
         if is_refused or dry_run is not DryRun.NONE:
             return VIOLATIONS if _report_unreadable_pods(observer, spec) or is_blocked else CLEAN
         self._printer.print_findings(results, interruptions=interruptions)
-        outcomes = OutcomeTracker(observer)
+        outcomes = OutcomeTracker(observer, context)
         async with observer.run_informers():
             await drain.wait_for_watches()
             try:

@@ -155,16 +155,21 @@ def record_answer(
     is_free = not (decision.reason or decision.surge_until)
     reason = _FREE_REASON if is_free else truncate_keeping_limit(decision.message, MAX_TEXT)
     new = new.with_status(reason=reason, limit_time=decision.recorded_limit)
-    return _without_wait_for_call(new, inputs, now)
+    return _without_wait_for_call(new, inputs, now, has_waited_for_turn=stored.takes_turns)
 
 
-def _without_wait_for_call(hold: EvictionHold, inputs: HoldInputs, now: datetime) -> EvictionHold:
+def _without_wait_for_call(
+    hold: EvictionHold, inputs: HoldInputs, now: datetime, *, has_waited_for_turn: bool = False
+) -> EvictionHold:
     """Reset the clock of a pod whose surge only awaits a call. That call starts both.
 
+    A request needs no call, but the time in which its pod waited for a turn must not count either.
     A policy's conditions share its ``atMost``, so one with others needs a minute without a call.
     """
     status = hold.status
-    if not (hold.is_waiting and status.workload.is_surged) or status.requested or status.deferred:
+    if not (hold.is_waiting and status.workload.is_surged) or status.deferred:
+        return hold
+    if status.requested and not has_waited_for_turn:
         return hold
     decision = decide_hold(hold, inputs, now)
     if decision.holds or decision.goes_last or inputs.has_surge_ended or not decision.surge_until:

@@ -6,6 +6,7 @@ It does not count after a release or a deadline, which evict the pod whatever it
 
 from collections.abc import Sequence
 from enum import StrEnum
+from itertools import chain
 from typing import Final, NamedTuple
 
 from drain.disruption.surge import AWAITS_EVICTION, REPLACED_MESSAGE
@@ -50,7 +51,7 @@ def decide_outcome(departure: Departure) -> Verdict:
     unmet = _unmet_policies(departure)
     reasons = [_describe_failure(turn) for turn in own_turns if turn.end in _FAILURES]
     if _has_reached_limit(departure, unmet, surge):
-        reasons.insert(0, f"the limit of {unmet[0] if unmet else 'a policy'} ended the wait")
+        reasons.insert(0, f"the limit of {_expired_policy(departure, unmet)} ended the wait")
     elif awaited := _awaited_policy(departure, unmet) or _awaited_replacement(departure, surge):
         reasons.insert(0, _describe_interruption(departure, awaited))
     if not reasons and (responder := _awaited_responder(departure, own_turns)):
@@ -134,6 +135,12 @@ def _has_reached_limit(departure: Departure, unmet: Sequence[str], surge: EndedT
         return surge is not None and limit is not None and limit <= _end_of(surge, departure)
     # Probes and turns count as met once a responder has started.
     return status.expired and _is_disrupted(departure)
+
+
+def _expired_policy(departure: Departure, unmet: Sequence[str]) -> str:
+    clocks = _status(departure).clocks.policies
+    checked_by_leader = (each.policy for each in clocks if each.ends_with_drain)
+    return next(chain(unmet, checked_by_leader), "a policy")
 
 
 def _end_of(turn: EndedTurn, departure: Departure) -> Time:

@@ -6,12 +6,15 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from drain.hold.clock import note_conditions
+from drain.hold.conditions import policy_waits, unmet_conditions
 from drain.hold.phases import HoldInputs, decide_hold, note_inputs
 from drain.outcome.evictions import FollowedEviction
 from rules.model.api import Condition, ConditionStatus, Eviction
-from rules.model.hold_record import EvictionHold
+from rules.model.hold_record import EvictionHold, PolicyClock
 from rules.model.lifecycle.current_eviction import has_ended
 from rules.model.lifecycle.states import DEADLINE_EXCEEDED, condition_of
+from rules.model.policies import AnyPolicy
+from rules.policy.conditions.condition import WaitingPod
 
 _DISRUPTION_TARGET: Final = "DisruptionTarget"
 _BY_EVICTION_CALL: Final = "EvictionByEvictionAPI"
@@ -91,3 +94,19 @@ def with_current_conditions(hold: EvictionHold, inputs: HoldInputs, now: datetim
     if decision.reason or decision.surge_until:
         return note_inputs(hold, inputs, now)
     return note_conditions(hold, lambda _: True, now)
+
+
+def with_met_conditions(
+    hold: EvictionHold, pod: WaitingPod, known: Iterable[AnyPolicy], now: datetime
+) -> EvictionHold:
+    """Note the conditions that the pod has met since its record was written.
+
+    This is for a command, whose ``known`` policies may be old or incomplete. So it unmarks nothing.
+    """
+    names, unmet = {each.clock_name for each in policy_waits(known)}, unmet_conditions(pod, now)
+
+    def is_met(clock: PolicyClock) -> bool | None:
+        is_judged = clock.policy in names and not clock.ends_with_drain
+        return True if is_judged and (clock.policy, clock.condition) not in unmet else None
+
+    return note_conditions(hold, is_met, now)

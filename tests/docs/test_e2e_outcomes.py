@@ -79,6 +79,11 @@ def meet_condition(shop, drain):
     set_busy(shop, busy=False)
 
 
+def delete_when_idle(shop, drain):
+    meet_condition(shop, drain)
+    shop.cluster.api("DELETE", shop.path("pods", "runner"))
+
+
 def delete_in_hold(shop, drain):
     start_hold(shop, drain)
     shop.delete("pods", "runner")
@@ -112,6 +117,7 @@ THEN_EVICT = ("--deadline=8s", "--then-evict")
 CASES = {
     "completed": Case(partial(complete, message="flushed"), "prepared"),
     "condition-met": Case(meet_condition, "prepared"),
+    "deleted-when-idle": Case(delete_when_idle, "prepared"),
     "surge": Case(keep_available, "prepared"),
     "turns": Case(partial(keep_available, replicas=2), "prepared", pods=2),
     "recreate": Case(
@@ -130,7 +136,7 @@ CASES = {
     "limit-of-surge": Case(
         partial(keep_available, has_room=False, wait=KEEP | {"atMost": "12s"}),
         "unprepared",
-        "the limit of",
+        "the limit of ResponderPolicy",
     ),
     "released-from-policy": Case(
         lambda shop, drain: release(shop, start_hold(shop, drain)),

@@ -12,7 +12,13 @@ from drain.outcome.decision import (
     awaits_reports,
     decide_outcome,
 )
-from drain.outcome.departure import Cause, Departure, departure_cause, with_current_conditions
+from drain.outcome.departure import (
+    Cause,
+    Departure,
+    departure_cause,
+    with_current_conditions,
+    with_met_conditions,
+)
 from drain.outcome.evictions import FollowedEviction, follow_eviction
 from drain.outcome.turns import ended_turns
 from rules.model.api import (
@@ -148,11 +154,11 @@ UNPREPARED = {
     ),
     "limit before the responder": (
         left("evicted", kept("Turns", met=-30, expired=True), DONE, EVICTING),
-        "the limit of a policy ended the wait",
+        f"the limit of {POLICY} ended the wait",
     ),
     "limit of a replacement": (
         left("evicted", kept("Surge", limit=-5), surge(-5, NO_ROOM), EVICTING),
-        "the limit of a policy ended the wait",
+        f"the limit of {POLICY} ended the wait",
     ),
     "released from a policy": (
         left("evicted", hold(released=True)),
@@ -305,3 +311,15 @@ def test_limit_of_a_probe_is_remembered_while_the_responders_work():
         record = record_attempt(record, Attempt(Step.AWAIT, each, "jane"), NOW)
     outcome, reason = decide_outcome(left("evicted", record, DONE, EVICTING))
     assert (outcome, reason) == ("unprepared", f"the limit of {POLICY} ended the wait")
+
+
+@pytest.mark.parametrize(
+    ("busy", "is_known", "outcome"),
+    [("false", True, "prepared"), ("true", True, "unprepared"), ("false", False, "unprepared")],
+)
+def test_command_judges_a_late_record_only_by_the_policies_that_it_knows(busy, is_known, outcome):
+    wait = {"atMost": "1h", "while": {"matchLabels": {"busy": "true"}}}
+    policy = decode(ResponderPolicy, {"metadata": {"name": "jobs"}, "spec": {"wait": wait}})
+    known = [policy] if is_known else []
+    record = with_met_conditions(hold(), WaitingPod(at(-600), {"busy": busy}, known), known, NOW)
+    assert decide_outcome(left("deleted", record)).outcome == outcome

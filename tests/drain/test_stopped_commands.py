@@ -125,3 +125,10 @@ def test_uncordon_gives_up_a_stopped_drain_even_without_patience():
     hold = reviewed(with_answer(SURGED), STARTING, serving(), 1)
     seen = Observation(serving(node=OPEN), stopped_command=STARTING)
     assert review_hold(hold, seen, timedelta(), at(2)).hold is None
+
+
+def test_wait_for_a_turn_does_not_count_against_a_requested_pods_surge():
+    """The replacement of a stopped drain becomes the only pod when that drain goes on."""
+    assert with_answer(NO_ROOM).has_availability_clock
+    assert not with_answer(SURGED, with_answer(NO_ROOM), 1).has_availability_clock
+    assert with_answer(SURGED).has_availability_clock

@@ -27,12 +27,17 @@ from rules.model.api import (
     ApiType,
     Condition,
     Eviction,
+    EvictionRequest,
     PodReference,
 )
 from rules.model.decode import DecodeError, Encoded, decode
 from rules.model.facts import PodToEvict
 from rules.model.hold_record import EvictionHold
-from rules.model.lifecycle.request_metadata import CALLER_ANNOTATION, GATE_REQUESTER
+from rules.model.lifecycle.request_metadata import (
+    CALLER_ANNOTATION,
+    GATE_REQUESTER,
+    is_gate_request,
+)
 
 _WORK_ITEM_KIND: Final = "outcome"
 _MAX_REQUESTS: Final = 10
@@ -138,18 +143,15 @@ class OutcomeAddOn(AddOn):
 
     def _asked_by(self, pod: PodId, hold: EvictionHold | None) -> list[str]:
         """While the gate has a request, it records its callers there, and not on the hold."""
-        requests = list(islice(self._core.view.open_requests(*pod), _MAX_REQUESTS))
-        callers = [
-            each.metadata.annotations.get(CALLER_ANNOTATION)
-            for each in requests
-            if each.spec.requester == GATE_REQUESTER
-        ]
-        if hold and not any(callers):
-            callers = [hold.status.last_caller]
-        requesters = {each.spec.requester for each in requests} - {GATE_REQUESTER}
-        if hold and not (any(callers) or requesters):
-            callers = [hold.status.clocks.started_by]
-        return [*filter(None, callers), *sorted(requesters)]
+        view = self._core.view
+        requests = list(islice(view.open_requests(*pod), _MAX_REQUESTS))
+        gate_request = next(filter(is_gate_request, requests), EvictionRequest())
+        caller = gate_request.metadata.annotations.get(CALLER_ANNOTATION, "")
+        caller = caller or (hold.status.last_caller if hold else "")
+        if not (requests or caller):  # the hold of a stopped command outlasts its request
+            requests = [each.value for each in view.requests_of(*pod, _MAX_REQUESTS)]
+        requesters = sorted({each.spec.requester for each in requests} - {GATE_REQUESTER})
+        return [caller, *requesters] if caller else requesters
 
     def eviction_changed(self, change: Change[Eviction]) -> None:
         if change.old is None:
