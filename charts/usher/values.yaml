@@ -130,8 +130,12 @@ registration:
   # The webhook on `pods/eviction`. It skips kube-system, kube-node-lease and the release namespace.
   gate:
     # While the webhook is unavailable, `Fail` blocks all evictions. `Ignore` blocks those of held
-    # pods, and those in namespaces that a policy covers. See also `failClosed`.
+    # pods, and those in covered namespaces. See also `failClosed`.
     failurePolicy: Ignore
+    # While the webhook is unavailable, block all evictions in each namespace that has a policy, or a
+    # pod that lists a responder. With `false`, protected pods that are not held yet can then be
+    # evicted at once. Set that if your drain tool stops the node after a failed drain, as Talos does.
+    coverNamespaces: true
     # While the webhook is unavailable, block all evictions in namespaces labeled
     # `usher.dev/fail-closed=true`. From Kubernetes 1.36, also block those of pods that list
     # responders; aggregated API servers that may not list pods then fail their readiness check.
@@ -152,7 +156,7 @@ registration:
     # Limit the webhook to matching namespaces.
     namespaceSelector: {}
     # Limit the webhook to requests that match these CEL expressions. `object` is the Eviction, not
-    # the pod. An expression that fails blocks the eviction if a policy covers the namespace.
+    # the pod. An expression that fails blocks the eviction of a held pod, or in a covered namespace.
     matchConditions: []
 
 # -- Guards
@@ -386,7 +390,7 @@ autoscaling:
   targetCPU: 80
 # Deployment strategy, merged with the default: `maxUnavailable: 0` and `maxSurge: 1`, or the
 # reverse for several replicas with `hostNetwork`, where two pods cannot share a node. A strategy
-# that stops all pods at once, such as `Recreate`, leaves pods unprotected during each rollout.
+# that stops all pods at once, such as `Recreate`, makes drains fail during each rollout.
 strategy: {}
 # Old ReplicaSets to keep for a rollback.
 revisionHistoryLimit: 3
@@ -394,7 +398,7 @@ revisionHistoryLimit: 3
 terminationGracePeriodSeconds: 60
 podDisruptionBudget:
   # Create a PDB for each Deployment with more than one replica. Without it, a drain can evict all
-  # of Usher's pods at once, and then fails in the namespaces that a policy covers.
+  # of Usher's pods at once, and then fails in the covered namespaces.
   enabled: true
   # A number or a percentage.
   maxUnavailable: 1

@@ -9,8 +9,11 @@ ADMISSION_NOT_READY: Final = "not yet ready to handle request"
 """A starting API server's admission plugins reject writes until their caches are filled."""
 _names_gate: Final = re.compile(r'admission webhook "(\w+\.)?gate\.usher\.dev"').search
 _names_webhook: Final = re.compile(r'(admission|failed calling) webhook "').search
-_GATE_UNAVAILABLE: Final = ", and Usher did not answer"
-"""Part of the messages of the chart's admission policies on evictions."""
+_names_outage_policy: Final = re.compile(
+    r", and Usher did not answer|referenced by paramKind: 'usher\.dev/"
+).search
+"""Finds a denial by the chart's admission policies on evictions, which apply only to calls that the
+gate has not admitted. The second text is that of an API server that does not know their CRDs."""
 _find_cause: Final = re.compile(
     r'(?P<denial>admission webhook "(?P<webhook>[^"]*)" denied the request'
     r"|ValidatingAdmissionPolicy '[^']*'( with binding '[^']*')? denied request"
@@ -41,7 +44,7 @@ def reports_denial(message: str) -> bool:
 
 def is_from_gate(failure: ClusterFailure) -> bool:
     """Whether Usher itself has denied an eviction, so that other rules may not have seen it."""
-    return bool(_names_gate(failure.message)) or _GATE_UNAVAILABLE in failure.message
+    return bool(_names_gate(failure.message) or _names_outage_policy(failure.message))
 
 
 def is_from_webhook(failure: ClusterFailure) -> bool:

@@ -1,7 +1,7 @@
 """The namespaces in which the API server denies evictions while it cannot call the gate.
 
-The chart's admission policies in templates/gate-coverage.yaml decide that from the stored policies.
-They cannot see a pod's responders, so the leader lists the namespaces of such pods in a
+The chart's admission policies in templates/gate-outage-policies.yaml decide that from the stored
+policies. They cannot see a pod's responders, so the leader lists the namespaces of such pods in a
 ClusterResponderPolicy of its own: the coverage policy.
 """
 

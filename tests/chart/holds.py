@@ -87,7 +87,7 @@ class Pods:
         return self.evict(name, "?dryRun=All", **more)
 
     def set_fail_closed(self, value: str) -> None:
-        """Label the namespace. With "false", its policies do not cover it while Usher is down."""
+        """Label the namespace. With "false", its pods can be evicted while Usher is down."""
         label = f"usher.dev/fail-closed={value}"
         self.cluster.plane.kubectl("label", "--overwrite", "ns", self.namespace, label, check=True)
 

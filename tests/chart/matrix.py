@@ -45,6 +45,7 @@ MATRIX: Final[dict[str, Values]] = {
     "fail-closed": {
         "registration": {"gate": {"failClosed": True, "failClosedPodSelector": _SELECTOR}}
     },
+    "no-coverage": {"registration": {"gate": {"coverNamespaces": False}}},
     "client-ca": {"webhook": {"clientCAConfigMap": "api-server-ca"}},
     "no-gate": {"gate": "off"},
     "no-pods": {"registration": {"pods": {"enabled": False}}},

@@ -112,7 +112,7 @@ def _lost_first_tries(cluster):
 
 
 def _wait_for_policy(pods, name):
-    """API servers discover a new CRD within 30 seconds. Until then, the policy denies nothing."""
+    """API servers discover a new CRD within 30 seconds. Until then, the policy answers with 422."""
     with _frozen(pods.cluster, *pods.cluster.pods()):
         eventually(lambda: pods.try_evict(name) == 403, "the policy is in effect")
     pods.cluster.await_rollout()
@@ -121,12 +121,12 @@ def _wait_for_policy(pods, name):
 def _install_and_fail(release, values, namespace):
     """Hold twelve pods, freeze one replica and then stop all. Return the scene and its pods."""
     cluster = release.cluster
-    release.install({**values, **_QUICK_START})
+    only_holds = {"registration.gate.coverNamespaces": False}
+    release.install({**values, **_QUICK_START, **only_holds})
     cluster.await_rollout()
     release.await_verdicts()
     scene, pods = Scene(cluster, namespace), Pods(cluster, namespace)
     _protect_busy_pods(pods)
-    pods.set_fail_closed("false")  # so that only their holds protect the pods
     for name in _DATABASES:
         pods.create(name, responder=True)
     for name in _RUNNERS:

@@ -228,7 +228,7 @@ def test_change_of_values_and_its_undoing_keep_the_answers(site, case):
 
 @pytest.fixture
 def without_coverage(site):
-    """Leave the protection of new pods to the gate's failurePolicy alone."""
+    """Leave the protection of pods to the gate's failurePolicy alone."""
     pods = Pods(site.cluster, "shop")
     pods.set_fail_closed("false")
     yield

@@ -684,8 +684,9 @@ _SURGE: Final = {
     ("create", "configmaps", ""),
     ("update", "configmaps", ""),
 }
-_SURGE_POLICY: Final = {
-    (verb, "clusterresponderpolicies", "usher.dev") for verb in ("create", "patch")
+_OUTAGE_POLICIES: Final = {
+    ("get", "validatingadmissionpolicies", "admissionregistration.k8s.io"),
+    ("get", "validatingadmissionpolicybindings", "admissionregistration.k8s.io"),
 }
 _AUTOSCALERS: Final = {
     (verb, "horizontalpodautoscalers", "autoscaling") for verb in ("list", "update")
@@ -773,8 +774,8 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
                 "registration": {"pods": {"policies": True}},
                 "mode": "native",
             },
-            _SURGE | _SURGE_POLICY | {("get", "namespaces", "")},
-            {(verb, "clusterresponderpolicies", "usher.dev") for verb in ("get", "delete")},
+            _SURGE | {("get", "namespaces", "")},
+            set(),  # the coverage policy needs the same verbs
             id="surge-with-its-policy",
         ),
         pytest.param({"registration": {"pods": {"enabled": False}}}, set(), set(), id="pods"),
@@ -819,7 +820,7 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
         pytest.param(
             {"certificates": {"source": "cert-manager"}},
             set(),
-            _BUNDLES | _SECRETS | _SERVICES | {_PROBE},
+            _BUNDLES | _SECRETS | _SERVICES | _OUTAGE_POLICIES | {_PROBE},
             id="cm",
         ),
         pytest.param(
@@ -849,6 +850,7 @@ def test_only_the_guards_permissions_remain_without_controller_and_gate() -> Non
         *_BUNDLES,
         *_SECRETS,
         *_SERVICES,
+        *_OUTAGE_POLICIES,
     }
 
 

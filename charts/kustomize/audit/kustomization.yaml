@@ -221,6 +221,17 @@ patches:
       - get
       - delete
     - apiGroups:
+      - usher.dev
+      resources:
+      - clusterresponderpolicies
+      resourceNames:
+      - usher-controller-coverage
+      verbs:
+      - get
+      - create
+      - patch
+      - delete
+    - apiGroups:
       - lifecycle.k8s.io
       resources:
       - evictionrequests
@@ -283,6 +294,17 @@ patches:
       verbs:
       - get
       - watch
+    - apiGroups:
+      - admissionregistration.k8s.io
+      resources:
+      - validatingadmissionpolicies
+      - validatingadmissionpolicybindings
+      resourceNames:
+      - usher-gate
+      - usher-gate-cluster-policies
+      - usher-gate-policies
+      verbs:
+      - get
     - apiGroups:
       - ''
       resources:
@@ -506,9 +528,36 @@ patches:
       failurePolicy: Ignore
 - patch: |
     apiVersion: admissionregistration.k8s.io/v1
-    kind: ValidatingAdmissionPolicyBinding
+    kind: ValidatingAdmissionPolicy
+    metadata:
+      name: usher-gate-cluster-policies
+      annotations:
+        usher.dev/denies: 'false'
+    spec:
+      failurePolicy: Ignore
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicy
     metadata:
       name: usher-gate
+      annotations:
+        usher.dev/denies: 'false'
+    spec:
+      failurePolicy: Ignore
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicy
+    metadata:
+      name: usher-gate-policies
+      annotations:
+        usher.dev/denies: 'false'
+    spec:
+      failurePolicy: Ignore
+- patch: |
+    apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingAdmissionPolicyBinding
+    metadata:
+      name: usher-gate-cluster-policies
     spec:
       validationActions:
       - Audit
@@ -516,7 +565,7 @@ patches:
     apiVersion: admissionregistration.k8s.io/v1
     kind: ValidatingAdmissionPolicyBinding
     metadata:
-      name: usher-gate-cluster-policies
+      name: usher-gate
     spec:
       validationActions:
       - Audit

@@ -241,6 +241,17 @@ rules:
   - get
   - delete
 - apiGroups:
+  - usher.dev
+  resources:
+  - clusterresponderpolicies
+  resourceNames:
+  - usher-controller-coverage
+  verbs:
+  - get
+  - create
+  - patch
+  - delete
+- apiGroups:
   - lifecycle.k8s.io
   resources:
   - evictionrequests
@@ -303,6 +314,17 @@ rules:
   verbs:
   - get
   - watch
+- apiGroups:
+  - admissionregistration.k8s.io
+  resources:
+  - validatingadmissionpolicies
+  - validatingadmissionpolicybindings
+  resourceNames:
+  - usher-gate
+  - usher-gate-cluster-policies
+  - usher-gate-policies
+  verbs:
+  - get
 - apiGroups:
   - ''
   resources:

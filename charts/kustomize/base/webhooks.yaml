@@ -596,64 +596,16 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: usher-gate
-  labels:
-    app.kubernetes.io/instance: usher
-    app.kubernetes.io/name: usher
-    app.kubernetes.io/part-of: usher
-    app.kubernetes.io/version: 0.17.0
-spec:
-  failurePolicy: Ignore
-  paramKind:
-    apiVersion: usher.dev/v1alpha1
-    kind: EvictionHold
-  matchConstraints:
-    matchPolicy: Equivalent
-    namespaceSelector:
-      matchExpressions:
-      - key: kubernetes.io/metadata.name
-        operator: NotIn
-        values:
-        - kube-system
-        - kube-node-lease
-        - usher-system
-    objectSelector:
-      matchExpressions:
-      - key: usher.dev/admitted
-        operator: DoesNotExist
-    resourceRules:
-    - apiGroups:
-      - ''
-      apiVersions:
-      - v1
-      operations:
-      - CREATE
-      resources:
-      - pods/eviction
-      scope: Namespaced
-  matchConditions:
-  - name: holds-this-pod
-    expression: params.spec.pod.name == request.name && params.?status.?phase.orValue("") in ["Waiting", "Responding"] &&
-      object.?deleteOptions.?preconditions.?uid.orValue(params.spec.pod.uid) == params.spec.pod.uid && params.metadata.?annotations[?"usher.dev/release"].orValue("")
-      != "true"
-  validations:
-  - expression: 'false'
-    reason: Forbidden
-    messageExpression: '"pod " + request.name + " is still held, and Usher did not answer. Run the drain again." + " If this
-      repeats, check that Usher''s pods are running." + " To override the hold: kubectl annotate evictionhold -n " + request.namespace
-      + " " + params.metadata.name + " usher.dev/release=true --overwrite"'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: usher-gate-cluster-policies
   labels:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.17.0
+  annotations:
+    usher.dev/denies: 'true'
 spec:
-  failurePolicy: Ignore
+  failurePolicy: Fail
   paramKind:
     apiVersion: usher.dev/v1alpha1
     kind: ClusterResponderPolicy
@@ -687,9 +639,11 @@ spec:
       scope: Namespaced
   matchConditions:
   - name: protects-pods
-    expression: size(params.spec.?responders.orValue([])) > 0 || has(params.spec.wait)
+    expression: size(params.spec.?responders.orValue([])) > 0 || has(params.spec.wait) || params.metadata.name == "usher-controller-coverage"
   - name: not-for-the-surge-label
     expression: params.metadata.name != "usher-controller-surge"
+  - name: not-managed-by-gke
+    expression: request.namespace != "gke-gmp-system" && !request.namespace.startsWith("gke-managed-")
   - name: not-a-probe
     expression: '!(request.name == "usher-probe" && request.dryRun)'
   variables:
@@ -700,13 +654,92 @@ spec:
       == params.spec.namespaceSelector.matchLabels[key]) && params.spec.?namespaceSelector.?matchExpressions.orValue([]).all(each,
       each.operator in ["Exists", "DoesNotExist"] ? (each.key in variables.labels) == (each.operator == "Exists") : (each.key
       in variables.labels && variables.labels[each.key] in each.?values.orValue([])) == (each.operator == "In"))'
+  - name: cause
+    expression: 'params.metadata.name == "usher-controller-coverage" ? "a pod in this namespace lists a responder" : "ClusterResponderPolicy
+      " + params.metadata.name + " may protect this pod"'
+  - name: labelCommand
+    expression: '"kubectl label namespace " + request.namespace + " usher.dev/fail-closed"'
+  - name: undo
+    expression: 'variables.labels[?"usher.dev/fail-closed"].orValue("") == "true" ? "=true --overwrite" : "-"'
   validations:
   - expression: '!variables.coversNamespace'
     reason: Forbidden
-    messageExpression: '"ClusterResponderPolicy " + params.metadata.name + " may protect this pod, and Usher did not answer."
-      + " Run the drain again. If this repeats, run ''usher check''." + " To let this namespace''s pods go without their policies
-      and responders while Usher does not answer:" + " kubectl label namespace " + request.namespace + " usher.dev/fail-closed=false
-      --overwrite"'
+    messageExpression: variables.cause + ", and Usher did not answer. Run the drain again. If this repeats, run 'usher check'."
+      + " To let this namespace's pods go without their policies and responders while Usher does not answer," + " run '" +
+      variables.labelCommand + "=false --overwrite'." + " When Usher is back, run '" + variables.labelCommand + variables.undo
+      + "'." + " See docs/outages.md#evict-pods-without-usher in Usher's manual."
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: usher-gate
+  labels:
+    app.kubernetes.io/instance: usher
+    app.kubernetes.io/name: usher
+    app.kubernetes.io/part-of: usher
+    app.kubernetes.io/version: 0.17.0
+  annotations:
+    usher.dev/denies: 'true'
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: usher.dev/v1alpha1
+    kind: EvictionHold
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+      - key: kubernetes.io/metadata.name
+        operator: NotIn
+        values:
+        - kube-system
+        - kube-node-lease
+        - usher-system
+      - key: usher.dev/fail-closed
+        operator: NotIn
+        values:
+        - 'false'
+    objectSelector:
+      matchExpressions:
+      - key: usher.dev/admitted
+        operator: DoesNotExist
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - pods/eviction
+      scope: Namespaced
+  matchConditions:
+  - name: holds-this-pod
+    expression: params.spec.pod.name == request.name && params.?status.?phase.orValue("") in ["Waiting", "Responding"] &&
+      object.?deleteOptions.?preconditions.?uid.orValue(params.spec.pod.uid) == params.spec.pod.uid && params.metadata.?annotations[?"usher.dev/release"].orValue("")
+      != "true"
+  - name: not-managed-by-gke
+    expression: request.namespace != "gke-gmp-system" && !request.namespace.startsWith("gke-managed-")
+  - name: not-a-probe
+    expression: '!(request.name == "usher-probe" && request.dryRun)'
+  variables:
+  - name: labels
+    expression: namespaceObject.metadata.labels
+  - name: coversNamespace
+    expression: 'true'
+  - name: cause
+    expression: '"pod " + request.name + " is still held"'
+  - name: labelCommand
+    expression: '"kubectl label namespace " + request.namespace + " usher.dev/fail-closed"'
+  - name: undo
+    expression: 'variables.labels[?"usher.dev/fail-closed"].orValue("") == "true" ? "=true --overwrite" : "-"'
+  validations:
+  - expression: '!variables.coversNamespace'
+    reason: Forbidden
+    messageExpression: variables.cause + ", and Usher did not answer. Run the drain again. If this repeats, run 'usher check'."
+      + " To let this namespace's pods go without their policies and responders while Usher does not answer," + " run '" +
+      variables.labelCommand + "=false --overwrite'." + " When Usher is back, run '" + variables.labelCommand + variables.undo
+      + "'." + " See docs/outages.md#evict-pods-without-usher in Usher's manual."
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -717,8 +750,10 @@ metadata:
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.17.0
+  annotations:
+    usher.dev/denies: 'true'
 spec:
-  failurePolicy: Ignore
+  failurePolicy: Fail
   paramKind:
     apiVersion: usher.dev/v1alpha1
     kind: ResponderPolicy
@@ -753,18 +788,28 @@ spec:
   matchConditions:
   - name: protects-pods
     expression: size(params.spec.?responders.orValue([])) > 0 || has(params.spec.wait)
+  - name: not-managed-by-gke
+    expression: request.namespace != "gke-gmp-system" && !request.namespace.startsWith("gke-managed-")
   - name: not-a-probe
     expression: '!(request.name == "usher-probe" && request.dryRun)'
   variables:
+  - name: labels
+    expression: namespaceObject.metadata.labels
   - name: coversNamespace
     expression: 'true'
+  - name: cause
+    expression: '"ResponderPolicy " + params.metadata.name + " may protect this pod"'
+  - name: labelCommand
+    expression: '"kubectl label namespace " + request.namespace + " usher.dev/fail-closed"'
+  - name: undo
+    expression: 'variables.labels[?"usher.dev/fail-closed"].orValue("") == "true" ? "=true --overwrite" : "-"'
   validations:
   - expression: '!variables.coversNamespace'
     reason: Forbidden
-    messageExpression: '"ResponderPolicy " + params.metadata.name + " may protect this pod, and Usher did not answer." + "
-      Run the drain again. If this repeats, run ''usher check''." + " To let this namespace''s pods go without their policies
-      and responders while Usher does not answer:" + " kubectl label namespace " + request.namespace + " usher.dev/fail-closed=false
-      --overwrite"'
+    messageExpression: variables.cause + ", and Usher did not answer. Run the drain again. If this repeats, run 'usher check'."
+      + " To let this namespace's pods go without their policies and responders while Usher does not answer," + " run '" +
+      variables.labelCommand + "=false --overwrite'." + " When Usher is back, run '" + variables.labelCommand + variables.undo
+      + "'." + " See docs/outages.md#evict-pods-without-usher in Usher's manual."
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -814,14 +859,14 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: usher-gate
+  name: usher-gate-cluster-policies
   labels:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.17.0
 spec:
-  policyName: usher-gate
+  policyName: usher-gate-cluster-policies
   validationActions:
   - Deny
   paramRef:
@@ -831,14 +876,14 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: usher-gate-cluster-policies
+  name: usher-gate
   labels:
     app.kubernetes.io/instance: usher
     app.kubernetes.io/name: usher
     app.kubernetes.io/part-of: usher
     app.kubernetes.io/version: 0.17.0
 spec:
-  policyName: usher-gate-cluster-policies
+  policyName: usher-gate
   validationActions:
   - Deny
   paramRef:

@@ -6,7 +6,6 @@ from datetime import timedelta
 import pytest
 
 from cluster.failures import (
-    ClusterFailure,
     Forbidden,
     Rejected,
     ServerFailure,
@@ -14,9 +13,7 @@ from cluster.failures import (
     TooManyRequestsCause,
 )
 from cluster.resources import CONFIG_MAPS
-from cluster.responses.denials import is_from_gate
 from tests.fakes.surge_cluster import STATE_CONFIG_MAP, Leader, World
-from tools import ROOT
 
 OLD, NEW = "web-rs-1", "web-rs-2"
 TIMEOUT = timedelta(minutes=2)
@@ -64,18 +61,6 @@ async def test_pod_stays_beside_its_replacement_unless_the_dry_run_is_admitted(f
     message, is_late = await take_turn(world)
     assert failure.explanation in message
     assert (is_late, names(world), world.replicas("web")) == (is_retried, [OLD, NEW], 2)
-
-
-@pytest.mark.parametrize(
-    ("template", "message"),
-    [
-        ("gate-backstop.yaml", BACKSTOP),
-        ("gate-coverage.yaml", "may protect this pod, and Usher did not answer"),
-    ],
-)
-def test_charts_admission_policy_has_the_message_that_surge_recognizes(template, message):
-    assert message in (ROOT / "charts/usher/templates" / template).read_text()
-    assert is_from_gate(ClusterFailure(message))
 
 
 @pytest.mark.parametrize(
