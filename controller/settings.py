@@ -11,6 +11,7 @@ from cluster.leases.leader_election import ElectionTimings
 from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.cluster_autoscaler.add_on import AutoscalerAddOn
 from controller.add_ons.cluster_autoscaler.warning import AutoscalerWarningAddOn
+from controller.add_ons.coverage import CoverageAddOn, CoverageSettings
 from controller.add_ons.gate_requests.absent import AbsentResponderAddOn
 from controller.add_ons.gate_requests.add_on import GateAddOn
 from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
@@ -54,6 +55,8 @@ class Settings:
     """None disables node health evictions."""
     surges: SurgeSettings | None = None
     """None disables the surge responder and its cleanup."""
+    coverage: CoverageSettings | None = None
+    """None disables the coverage policy and its cleanup."""
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - for the kubelet's probes
     health_port: int = 8080
     wait: WaitSettings = field(default_factory=WaitSettings)
@@ -87,6 +90,8 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
     yield AutoscalerWarningAddOn(core, can_pause=settings.annotate_held_nodes)
     if settings.annotate_held_nodes:
         yield AutoscalerAddOn(settings.installation, core)
+    if settings.coverage:
+        yield CoverageAddOn(settings.coverage, settings.installation, core)
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)
     if settings.surges:

@@ -24,6 +24,9 @@ from rules.model.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.model.decode import KIND_SCHEMAS, KindSchema, load, read
 from rules.model.facts import LivePod, NamedPod
 from rules.model.pod_parts import StatusWithPhase
+from rules.model.policies import ClusterResponderPolicy
+from rules.policy.coverage import is_coverage_policy
+from rules.policy.stored import decode_policy
 from webhook.review import resource_plural
 
 _may_declare = re.compile(rb"usher|evict|respon", re.IGNORECASE).search
@@ -100,6 +103,10 @@ class ClusterAudit:
         if kind.resource == PODS:
             await self._report_pod_still_running(read(_Pod, item))
         if schema.model is Pod and not _may_declare(bytes(item)):
+            return
+        if schema.model is ClusterResponderPolicy and is_coverage_policy(
+            decode_policy(ClusterResponderPolicy, item)
+        ):
             return
         manifest = _as_manifest(kind, load(bytes(item)))
         if schema.root and _has_audited_owner(manifest.value):

@@ -33,6 +33,7 @@ from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.slots import workload_of
 from drain.disruption.workload_protection import PodCondition, is_ready, is_service
 from drain.hold.requests import has_old_hold, is_open
+from rules.admission.responders import responders_of
 from rules.model.api import (
     MAX_REQUESTERS,
     RESPONDERS_ANNOTATION,
@@ -42,7 +43,9 @@ from rules.model.api import (
     EvictionStatus,
     ObjectMeta,
     OwnerReference,
+    Pod,
     PodReference,
+    PodSpec,
 )
 from rules.model.decode import Encoded, decode, read
 from rules.model.lifecycle.current_eviction import relevance_rank
@@ -417,6 +420,20 @@ def unpack_pod(kept: bytes) -> TargetPod:
     """Decode the result of :func:`pack_pod`. Raises DecodeError."""
     plain = _match_plain_pod(kept)
     return _plain_pod(*map(bytes.decode, plain.groups())) if plain else read(TargetPod, kept)
+
+
+def responder_names(entry: PodCacheEntry) -> frozenset[str] | None:
+    """Return the names of a pod's responders, or None if it has finished or is terminating."""
+    if entry.health.is_deleted or entry.health.phase in TERMINAL_PHASES:
+        return None
+    if _match_plain_pod(entry.kept):
+        return frozenset()
+    pod = unpack_pod(entry.kept)
+    declaration = Pod(
+        metadata=ObjectMeta(annotations=pod.metadata.annotations),
+        spec=PodSpec(eviction_responders=pod.spec.eviction_responders),
+    )
+    return frozenset(responder.name for responder in responders_of(declaration))
 
 
 def _plain_pod(namespace: str, name: str, uid: str) -> TargetPod:

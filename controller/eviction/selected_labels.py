@@ -79,9 +79,9 @@ class SelectedLabels:
             await asyncio.sleep(_INTERVAL_SECONDS)
 
     def _selectors(self, namespace: str) -> Iterator[LabelSelector | None]:
-        own = self._policies.policies.store.find("namespace", namespace)
-        for entry in chain(own, self._policies.cluster_policies.store):
-            yield entry.value.policy.spec.pod_selector
+        for scope in (namespace, ""):
+            for policy in self._policies.watched_policies(scope).all:
+                yield policy.spec.pod_selector
         for pdb in self._pdbs.find("namespace", namespace):
             yield pdb.value.spec.selector
 

@@ -56,6 +56,18 @@ def is_coverage_policy(policy: AnyPolicy) -> bool:
     )
 
 
+def listed_namespaces(policy: AnyPolicy) -> frozenset[str]:
+    """Return the namespaces of the coverage policy, or none if its spec was edited otherwise."""
+    selector = getattr(policy.spec, "namespace_selector", None) or LabelSelector()
+    names = frozenset(name for each in selector.match_expressions for name in each.values)
+    return names if policy.spec == coverage_spec(names) else frozenset()
+
+
+def is_managed_by_gke(namespace: str) -> bool:
+    """Whether GKE Autopilot takes the namespace out of the gate. No policy covers it."""
+    return namespace == "gke-gmp-system" or namespace.startswith("gke-managed-")
+
+
 def is_lifted(namespace_labels: Mapping[str, str]) -> bool:
     """Whether a namespace has the label that lets its pods go while Usher is down."""
     return namespace_labels.get(FAIL_CLOSED_LABEL) == "false"

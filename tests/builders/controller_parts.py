@@ -41,6 +41,7 @@ def add_on_context(cluster: Any, **fields: Any) -> AddOnContext:
         "enqueue": ignore,
         "wait_settings": WaitSettings(),
         "is_standing_down": lambda: False,
+        "stale_cache_reason": lambda: None,
     } | fields
     if "writer" not in parts:
         parts["writer"] = Writer(cluster, parts["metrics"], parts["learn"], parts["lead"].leads)

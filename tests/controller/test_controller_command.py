@@ -64,3 +64,10 @@ def test_only_a_failed_bind_is_blamed_on_the_health_port(usher, monkeypatch, err
     assert run.exit_code == exit_code
     assert error.strerror in run.stderr
     assert ("--health-port" in run.stderr) == (exit_code == 2)
+
+
+@pytest.mark.parametrize("selector", ["team=a", "[]", '{"matchLabels": 1}'])
+def test_gate_namespace_selector_must_be_json(usher: Usher, selector: str) -> None:
+    run = usher("controller", "--gate-namespace-selector", selector)
+    assert run.exit_code == 2
+    assert "is not a label selector in JSON" in run.stderr

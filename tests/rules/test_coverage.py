@@ -1,6 +1,10 @@
 """Which namespaces a policy covers while Usher is down, and the leader's own policy."""
 
+from datetime import timedelta
+
+import msgspec
 import pytest
+from msgspec.structs import replace
 
 from rules.model.api import EvictionResponder, ObjectMeta
 from rules.model.policies import (
@@ -19,8 +23,13 @@ from rules.policy.coverage import (
     covers,
     is_coverage_policy,
     is_lifted,
+    is_managed_by_gke,
+    listed_namespaces,
 )
+from rules.policy.reading import read_policies
 from rules.policy.validation import is_invalid_policy
+from rules.rule_parts.installation import Installation
+from rules.warnings.policies import admission_warnings
 
 NAME = coverage_policy_name("usher-controller")
 SHOP = {"kubernetes.io/metadata.name": "shop"}
@@ -76,6 +85,26 @@ def test_which_policies_cover_a_namespace(
 ) -> None:
     assert covers(policy, "shop", SHOP, has_waits=True) == with_waits
     assert covers(policy, "shop", SHOP, has_waits=False) == without_waits
+
+
+def test_coverage_policy_is_not_read_as_a_users_and_gets_no_warning() -> None:
+    own, copy = (_shared(name, coverage_spec({"shop"})) for name in (NAME, "copy"))
+    assert read_policies(ClusterResponderPolicy, msgspec.to_builtins([own, copy])) == (copy,)
+    installation = Installation(wait_limit=timedelta())
+    assert admission_warnings(own, installation, ()) == []
+    assert [each.reason for each in admission_warnings(copy, installation, ())] == ["NothingToDo"]
+
+
+def test_edited_coverage_policy_lists_no_namespace() -> None:
+    spec = coverage_spec({"shop", "bank"})
+    assert listed_namespaces(_shared(NAME, spec)) == {"shop", "bank"}
+    assert listed_namespaces(_shared(NAME, replace(spec, namespace_selector=None))) == set()
+    assert listed_namespaces(_shared(NAME, replace(spec, wait=WAIT))) == set()
+
+
+def test_namespaces_that_gke_manages() -> None:
+    names = ("gke-gmp-system", "gke-managed-cim", "gke-shop")
+    assert [is_managed_by_gke(each) for each in names] == [True, True, False]
 
 
 def test_only_the_value_false_lifts_the_coverage() -> None:

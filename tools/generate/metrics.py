@@ -13,6 +13,7 @@ from prometheus_client.metrics import MetricWrapperBase
 from prometheus_client.registry import Collector
 
 from certs.metrics import AgentMetrics as CertificateMetrics
+from controller.add_ons.coverage import LiftedNamespaceCollector
 from controller.add_ons.gate_requests.reconciler import withdrawals_counter
 from controller.add_ons.node_health.metrics import NodeMetrics, ZoneCollector
 from controller.add_ons.outcomes.reporter import outcomes_counter
@@ -79,6 +80,7 @@ def controller() -> list[Family]:
     waiting_pods_gauge(registry)
     expired_waits_counter(registry)
     missing_policies_gauge(registry)
+    registry.register(LiftedNamespaceCollector(list))
     return list(_registered(registry))
 
 
