@@ -21,10 +21,11 @@ from cluster.client import PAGE_SIZE, Page
 from cluster.connection.server_time import ServerTime
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
+from controller.add_ons.coverage import CoverageSettings
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from rules.model.api import API_VERSION, EVICTOR
+from rules.model.api import API_VERSION, EVICTOR, RESPONDERS_ANNOTATION
 from tests.builders.served_objects import Document
 from tests.fakes.steady_connection import SteadyConnection
 
@@ -89,6 +90,16 @@ def varied_pod(number: int) -> Document:
         "ownerReferences": [{"apiVersion": "apps/v1", "controller": True, **owner}],
     }
     document["spec"]["nodeName"] = f"node-{number * 7 % 5000}"
+    return document
+
+
+def pod_with_responder(number: int) -> Document:
+    """A :func:`varied_pod` that lists a responder, in one of 5,000 namespaces."""
+    document, responders = varied_pod(number), [{"name": "db.acme.io/failover", "priority": 5000}]
+    document["metadata"] |= {
+        "namespace": f"team-{number // 10 % 5000}",
+        "annotations": {RESPONDERS_ANNOTATION: json.dumps(responders)},
+    }
     return document
 
 
@@ -176,7 +187,8 @@ class Cluster(SteadyConnection):
 async def _fill(pods: int, pairs: int, *, node_health: bool) -> dict[str, float]:
     cluster: Any = Cluster(pods, pairs)
     health = NodeHealthSettings() if node_health else None
-    settings = Settings(None, "me", Key("kube-system", "usher"), node_health=health)
+    lease, coverage = Key("kube-system", "usher"), CoverageSettings("usher-coverage")
+    settings = Settings(None, "me", lease, node_health=health, coverage=coverage)
     controller = Controller(cluster, settings, Metrics())
     measured = {"startMiB": _mib("VmRSS")}
     informers = controller._own_informers
@@ -203,8 +215,11 @@ if __name__ == "__main__":
     parser.add_argument("--pairs", type=int, default=10_000)
     parser.add_argument("--node-health", action="store_true")
     parser.add_argument("--varied", action="store_true", help="many workloads and nodes")
+    parser.add_argument("--responders", action="store_true", help="also in many namespaces")
     options = parser.parse_args()
     if options.varied:
         _MAKE[PODS] = varied_pod
+    if options.responders:
+        _MAKE[PODS] = pod_with_responder
     figures = asyncio.run(_fill(options.pods, options.pairs, node_health=options.node_health))
     print(json.dumps(figures))
