@@ -43,7 +43,7 @@ class AgentMetrics:
         self._registration_broken = new.gauge(
             "registration_broken",
             "Whether a webhook configuration is missing, does not reach Usher or has another gate "
-            "secret, by cause.",
+            "secret, or an admission policy on evictions does not fit the gate, by cause.",
             "cause",
         )
         self.served = Gauge(

@@ -1,5 +1,7 @@
 """Report the webhook configurations that are missing, do not reach Usher or have another secret.
 
+It also reports the admission policies on evictions that do not fit the gate.
+
 The agent cannot repair these faults, and they must not fail its readiness probe: the webhook may
 still serve other configurations. So they appear in the log and in a metric.
 """
@@ -9,6 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from typing import Final
 
 import structlog
@@ -18,23 +21,31 @@ from certs.injection import CaBundleClient, ConfigurationRef
 from certs.metrics import AgentMetrics
 from cluster.client import Document
 from cluster.failures import ClusterFailure, Forbidden, NotFound
-from cluster.installation.registration.client import RegistrationClient, find_namespace
+from cluster.installation.registration.client import (
+    RegistrationClient,
+    find_namespace,
+    read_policy_faults,
+)
 from cluster.installation.registration.faults import (
     NO_ANSWER,
+    POLICY_CAUSES,
     WRONG_SECRET,
     Fault,
     Registration,
     find_faults,
     probe_fault,
 )
+from cluster.installation.registration.policy_faults import Gate, has_excess
 from cluster.installation.registration.probe import GateAnswer, Probe
 from cluster.installation.registration.webhooks import (
     START_WEBHOOK,
     ConfigurationKey,
     Webhook,
     WebhookConfiguration,
+    find_installations,
 )
 from cluster.key import Key
+from cluster.resources import MUTATING_CONFIGURATIONS
 from cluster.responses.missing_permissions import is_refusal_final, retry_until_decided
 from rules.model.decode import decode
 
@@ -82,16 +93,42 @@ class RegistrationMonitor:
     async def check(self) -> None:
         """Check once, and report the faults that have lasted. Raises ClusterFailure."""
         registration = await self._read()
-        faults = dict(find_faults(registration))
+        faults = {str(key): fault for key, fault in find_faults(registration)}
+        answer, probe_faults = GateAnswer(), {}
         for key, webhooks in registration.configurations.items():
             gate = next(filter(_sees_every_eviction, webhooks), None)
-            if gate is None or key in faults:
+            if gate is None or str(key) in faults:
                 continue
             answer = await self._if_permitted(partial(self._probe, gate)) or GateAnswer()
             is_unknown = answer.probe is Probe.DENIED
             if fault := self._reported_probe_fault(key) if is_unknown else probe_fault(answer):
-                faults[key] = fault
-        self._report(faults)
+                probe_faults[str(key)] = fault
+        compare = partial(self._compare_policies, registration, answer)
+        policy_faults = await self._if_permitted(compare) or {}
+        if not has_excess(policy_faults):  # otherwise, the dry run may have skipped the gate
+            faults |= probe_faults
+        self._report(faults | policy_faults)
+
+    async def _compare_policies(
+        self, registration: Registration, answer: GateAnswer
+    ) -> dict[str, Fault]:
+        """The agent cannot see a rollout, so it assumes one unless no gate is installed."""
+        installations = find_installations(registration.configurations)
+        gate = Gate(list(chain(*registration.configurations.values())), answer)
+        faults = await read_policy_faults(
+            self._client, installations, gate._replace(may_be_changing=gate.holds is not False)
+        )
+        if faults and gate.holds is False and await self._has_other_gate(installations):
+            return {}
+        return faults
+
+    async def _has_other_gate(self, installations: Sequence[str]) -> bool:
+        """Whether an upgrade has added a gate that this agent was not told to manage."""
+        for installation in installations:
+            with suppress(NotFound, Forbidden):  # with gate=off, the agent may not read it
+                await self._client.get(MUTATING_CONFIGURATIONS, Key("", f"{installation}-gate"))
+                return True
+        return False
 
     async def _read(self) -> Registration:
         configurations = {
@@ -124,7 +161,7 @@ class RegistrationMonitor:
         if not namespace:
             return GateAnswer()
         answer = await self._client.probe_gate(namespace)
-        if answer.probe is Probe.ANSWERED:
+        if answer.probe is Probe.ANSWERED and not answer.has_wrong_secret:
             self._gated_namespace = namespace
         return answer
 
@@ -147,16 +184,18 @@ class RegistrationMonitor:
                 )
             return None
 
-    def _report(self, faults: dict[ConfigurationKey, Fault]) -> None:
+    def _report(self, faults: dict[str, Fault]) -> None:
         self._sightings = Counter({each: self._sightings[each] + 1 for each in faults.values()})
         lasting: defaultdict[Fault, list[str]] = defaultdict(list)
         for key, fault in faults.items():
             if self._sightings[fault] >= _CONFIRMATIONS:
-                lasting[fault].append(str(key))
+                lasting[fault].append(key)
         for fault, configurations in lasting.items():
             if configurations != self._reported.get(fault):
+                is_policy = fault.cause in POLICY_CAUSES
+                kind = "ValidatingAdmissionPolicy" if is_policy else "webhook configuration"
                 _log.error(
-                    f"a webhook configuration {fault.message}",
+                    f"a {kind} {fault.message}",
                     cause=fault.cause.value,
                     configurations=configurations,
                     remedy=fault.remedy,

@@ -18,8 +18,9 @@ _EPILOG: Final = """\b
 Examples:
   usher probe -n usher-system
 
-Exit codes: 0 the API server can call Usher, 1 it cannot, 2 usage error, 3 the API server is
-unavailable, a permission is missing, or no dry run could be sent.
+Exit codes: 0 the API server can call Usher, 1 it cannot, or an admission policy is wider than the
+gate, 2 usage error, 3 the API server is unavailable, a permission is missing, or no dry run could
+be sent.
 """
 
 

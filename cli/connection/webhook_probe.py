@@ -8,6 +8,7 @@ import asyncio
 from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Final
 
 from cryptography import x509
@@ -15,8 +16,12 @@ from cryptography import x509
 from certs.contents import decode_bundle
 from cli.connection.namespaces import reject_missing_namespace
 from cli.connection.unreadable import list_readable
-from cluster.failures import NotFound, Rejected, ServerFailure
-from cluster.installation.registration.client import RegistrationClient, find_namespace
+from cluster.failures import Forbidden, NotFound, Rejected, ServerFailure
+from cluster.installation.registration.client import (
+    RegistrationClient,
+    find_namespace,
+    read_policy_faults,
+)
 from cluster.installation.registration.faults import (
     WRONG_SECRET,
     Cause,
@@ -24,6 +29,7 @@ from cluster.installation.registration.faults import (
     Registration,
     find_faults,
 )
+from cluster.installation.registration.policy_faults import Gate
 from cluster.installation.registration.probe import Probe
 from cluster.installation.registration.webhooks import (
     KINDS,
@@ -31,7 +37,9 @@ from cluster.installation.registration.webhooks import (
     ConfigurationKey,
     Webhook,
     WebhookConfiguration,
+    find_installations,
 )
+from cluster.reads import if_permitted
 
 _PATIENCE_SECONDS: Final = 10
 """How long a fault may last. After a rollout, API servers need a moment to see a new caBundle."""
@@ -58,7 +66,8 @@ _OTHER_CA: Final = Fault(
 @dataclass(slots=True)
 class ProbeReport:
     answered: list[ConfigurationKey] = field(default_factory=list)
-    faults: dict[ConfigurationKey, Fault] = field(default_factory=dict)
+    faults: dict[ConfigurationKey | str, Fault] = field(default_factory=dict)
+    """By webhook configuration or admission policy."""
     notes: list[str] = field(default_factory=list)
     """What could not be checked, and faults that do not keep the API server from calling."""
 
@@ -90,6 +99,8 @@ class WebhookProbe:
     async def _probe(self) -> ProbeReport:
         registration = await self._read_registration()
         report = ProbeReport(faults=dict(find_faults(registration)))
+        if not report.faults:
+            await self._compare_policies(registration, report)
         dry_runs = {_POLICY_WEBHOOK: self._send_policy, START_WEBHOOK: self._send_eviction}
         for name, send in dry_runs.items():
             if report.faults:
@@ -105,10 +116,10 @@ class WebhookProbe:
 
     async def _read_registration(self) -> Registration:
         configurations = {
-            ConfigurationKey(resource, each.metadata.name): each.webhooks
+            ConfigurationKey(resource, each.metadata.name): each.active_webhooks
             for resource in KINDS
             for each in await list_readable(self._client, resource, WebhookConfiguration)
-            if any(webhook.belongs_to_usher for webhook in each.webhooks)
+            if any(webhook.belongs_to_usher for webhook in each.active_webhooks)
         }
         registration = Registration(configurations, self._expected)
         services = {
@@ -118,6 +129,24 @@ class WebhookProbe:
             and (service := await self._client.read_service(key))
         }
         return registration._replace(services=services)
+
+    async def _compare_policies(self, registration: Registration, report: ProbeReport) -> None:
+        """Find the evictions that fail because they do not reach the gate."""
+        configurations = registration.configurations
+        gate = Gate(list(chain(*configurations.values())))
+        if gate.holds is False:
+            return
+        denials: list[Forbidden] = []
+        read = read_policy_faults(self._client, find_installations(configurations), gate)
+        for subject, fault in (await if_permitted(read, denials) or {}).items():
+            if fault.cause is Cause.POLICY_TOO_WIDE:
+                report.faults[subject] = fault
+            else:
+                report.notes.append(f"Warning: {subject} {fault.message}. Run 'usher check'.")
+        report.notes += (
+            f"Not checked: the admission policies, without the permission to {each.permission}."
+            for each in denials
+        )
 
     async def _send_policy(self, key: ConfigurationKey, _: Webhook, report: ProbeReport) -> None:
         try:

@@ -10,6 +10,7 @@ from cli.forecast.findings import (
     autoscaler,
     clients,
     cloudnative_pg,
+    coverage,
     expired_requests,
     incomplete,
     installation,
@@ -33,6 +34,7 @@ FINDINGS: Final[dict[str, Finding]] = {
     for finding in (
         *incomplete.FINDINGS,
         *installation.FINDINGS,
+        *coverage.FINDINGS,
         *policies.FINDINGS,
         *autoscaler.FINDINGS,
         *preflight.FINDINGS,

@@ -17,23 +17,30 @@ from cli.forecast.preflight.templates import Templates
 from cli.forecast.preflight.workloads import WorkloadObjects
 from cluster.installation.patch_limits import MissingPolicy
 from cluster.installation.registration.faults import Fault
+from cluster.installation.registration.outage_policies import OutagePolicy
+from cluster.installation.registration.policy_faults import Gate
 from cluster.installation.registration.probe import GateAnswer, Probe
-from cluster.installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
+from cluster.installation.registration.webhooks import (
+    CLOSED_WEBHOOKS,
+    GATE_WEBHOOKS,
+    LAST_TRY,
+    ConfigurationKey,
+    Webhook,
+)
 from cluster.key import Key
 from controller.add_ons.surge.deployments import AutoscalerObject, DeploymentObject
 from drain.node import Node
 from rules.field import Path
-from rules.model.api import EvictionRequest
+from rules.model.api import EvictionRequest, ObjectMeta
 from rules.model.policies import selector_matches
+from rules.policy.coverage import is_lifted
 from rules.rule_parts.installation import SYSTEM_NAMESPACES
 
-_LAST_TRY: Final = "gate.usher.dev"
-"""The webhook that has the chart value ``registration.gate.failurePolicy``."""
-CLOSED_WEBHOOKS: Final = ("closed.gate.usher.dev", "namespaces.closed.gate.usher.dev")
-"""The webhooks that ``registration.gate.failClosed`` adds."""
-GATE_WEBHOOKS: Final = (START_WEBHOOK, "retry.gate.usher.dev", _LAST_TRY, *CLOSED_WEBHOOKS)
-"""A call to any one of them is enough to hold a pod."""
 POD_WEBHOOKS: Final = ("pods.mutate.usher.dev",)
+
+
+def is_part_of_usher(metadata: ObjectMeta) -> bool:
+    return metadata.labels.get("app.kubernetes.io/part-of") == "usher"
 
 
 def _selects_by_responders(webhook: Webhook) -> bool:
@@ -90,6 +97,11 @@ class ClusterState:
     """Whether all PDBs and policies could be listed, and the labels that policies select."""
     unreadable: Sequence[UnreadableObject] = ()
     """The listed objects that no other field has, because they cannot be decoded."""
+    outage_policies: Sequence[OutagePolicy] | None = None
+    policy_faults: Mapping[str, Fault] = field(default_factory=dict)
+    """Of ``outage_policies``, by subject."""
+    lost_surges: Sequence[Key] = ()
+    """The Deployments that surge has scaled, and of which it has no record."""
 
     @property
     def workload_objects(self) -> WorkloadObjects:
@@ -121,11 +133,28 @@ class ClusterState:
             if each.name in names and (has_responders or not _selects_by_responders(each))
         )
 
+    def is_admitted_in(self, namespace: str) -> bool:
+        """Whether a webhook gets the namespace's evictions that can label them as admitted."""
+        if self.webhooks is None:
+            return self.is_called_for(GATE_WEBHOOKS, namespace)
+        return Gate(self.webhooks).admits_in(self.context.labels_of(namespace))
+
     def is_excluded(self, namespace: str) -> bool:
         """Whether the gate skips ``namespace``, or would if it were registered."""
         if not self.is_registered(GATE_WEBHOOKS):
             return namespace in SYSTEM_NAMESPACES
         return not self.is_called_for(GATE_WEBHOOKS, namespace)
+
+    @property
+    def probed_namespace(self) -> str:
+        """Where a dry run shows the most about the gate, or "" if that selects no namespace."""
+        context = self.context
+        candidates = filter(None, (self.namespace, "default", *context.namespace_labels))
+        return min(
+            (name for name in candidates if self.is_called_for(GATE_WEBHOOKS, name)),
+            key=lambda name: (not self.is_admitted_in(name), is_lifted(context.labels_of(name))),
+            default="",
+        )
 
     @property
     def own_namespace(self) -> str:
@@ -153,7 +182,7 @@ class ClusterState:
     def does_gate_fail_closed(self) -> bool:
         """Whether it does so for all pods that it covers, not only for those of ``failClosed``."""
         webhooks = self.webhooks or ()
-        return any(each.name == _LAST_TRY and each.failure_policy == "Fail" for each in webhooks)
+        return any(each.name == LAST_TRY and each.failure_policy == "Fail" for each in webhooks)
 
     @property
     def can_responders_start(self) -> bool:

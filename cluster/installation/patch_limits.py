@@ -14,8 +14,8 @@ from cluster.reads import get_or_none
 from cluster.resources import CLUSTER_ROLES, Resource
 
 _ADMISSION: Final = "admissionregistration.k8s.io"
-_POLICIES: Final = Resource(_ADMISSION, "v1", "validatingadmissionpolicies")
-_POLICY_BINDINGS: Final = Resource(_ADMISSION, "v1", "validatingadmissionpolicybindings")
+ADMISSION_POLICIES: Final = Resource(_ADMISSION, "v1", "validatingadmissionpolicies")
+POLICY_BINDINGS: Final = Resource(_ADMISSION, "v1", "validatingadmissionpolicybindings")
 _ROLE_BINDINGS: Final = Resource(CLUSTER_ROLES.group, "v1", "clusterrolebindings")
 
 REMEDY: Final = (
@@ -59,8 +59,8 @@ async def find_missing_policies(cluster: Cluster, prefix: str) -> list[MissingPo
     missing = []
     async for limit, user in _granted_patches(cluster, prefix):
         name = prefix + limit.suffix
-        policy = await _find(cluster, _POLICIES, name)
-        binding = await _find(cluster, _POLICY_BINDINGS, name)
+        policy = await _find(cluster, ADMISSION_POLICIES, name)
+        binding = await _find(cluster, POLICY_BINDINGS, name)
         if fault := _fault(policy, binding, user):
             missing.append(MissingPolicy(name, f"{fault}, so {user} may {limit.risk}"))
     return list(dict.fromkeys(missing))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli.forecast.state import CLOSED_WEBHOOKS, GATE_WEBHOOKS
+from cluster.installation.registration.webhooks import CLOSED_WEBHOOKS, GATE_WEBHOOKS
 from tools.generate.rendering import render
 
 pytestmark = pytest.mark.e2e

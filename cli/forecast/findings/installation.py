@@ -9,12 +9,13 @@ from cli.forecast.finding import Findings, Occurrence, finding_of
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.preflight.reasons import paused
 from cli.forecast.preflight.upstream import TURN_OFF_UPSTREAM
-from cli.forecast.state import GATE_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cli.forecast.state import POD_WEBHOOKS, ClusterState
 from cluster.installation.patch_limits import REMEDY
-from cluster.installation.registration.faults import NO_ANSWER, WRONG_SECRET
+from cluster.installation.registration.faults import NO_ANSWER, WRONG_SECRET, Cause, Fault
 from cluster.installation.registration.probe import Probe
-from cluster.installation.registration.webhooks import START_WEBHOOK
+from cluster.installation.registration.webhooks import GATE_WEBHOOKS, START_WEBHOOK
 from cluster.responses.missing_api import HIDDEN_CRDS, MISSING_API
+from rules.policy.coverage import FAIL_CLOSED_LABEL
 
 GATE: Final = "The gate"
 CONTROLLER: Final = "The controller"
@@ -22,18 +23,10 @@ _UNKNOWN: Final = "unknown"
 _BROKEN_REGISTRATION: Final = "broken-registration"
 _GATE_NOT_REGISTERED: Final = "gate-not-registered"
 _GATE_NOT_HOLDING: Final = "gate-not-holding"
-_FAILED_OPEN: Final = (
-    "did not answer a dry run, so evictions fail in the namespaces that a policy covers, "
-    "and skip the gate in the others"
+_WAY_OUT: Final = (
+    "To let a namespace's pods go without their policies and responders, label it "
+    f"{FAIL_CLOSED_LABEL}=false until Usher is back"
 )
-_PROBE_FAILURES: Final = {
-    Probe.FAILED_OPEN: (_FAILED_OPEN, NO_ANSWER.remedy),
-    Probe.FAILED_CLOSED: ("did not answer a dry run, and every eviction fails", NO_ANSWER.remedy),
-    Probe.DENIED: (
-        "could not be tested, because the API server rejected a dry-run eviction",
-        "run 'kubectl drain --dry-run=server' to see which webhook or policy rejects it",
-    ),
-}
 _CHECK_CONDITIONS: Final = (
     "check that no condition in registration.gate.matchConditions fails or skips the dry run: "
     "its 'object' is the Eviction, not the pod, and it has no 'namespaceObject'. Otherwise,"
@@ -87,17 +80,53 @@ def _broken_registration(forecast: Forecast) -> Iterator[Occurrence]:
     """One of Usher's webhook configurations is missing, or does not lead to a ready pod.
 
     Remedy: Apply Usher's manifests again, or repair the Service or the pods that the report names.
+    If Usher's namespace was deleted, install Usher again.
     See docs/alerts.md#usherregistrationbroken.
     """
-    for key, fault in forecast.state.registration_faults.items():
-        yield Occurrence(str(key), fault.message, fault.remedy)
+    state = forecast.state
+    if cause := _cause_of_outage(state):
+        yield Occurrence(GATE, f"{cause.message}, so {_describe_outage(state)}", cause.remedy)
+    for key, fault in state.registration_faults.items():
+        if fault != cause:
+            yield Occurrence(str(key), fault.message, fault.remedy)
+
+
+def _cause_of_outage(state: ClusterState) -> Fault | None:
+    """Return the fault of a configuration that explains why the gate does not answer."""
+    for key, fault in state.registration_faults.items():
+        if (
+            state.gate.has_failed
+            and key.name.endswith("-gate")
+            and fault.cause is not Cause.MISSING
+        ):
+            return fault
+    return None
+
+
+def _describe_outage(state: ClusterState) -> str:
+    if state.gate.probe is Probe.FAILED_CLOSED:
+        return "every eviction fails (docs/outages.md)"
+    if state.gate.probe is Probe.UNKNOWN_CRD:
+        return (
+            f'evictions fail with 422 in every gated namespace: "{state.gate.error}". A starting '
+            "API server learns that CRD within 30 seconds, unless it is missing. "
+            f"{_WAY_OUT} (docs/outages.md#evictions-fail-with-422)"
+        )
+    if state.outage_policies is not None and not any(p.denies for p in state.outage_policies):
+        return "evictions skip the gate"
+    return (
+        "evictions fail for held pods and in covered namespaces, and skip the gate elsewhere. "
+        f"{_WAY_OUT} (docs/outages.md#evict-pods-without-usher)"
+    )
+
+
+def unless_registration_is_broken(remedy: str, state: ClusterState) -> str:
+    """A symptom's own remedy does not help while a configuration is broken."""
+    return f"fix the problem {_BROKEN_REGISTRATION} first" if state.registration_faults else remedy
 
 
 def _gate_failure(state: ClusterState, message: str, remedy: str) -> Occurrence:
-    """Report a symptom. Its own remedy does not help while a configuration is broken."""
-    if state.registration_faults:
-        remedy = f"fix the problem {_BROKEN_REGISTRATION} first"
-    return Occurrence(GATE, message, remedy)
+    return Occurrence(GATE, message, unless_registration_is_broken(remedy, state))
 
 
 def _unless_intended(remedy: str, finding: str) -> str:
@@ -141,13 +170,19 @@ def _failed_probe(forecast: Forecast) -> Iterator[Occurrence]:
     See docs/troubleshooting.md#the-api-server-cannot-call-the-webhook.
     """
     state = forecast.state
-    if state.gate.probe not in _PROBE_FAILURES or state.may_gate_be_off:
+    if state.gate.probe is Probe.DENIED:
+        yield _gate_failure(
+            state,
+            "could not be tested, because the API server rejected a dry-run eviction",
+            "run 'kubectl drain --dry-run=server' to see which webhook or policy rejects it",
+        )
+    if not state.gate.has_failed or state.may_gate_be_off or _cause_of_outage(state):
         return
-    message, remedy = _PROBE_FAILURES[state.gate.probe]
+    remedy = NO_ANSWER.remedy
     first_tries = (each for each in state.webhooks or () if each.name == START_WEBHOOK)
-    if state.gate.has_failed and any(each.match_conditions for each in first_tries):
+    if any(each.match_conditions for each in first_tries):
         remedy = f"{_CHECK_CONDITIONS} {remedy}"
-    yield _gate_failure(state, message, remedy)
+    yield _gate_failure(state, f"did not answer a dry run, so {_describe_outage(state)}", remedy)
 
 
 @FINDINGS.problem(_GATE_NOT_HOLDING)
@@ -247,7 +282,11 @@ def _missing_leader(forecast: Forecast) -> Iterator[Occurrence]:
     Remedy: Check that the controller is running, or name its Lease with `--lease`.
     See docs/troubleshooting.md#the-controller-does-nothing.
     """
-    if (leadership := forecast.state.leadership) and not leadership.leader:
+    state = forecast.state
+    # An outage has a problem of its own. Only usher drain also waits for the controller then.
+    if state.gate.has_failed and not (state.may_gate_be_off or state.context.is_requested):
+        return
+    if (leadership := state.leadership) and not leadership.leader:
         remedy = "check that it is running, or name its Lease with --lease"
         yield Occurrence(CONTROLLER, "has no leader, so no responder starts", remedy)
 

@@ -4,12 +4,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from cli.forecast.finding import Findings, Occurrence
-from cli.forecast.prediction.coverage import is_covered_by_policy
+from cli.forecast.prediction.coverage import is_covered
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import PodForecast, has_finding
 from cli.forecast.prediction.warnings import policy_name
 from cli.forecast.preflight.surge_remedies import surges_by_policy
-from cli.forecast.state import CLOSED_WEBHOOKS, POD_WEBHOOKS, ClusterState
+from cli.forecast.state import POD_WEBHOOKS, ClusterState
+from cluster.installation.registration.webhooks import CLOSED_WEBHOOKS
 from rules.model.api import MAX_POD_RESPONDERS
 from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER, AnyPolicy
 from rules.policy.conditions.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT, holding_annotations
@@ -200,10 +201,10 @@ def _not_fail_closed(forecast: Forecast) -> Iterator[Occurrence]:
     for each in forecast.gated:
         is_protected = each.pod.responders or each.declared.wait.limit
         namespace = each.pod.metadata.namespace
-        is_covered = is_covered_by_policy(namespace, state.context) or state.is_called_for(
+        is_kept = is_covered(namespace, state) or state.is_called_for(
             CLOSED_WEBHOOKS, namespace, has_responders=bool(each.pod.responders)
         )
-        if is_protected and not is_covered:
+        if is_protected and not is_kept:
             message = "is not covered by failClosed, so it is evicted while Usher is down"
             yield Occurrence(each.subject, message, remedy)
 

@@ -16,6 +16,7 @@ from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.spent_pdb import NEW_NODE_REMEDY, UNREADY_REMEDY
 from cli.forecast.scheduling.needs import NodeNeed
 from cli.forecast.scheduling.replacements import Shortage
+from cli.forecast.state import is_part_of_usher
 from rules.text.hazards import AT_A_SAFE_TIME, RESTARTS
 from rules.text.times import format_duration
 
@@ -209,7 +210,8 @@ def _lacking_until_uncordon(forecast: Forecast) -> Iterator[Occurrence]:
 def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
     """A replacement with a higher priority may take a pod's room.
 
-    Remedy: Add a node before you drain, because Usher cannot delay a preemption.
+    Remedy: Add a node before you drain, because Usher cannot delay a preemption. If the pod is
+    one of Usher's, evictions fail without it, so set the chart value `priorityClassName`.
     """
     if not forecast.room.victims:
         return
@@ -219,6 +221,12 @@ def _preempted(forecast: Forecast) -> Iterator[Occurrence]:
         if length := drains.get(preemptor.spec.node_name):
             message += f", and stay down for that whole drain of up to {format_duration(length)}"
         remedy = "add a node before you drain, because Usher cannot delay a preemption"
+        if is_part_of_usher(victim.metadata):
+            message += (
+                ". If all of Usher's pods go, evictions fail in covered namespaces "
+                "(docs/outages.md)"
+            )
+            remedy = f"set the chart value priorityClassName=system-cluster-critical, or {remedy}"
         yield Occurrence(subject_of(victim), message, remedy)
 
 

@@ -107,3 +107,23 @@ def _ignored_marks(forecast: Forecast) -> Iterator[Occurrence]:
     for each in forecast.gated:
         if each.has_surge and KARPENTER in forecast.platforms.get(each.pod.spec.node_name, ()):
             yield Occurrence(each.subject, message, remedy)
+
+
+@FINDINGS.note("lost-surge")
+def _lost_surges(forecast: Forecast) -> Iterator[Occurrence]:
+    """Surge has scaled a Deployment, and has lost its record, so an extra replica may stay.
+
+    The record is lost if Usher's namespace is deleted during a surge.
+
+    Remedy: Compare the replicas and the autoscaler's minimum with your manifests, and restore them.
+    Scaling down deletes a pod despite its policies and PDB.
+    See docs/surge.md#undo-a-surge-by-hand.
+    """
+    for namespace, name in forecast.state.lost_surges:
+        yield Occurrence(
+            f"{namespace}/Deployment/{name}",
+            "may keep an extra replica, because surge has scaled it, and has lost its record",
+            "compare its replicas and its autoscaler's minimum with your manifests. Scaling down "
+            "deletes a pod despite its policies and PDB, so restore them only when all pods are "
+            "ready (docs/surge.md#undo-a-surge-by-hand)",
+        )

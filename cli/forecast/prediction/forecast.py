@@ -32,7 +32,8 @@ from cli.forecast.preflight.closed_pdbs import with_all_pods
 from cli.forecast.preflight.denials import with_denied_surges
 from cli.forecast.preflight.order import with_last_places
 from cli.forecast.preflight.results import check_pod
-from cli.forecast.state import GATE_WEBHOOKS, ClusterState
+from cli.forecast.state import ClusterState
+from cluster.installation.registration.webhooks import GATE_WEBHOOKS
 from cluster.key import Key
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle

@@ -121,6 +121,8 @@ class PreflightContext:
     """The workloads in a rollout that have one pod of each template."""
     awaiting_nodes: frozenset[Key] = frozenset()
     """The workloads of ``surge_obstacles`` for which surge waits for a node until its limit."""
+    coverage_policies: tuple[AnyPolicy, ...] = ()
+    """The leader's list of the namespaces whose pods have responders. ``policies`` lacks it."""
 
     def surge_gives_up_early(self, workload: Key) -> bool:
         return workload in self.surge_obstacles and workload not in self.awaiting_nodes

@@ -24,23 +24,22 @@ from cli.forecast.prediction.replicas import (
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.results import responders_that_reported
+from cli.forecast.reading.lost_surges import with_lost_surges
 from cli.forecast.reading.preflight import (
     holds_by_pod_uid,
     list_holds,
-    list_namespace_labels,
     list_policies,
 )
-from cli.forecast.reading.registration import read_missing_policies, read_registration
+from cli.forecast.reading.registration import with_registration
 from cli.forecast.reading.replacements import with_denied_replacements
 from cli.forecast.reading.scheduling import list_pods_with_gaps
 from cli.forecast.reading.surroundings import with_quotas, with_surroundings
-from cli.forecast.state import GATE_WEBHOOKS, ClusterState
+from cli.forecast.state import ClusterState
 from cli.terminal.exits import InputError
 from cluster.connection.transport import HttpRequest
 from cluster.drain.hold.store import HOLDS
 from cluster.failures import Forbidden, NotFound, ServerFailure
-from cluster.installation.registration.client import RegistrationClient
-from cluster.installation.registration.faults import find_faults
+from cluster.installation.registration.client import RegistrationClient, list_namespace_labels
 from cluster.installation.registration.probe import GateAnswer
 from cluster.installation.registration.webhooks import (
     KINDS,
@@ -119,8 +118,7 @@ class CheckClient(RegistrationClient):
             empty_fields={each.policy.metadata.uid: each.empty_fields for each in policies.stored},
             are_protections_known=policies.is_complete and None not in (labels, budgets),
         )
-        namespaces = filter(None, (namespace, "default", *context.namespace_labels))
-        gated = next((n for n in namespaces if state.is_called_for(GATE_WEBHOOKS, n)), None)
+        gated = state.probed_namespace
         answer = await attempt(self.probe_gate(gated)) if gated else None
         missing = {denied.permission: denied.resource for denied in denials}
         state = replace(state, gate=answer or GateAnswer(), missing_permissions=missing)
@@ -135,11 +133,9 @@ class CheckClient(RegistrationClient):
     ) -> ClusterState:
         """Add what only refines the report, so that a missing permission is only a note."""
         if configurations is not None:
-            found = await read_registration(self, configurations, state.own_namespace, denials)
-            missing = await read_missing_policies(self, configurations, denials)
-            faults = dict(find_faults(found))
-            state = replace(state, registration_faults=faults, missing_policies=missing)
+            state = await with_registration(self, state, configurations, denials)
         state = await with_surroundings(self, state, denials)
+        state = await with_lost_surges(self, state, denials)
         state = await with_quotas(self, state, denials)
         state = await self._with_releases(state, denials)
         state = await self._with_replacements(state, denials)
@@ -192,7 +188,7 @@ class CheckClient(RegistrationClient):
 
     async def _list_configurations(self) -> _Configurations:
         return {
-            ConfigurationKey(resource, each.metadata.name): each.webhooks
+            ConfigurationKey(resource, each.metadata.name): each.active_webhooks
             for resource in KINDS
             for each in await list_readable(self, resource, WebhookConfiguration)
         }

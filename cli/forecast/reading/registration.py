@@ -1,45 +1,105 @@
 """Read Usher's webhook configurations, and what its certificate agent was told to manage."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any, Final
 
 from cli.connection.unreadable import list_readable
+from cli.forecast.prediction.coverage import is_covered
+from cli.forecast.state import ClusterState, is_part_of_usher
 from cluster.failures import Forbidden
 from cluster.installation.patch_limits import MissingPolicy, find_missing_policies
-from cluster.installation.registration.client import RegistrationClient
-from cluster.installation.registration.faults import Registration
-from cluster.installation.registration.webhooks import ConfigurationKey, Webhook
+from cluster.installation.registration.client import RegistrationClient, read_outage_policies
+from cluster.installation.registration.faults import Registration, find_faults
+from cluster.installation.registration.policy_faults import (
+    Gate,
+    find_policy_faults,
+    has_excess,
+    is_managed_by_aks,
+)
+from cluster.installation.registration.probe import GateAnswer
+from cluster.installation.registration.webhooks import ConfigurationKey, Webhook, find_installations
 from cluster.reads import if_permitted
 from cluster.resources import DEPLOYMENTS, MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
-from rules.model.api import ApiType
+from controller.add_ons.surge.deployments import DeploymentStatus
+from rules.model.api import ApiType, ObjectMeta
 
 _FLAGS: Final = {"--validating": VALIDATING_CONFIGURATIONS, "--mutating": MUTATING_CONFIGURATIONS}
-_MAIN_WEBHOOK: Final = "validate.usher.dev"
-"""The name of its configuration starts the names of all objects of the chart."""
 
 
 class _Deployment(ApiType):
+    metadata: ObjectMeta = ObjectMeta()
     spec: dict[str, Any] = {}
+    status: DeploymentStatus = DeploymentStatus()
+
+    @property
+    def has_old_pods(self) -> bool:
+        status = self.status
+        is_unobserved = status.observed_generation < self.metadata.generation
+        return is_unobserved or status.updated_replicas < status.replicas
 
 
-async def read_registration(
+async def with_registration(
+    client: RegistrationClient,
+    state: ClusterState,
+    configurations: Mapping[ConfigurationKey, Sequence[Webhook]],
+    denials: list[Forbidden],
+) -> ClusterState:
+    """Add the faults of Usher's webhook configurations and admission policies."""
+    registration = await _read_registration(client, configurations, state, denials)
+    installations = find_installations(configurations)
+    missing: list[MissingPolicy] = []
+    for name in installations:
+        missing += await if_permitted(find_missing_policies(client, name), denials) or ()
+    policies = await if_permitted(read_outage_policies(client, installations), denials)
+    state = replace(
+        state,
+        registration_faults=dict(find_faults(registration)),
+        missing_policies=missing,
+        outage_policies=policies or None,
+    )
+    return with_policy_faults(state, is_rolling_out=registration.is_rolling_out)
+
+
+def with_policy_faults(state: ClusterState, *, is_rolling_out: bool = False) -> ClusterState:
+    """Add the faults in the reported namespaces, and drop an answer that they may have caused."""
+    policies, labels = state.outage_policies or (), state.context.namespace_labels
+    gate = Gate(state.webhooks or (), state.gate, is_rolling_out)
+    compared = {
+        name: each
+        for name, each in labels.items()
+        if state.is_reported(name) and (not is_managed_by_aks(each) or is_covered(name, state))
+    }
+    state = replace(state, policy_faults=find_policy_faults(policies, gate, compared))
+    probed = state.probed_namespace
+    may_be_skipped = probed in labels and has_excess(
+        find_policy_faults(policies, gate, {probed: labels[probed]})
+    )
+    has_symptom = state.gate.has_failed or state.gate.has_wrong_secret
+    if may_be_skipped and has_symptom and not state.registration_faults:
+        return replace(state, gate=GateAnswer())
+    return state
+
+
+async def _read_registration(
     client: RegistrationClient,
     configurations: Mapping[ConfigurationKey, Sequence[Webhook]],
-    own_namespace: str,
+    state: ClusterState,
     denials: list[Forbidden],
 ) -> Registration:
-    """Look for the agent in ``own_namespace``, and in the namespaces that the webhooks call."""
+    """Look for the agent in the controller's namespace, and in those that the webhooks call."""
     ours = {
         key: webhooks
         for key, webhooks in configurations.items()
         if any(each.belongs_to_usher for each in webhooks)
     }
     called = Registration(ours).called_services
-    flags: list[tuple[str, str]] = []
-    for namespace in sorted({own_namespace, *(each.namespace for each in called)} - {""}):
+    deployments: list[_Deployment] = []
+    for namespace in sorted({state.own_namespace, *(each.namespace for each in called)} - {""}):
         read = list_readable(client, DEPLOYMENTS, _Deployment, namespace)
-        flags += _agent_flags(await if_permitted(read, denials) or ())
+        deployments += await if_permitted(read, denials) or ()
+    flags = list(_agent_flags(deployments))
     managed = list(
         dict.fromkeys(
             ConfigurationKey(_FLAGS[flag], name) for flag, name in flags if flag in _FLAGS
@@ -51,19 +111,14 @@ async def read_registration(
         for key in called
         if (service := await if_permitted(client.read_service(key), denials))
     }
-    return Registration(ours, managed, tuple(_host_names(flags)), services)
-
-
-async def read_missing_policies(
-    client: RegistrationClient,
-    configurations: Mapping[ConfigurationKey, Sequence[Webhook]],
-    denials: list[Forbidden],
-) -> list[MissingPolicy]:
-    missing: list[MissingPolicy] = []
-    for key, webhooks in configurations.items():
-        if any(each.name == _MAIN_WEBHOOK for each in webhooks):
-            missing += await if_permitted(find_missing_policies(client, key.name), denials) or ()
-    return missing
+    return Registration(
+        ours,
+        managed,
+        tuple(_host_names(flags)),
+        services,
+        namespaces=state.context.namespace_labels,
+        is_rolling_out=any(is_part_of_usher(d.metadata) and d.has_old_pods for d in deployments),
+    )
 
 
 def _agent_flags(deployments: Iterable[_Deployment]) -> Iterator[tuple[str, str]]:

@@ -64,6 +64,8 @@ class Verdict(NamedTuple):
     """The running Jobs, and other pods that run to completion, that the drain does not wait for."""
     capped: tuple[str, ...] = ()
     """The workloads that surge could replace, if their autoscaler allowed one more pod."""
+    fails: tuple[str, ...] = ()
+    """The part of ``hangs`` whose evictions the API server denies, which ends kubectl's drain."""
 
 
 class Scope(NamedTuple):

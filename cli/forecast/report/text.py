@@ -217,7 +217,8 @@ def _verdict(verdict: Verdict, explained: Sequence[Hazard], layout: _Layout) -> 
     until = "" if is_pool else " during their node's drain"
     goes_down = tuple(sorted(set(verdict.goes_down) - set(verdict.stays_down)))
     for label, subjects, style in (
-        ("Will hang the drain:", verdict.hangs, "bold red"),
+        ("Will fail the drain:", verdict.fails, "bold red"),
+        ("Will hang the drain:", _hangs(verdict), "bold red"),
         ("May hang it:", verdict.may_hang, "bold yellow"),
         ("Pods go down and stay down:", verdict.stays_down, "bold red"),
         (f"Pods go down{until}:", goes_down, "bold red"),
@@ -237,6 +238,11 @@ def _verdict(verdict: Verdict, explained: Sequence[Hazard], layout: _Layout) -> 
         )
         yield from layout.labeled("Will briefly run twice:", "bold", text)
     yield from layout.wrap(_duration(verdict))
+
+
+def _hangs(verdict: Verdict) -> tuple[str, ...]:
+    fails = set(verdict.fails)
+    return tuple(each for each in verdict.hangs if each not in fails)
 
 
 def _outages_by_remedy(verdict: Verdict) -> dict[str, list[str]]:
@@ -268,6 +274,8 @@ def _duration(verdict: Verdict) -> str:
     if not verdict.hangs:
         return f"Holds and grace periods take {time}."
     others = f" Other holds and grace periods take {time}." if verdict.in_turn else ""
+    if not _hangs(verdict):
+        return f"The drain fails at the first denied eviction.{others}"
     return f"The hang has no time limit.{others}"
 
 

@@ -1,24 +1,39 @@
 """Read what a webhook's Service leads to, and send dry runs to Usher through the API server."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import aclosing
 from typing import Final
 
 from cluster.client import PROBE, Cluster, Document
 from cluster.connection.transport import HttpRequest
 from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests
-from cluster.installation.registration.faults import Service
+from cluster.installation.patch_limits import ADMISSION_POLICIES, POLICY_BINDINGS
+from cluster.installation.registration.faults import Fault, Service
+from cluster.installation.registration.outage_policies import (
+    AdmissionPolicy,
+    OutagePolicy,
+    Parameter,
+    PolicyBinding,
+)
+from cluster.installation.registration.policy_faults import (
+    Gate,
+    find_policy_faults,
+    is_managed_by_aks,
+    needs_namespaces,
+)
 from cluster.installation.registration.probe import (
     WEBHOOK_ANSWER,
     GateAnswer,
     Probe,
+    read_denial,
     read_gate_answer,
 )
 from cluster.installation.registration.webhooks import Webhook
 from cluster.key import Key
+from cluster.reads import get_or_none
 from cluster.resources import NAMESPACES, POLICIES, Resource
 from cluster.responses.decoding import RequestAttributes
-from rules.model.decode import decode
+from rules.model.decode import decode, decode_model
 from rules.model.policies import LabelSelector
 from rules.policy.selector_text import format_selector
 
@@ -79,6 +94,45 @@ class RegistrationClient(Cluster):
         return False
 
 
+async def read_outage_policies(
+    cluster: Cluster, installations: Iterable[str]
+) -> list[OutagePolicy]:
+    """Read the admission policies on evictions, and their bindings. Raises ClusterFailure."""
+    found = []
+    for installation in installations:
+        for parameter in Parameter:
+            key = Key("", installation + parameter)
+            policy = await get_or_none(cluster, ADMISSION_POLICIES, key)
+            binding = await get_or_none(cluster, POLICY_BINDINGS, key)
+            found.append(
+                OutagePolicy(
+                    key.name,
+                    parameter,
+                    decode_model(AdmissionPolicy, policy) if policy else None,
+                    decode_model(PolicyBinding, binding) if binding else None,
+                )
+            )
+    return found
+
+
+async def read_policy_faults(
+    cluster: Cluster, installations: Iterable[str], gate: Gate
+) -> dict[str, Fault]:
+    """Compare those policies with the gate, in all namespaces. Raises ClusterFailure."""
+    policies = await read_outage_policies(cluster, installations)
+    namespaces = {}
+    if gate.holds is not False and needs_namespaces(policies, gate):
+        listed = await list_namespace_labels(cluster)
+        namespaces = {name: each for name, each in listed.items() if not is_managed_by_aks(each)}
+    return find_policy_faults(policies, gate, namespaces)
+
+
+async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]]:
+    pages = cluster.pages(NAMESPACES, is_metadata_enough=True)
+    found = [item["metadata"] async for page in pages for item in page.items]
+    return {metadata["name"]: metadata.get("labels") or {} for metadata in found}
+
+
 async def find_namespace(cluster: Cluster, webhook: Webhook) -> str:
     """Return a namespace that the webhook selects, or "" if there is none."""
     selector = format_selector(webhook.namespace_selector or LabelSelector())
@@ -107,5 +161,5 @@ async def probe_gate(cluster: Cluster, namespace: str) -> GateAnswer:
             if _GATE_FAILURE in failure.message:
                 return GateAnswer(Probe.FAILED_CLOSED)
             if answer.probe is not Probe.ANSWERED:
-                return GateAnswer(Probe.DENIED)
+                return read_denial(failure.message)
     return answer

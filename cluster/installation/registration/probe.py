@@ -8,6 +8,9 @@ from typing import Final, NamedTuple
 WEBHOOK_ANSWER: Final = "Usher's webhook answered this dry run"
 """The warning for the dry run of a policy that has the probe's name."""
 _read_gate_warning: Final = re.compile(r"Usher's gate answered.*mode=(\w+) secret=(\w+)").search
+_find_crd_error: Final = re.compile(
+    r"failed to configure (?:policy|binding): [\w :'`]+usher\.dev/\w+, Kind=\w+[\w '`]*"
+).search
 
 
 class Probe(Enum):
@@ -17,6 +20,8 @@ class Probe(Enum):
     ANSWERED = auto()
     FAILED_OPEN = auto()
     FAILED_CLOSED = auto()
+    UNKNOWN_CRD = auto()
+    """The call failed open, and the API server does not know an admission policy's parameter."""
     DENIED = auto()
     """Another webhook or policy rejected the call."""
 
@@ -26,10 +31,12 @@ class GateAnswer(NamedTuple):
     mode: str = "hold"
     authentication: str = "valid"
     """Whether the secret was valid, unset or wrong."""
+    error: str = ""
+    """The API server's words for ``UNKNOWN_CRD``."""
 
     @property
     def has_failed(self) -> bool:
-        return self.probe in (Probe.FAILED_OPEN, Probe.FAILED_CLOSED)
+        return self.probe in (Probe.FAILED_OPEN, Probe.FAILED_CLOSED, Probe.UNKNOWN_CRD)
 
     @property
     def has_wrong_secret(self) -> bool:
@@ -44,3 +51,10 @@ def read_gate_answer(warnings: Iterable[str]) -> GateAnswer:
     return min(
         answers, key=lambda a: a.authentication == "wrong", default=GateAnswer(Probe.FAILED_OPEN)
     )
+
+
+def read_denial(message: str) -> GateAnswer:
+    """Read the API server's error for a dry run that the gate has not answered."""
+    if error := _find_crd_error(message):
+        return GateAnswer(Probe.UNKNOWN_CRD, error=error[0])
+    return GateAnswer(Probe.DENIED)

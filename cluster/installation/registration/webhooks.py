@@ -1,6 +1,6 @@
 """Webhook configurations, without the paths of their webhooks, which can hold the gate secret."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
@@ -13,6 +13,15 @@ from rules.model.policies import LabelSelector, selector_matches
 
 START_WEBHOOK: Final = "start.gate.usher.dev"
 """The gate's webhook that is called with the secret."""
+ADMITTING_WEBHOOKS: Final = (START_WEBHOOK, "retry.gate.usher.dev")
+"""The gate's mutating webhooks, which label the calls that they admit."""
+LAST_TRY: Final = "gate.usher.dev"
+"""The webhook that has the chart value ``registration.gate.failurePolicy``."""
+CLOSED_WEBHOOKS: Final = ("closed.gate.usher.dev", "namespaces.closed.gate.usher.dev")
+"""The webhooks that ``registration.gate.failClosed`` adds."""
+GATE_WEBHOOKS: Final = (*ADMITTING_WEBHOOKS, LAST_TRY, *CLOSED_WEBHOOKS)
+"""A call to any one of them is enough to hold a pod."""
+_MAIN_WEBHOOK: Final = "validate.usher.dev"
 KINDS: Final = {
     MUTATING_CONFIGURATIONS: "MutatingWebhookConfiguration",
     VALIDATING_CONFIGURATIONS: "ValidatingWebhookConfiguration",
@@ -29,6 +38,25 @@ class WebhookRule(ApiType):
     api_groups: tuple[str, ...] = ()
     resources: tuple[str, ...] = ()
     scope: str = "*"
+    api_versions: tuple[str, ...] = ()
+
+    def matches_creation(self, *resources: str) -> bool:
+        """Whether it matches creating one of ``resources`` in the core API group."""
+        return (
+            not {"CREATE", "*"}.isdisjoint(self.operations)
+            and not {"", "*"}.isdisjoint(self.api_groups)
+            and not set(resources).isdisjoint(self.resources)
+            and self.scope != "Cluster"
+        )
+
+    @property
+    def matches_evictions(self) -> bool:
+        has_version = not self.api_versions or not {"v1", "*"}.isdisjoint(self.api_versions)
+        return has_version and self.matches_creation("pods/eviction", "pods/*", "*/eviction", "*/*")
+
+
+def matches_evictions(rules: Iterable[WebhookRule]) -> bool:
+    return any(each.matches_evictions for each in rules)
 
 
 class _ServiceReference(ApiType):
@@ -46,8 +74,16 @@ class _ClientConfig(ApiType):
         msgspec.structs.force_setattr(self, "host", urlsplit(self.host).hostname or "")
 
 
-class _MatchCondition(ApiType):
+class NamedExpression(ApiType):
+    """A match condition, or a variable of an admission policy."""
+
     name: str = ""
+    expression: str = ""
+
+    @property
+    def normalized(self) -> str:
+        """The expression, however YAML has folded it."""
+        return " ".join(self.expression.split())
 
 
 class Webhook(ApiType):
@@ -59,7 +95,7 @@ class Webhook(ApiType):
     failure_policy: str = ""
     rules: tuple[WebhookRule, ...] = ()
     client_config: _ClientConfig = _ClientConfig()
-    match_conditions: tuple[_MatchCondition, ...] = ()
+    match_conditions: tuple[NamedExpression, ...] = ()
 
     @property
     def service(self) -> Key | None:
@@ -91,6 +127,11 @@ class WebhookConfiguration(ApiType):
     metadata: ObjectMeta = ObjectMeta()
     webhooks: tuple[Webhook, ...] = ()
 
+    @property
+    def active_webhooks(self) -> tuple[Webhook, ...]:
+        """The chart turns a webhook off by removing its rules."""
+        return tuple(each for each in self.webhooks if each.rules)
+
 
 class ConfigurationKey(NamedTuple):
     resource: Resource
@@ -98,3 +139,12 @@ class ConfigurationKey(NamedTuple):
 
     def __str__(self) -> str:
         return f"{KINDS[self.resource]}/{self.name}"
+
+
+def find_installations(configurations: Mapping[ConfigurationKey, Iterable[Webhook]]) -> list[str]:
+    """Return the name that starts the names of all objects of each installed chart."""
+    return [
+        key.name
+        for key, webhooks in configurations.items()
+        if any(each.name == _MAIN_WEBHOOK for each in webhooks)
+    ]
