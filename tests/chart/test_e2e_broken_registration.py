@@ -31,7 +31,9 @@ _METRIC = "usher_certs_registration_broken"
 _TARGETS = (
     ConfigurationRef(VALIDATING_CONFIGURATIONS, "usher-pods"),
     ConfigurationRef(MUTATING_CONFIGURATIONS, "usher-gate"),
+    ConfigurationRef(VALIDATING_CONFIGURATIONS, "usher"),
 )
+_PREFIXES = ("gate", "broken", "outage", "namespace", "no-leader")
 _VALUES = {"registration.gate.namespaceSelector": {"matchLabels": {"drains": "gated"}}}
 
 
@@ -52,13 +54,15 @@ def _patch(target, path, value):
     return ("patch", target, "-n", NAMESPACE, "--type=json", "-p", patch)
 
 
+def _usher(cluster, *arguments):
+    command = [*usher_command(), *arguments, f"--kubeconfig={cluster.plane.kubeconfig()}"]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
 def _problems(cluster):
     """The problems that ``usher check`` finds in the installation, by name."""
-    command = (*usher_command(), "check", "-o", "json")
-    kubeconfig = f"--kubeconfig={cluster.plane.kubeconfig()}"
-    run = subprocess.run([*command, kubeconfig], capture_output=True, text=True, check=False)
-    problems = json.loads(run.stdout)["problems"]
-    return {each["name"]: each for each in problems if each["name"].startswith(("gate", "broken"))}
+    problems = json.loads(_usher(cluster, "check", "-o", "json").stdout)["problems"]
+    return {each["name"]: each for each in problems if each["name"].startswith(_PREFIXES)}
 
 
 def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMESPACE}:usher"):
@@ -97,6 +101,14 @@ def _monitor(cluster, checks=_CONFIRMATIONS, user=f"system:serviceaccount:{NAMES
             "gate-wrong-secret",
             "secret",
             id="other-secret",
+        ),
+        pytest.param(
+            ("delete", "validatingadmissionpolicybinding/usher-gate-policies"),
+            Cause.POLICY_MISSING,
+            "outage-policy-missing",
+            "has no ValidatingAdmissionPolicyBinding",
+            id="no-binding",
+            marks=pytest.mark.exhaustive,
         ),
         pytest.param(
             _patch(_GATE, f"{_SERVICE}/name", "team-usher"),
@@ -168,10 +180,70 @@ def test_agent_names_the_permissions_that_it_lacks(drain):
     kubectl("create", "clusterrolebinding", "bundles", "--clusterrole=bundles", "--user=viewer")
     can_read = ("auth", "can-i", "get", _GATE)
     eventually(lambda: kubectl(*can_read, identity="viewer").returncode == 0, "the role is bound")
-    causes, (services, namespaces) = _monitor(drain.cluster, user="viewer")
+    causes, (services, namespaces, policies) = _monitor(drain.cluster, user="viewer")
     assert causes == []
     assert "list services" in services["error"]
     assert "list namespaces" in namespaces["error"]
+    assert "get validatingadmissionpolicies" in policies["error"]
+
+
+def test_narrowed_gate_fails_the_check_the_probe_and_the_agents_test(drain):
+    cluster = drain.cluster
+    not_shop = {"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["shop"]}
+    for target in (_GATE, f"{_GATE}-retry"):
+        patch = _patch(target, "/webhooks/0/namespaceSelector/matchExpressions/-", not_shop)
+        cluster.plane.kubectl(*patch, check=True)
+    eventually(lambda: list(_problems(cluster)) == ["outage-policy-too-wide"], "check reports it")
+    causes, (logged,) = _monitor(cluster)
+    assert (causes, "in the namespace shop." in logged["event"]) == ([Cause.POLICY_TOO_WIDE], True)
+    probe = _usher(cluster, "probe", "-n", NAMESPACE)
+    assert (probe.returncode, "in the namespace shop." in probe.stderr) == (1, True)
+
+    helm_4(cluster, _VALUES)
+    eventually(lambda: _problems(cluster) == {}, "the remedy works")
+
+
+@pytest.mark.exhaustive
+def test_leftover_binding_and_forgotten_label_end_with_their_remedies(drain):
+    cluster, kubectl = drain.cluster, drain.cluster.plane.kubectl
+    drain.start_responder()
+    kubectl("label", "namespace", "shop", "usher.dev/fail-closed=false", check=True)
+    label = eventually(lambda: _problems(cluster).get("namespace-opted-out"), "it is reported")
+    kubectl(*label["remedy"].split("'")[1].split()[1:], check=True)
+    assert _problems(cluster) == {}
+
+    uncovered = _VALUES | {"registration.gate.coverNamespaces": False}
+    helm_4(cluster, uncovered)
+    binding = "validatingadmissionpolicybinding/usher-gate-policies"
+    kubectl(*_patch(binding, "/spec/validationActions", ["Deny"]), check=True)
+    assert list(_problems(cluster)) == ["outage-policy-left-over"]
+    assert _monitor(cluster)[0] == [Cause.POLICY_LEFT_OVER]
+    helm_4(cluster, uncovered)
+    assert _problems(cluster) == {}
+    helm_4(cluster, _VALUES | {"registration.gate.coverNamespaces": True})
+
+
+def test_extra_replica_is_noted_unless_surge_has_its_record(drain):
+    def subjects():
+        notes = json.loads(_usher(cluster, "check", "-n", "shop", "-o", "json").stdout)["notes"]
+        return [each["subjects"] for each in notes if each["name"] == "lost-surge"]
+
+    cluster, path = drain.cluster, "/apis/apps/v1/namespaces/shop/deployments/web"
+    kubectl, record = (
+        cluster.plane.kubectl,
+        ("configmap", "usher-controller-surge", "-n", NAMESPACE),
+    )
+    kubectl("create", "deployment", "web", "-n", "shop", "--image=c", "--replicas=0", check=True)
+    scale = ("--subresource=scale", "--type=merge", "--field-manager=usher-controller")
+    kubectl(
+        "patch", "deployment/web", "-n", "shop", *scale, '-p={"spec":{"replicas":2}}', check=True
+    )
+    assert subjects() == [["shop/Deployment/web"]]
+    uid = cluster.call("GET", path)["metadata"]["uid"]
+    kubectl("create", *record, f"--from-literal={uid}={{}}", check=True)
+    assert subjects() == []
+    kubectl("delete", *record, check=True)
+    cluster.call("DELETE", path)
 
 
 @pytest.mark.exhaustive  # waits for the agent's own timers
@@ -198,3 +270,25 @@ def test_running_agent_logs_the_cause_and_exports_the_metric(drain):
     helm_4(cluster, _VALUES)
     eventually(lambda: metric() == "0", "the metric is reset")
     eventually(lambda: "the webhook configurations work again" in log(), "the repair is logged")
+
+
+@pytest.mark.exhaustive  # last, because it leaves Usher down
+def test_unknown_crd_fails_evictions_only_while_usher_is_down(drain):
+    def gate_problem():
+        (problem,) = _problems(cluster).values()
+        return problem
+
+    cluster, kubectl = drain.cluster, drain.cluster.plane.kubectl
+    drain.pods.create("plain")
+    # The API server looks for the new kind at once, but would remember one that was deleted.
+    kubectl(*_patch("validatingadmissionpolicy/usher-gate", "/spec/paramKind/kind", "New"))
+    assert _usher(cluster, "probe", "-n", NAMESPACE).returncode == 0
+    assert (_problems(cluster), _monitor(cluster)) == ({}, ([], []))
+
+    kubectl("scale", "deployment/usher", "-n", NAMESPACE, "--replicas=0", check=True)
+    eventually(lambda: not cluster.pods(), "Usher is down")
+    drain.pods.wait_for("plain", 422)
+    quoted = gate_problem()["message"].split('"')[1]
+    assert drain.pods.answer["message"].endswith(f"denied request: {quoted}")
+    drain.pods.set_fail_closed("false")
+    drain.pods.wait_for("plain", 201)

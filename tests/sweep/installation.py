@@ -28,17 +28,25 @@ from tests.sweep.users import CERTS
 
 SECRET = Key("usher-system", "usher-tls")
 _NAMES = ("usher.usher-system.svc",)
+_POLICY_KINDS = {
+    "ValidatingAdmissionPolicy": "validatingadmissionpolicies",
+    "ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings",
+}
 _BASE = Path(__file__).parents[2] / "charts" / "kustomize" / "base"
+
+
+@cache
+def _documents():
+    return list(yaml.load_all((_BASE / "webhooks.yaml").read_bytes(), yaml.CSafeLoader))
 
 
 @cache
 def configurations():
     """Return the webhook configurations of a default installation."""
     resources = {kind: resource for resource, kind in KINDS.items()}
-    documents = yaml.load_all((_BASE / "webhooks.yaml").read_bytes(), yaml.CSafeLoader)
     return {
         ConfigurationRef(resources[each["kind"]], each["metadata"]["name"]): each
-        for each in documents
+        for each in _documents()
         if each["kind"] in resources
     }
 
@@ -52,6 +60,9 @@ class Installation:
         self.storage.remove("namespaces", NAMESPACE)
         for target in configurations():
             self.apply(target)
+        for each in _documents():
+            if resource := _POLICY_KINDS.get(each["kind"]):
+                self.storage.save(resource, each)
         metadata = {"namespace": SECRET.namespace, "name": "usher"}
         self.storage.save("services", {"metadata": metadata, "spec": {"ports": [{"port": 443}]}})
         metadata = metadata | {"labels": {"kubernetes.io/service-name": "usher"}}

@@ -142,7 +142,8 @@ def _describe_excess(policy: OutagePolicy, gate: Gate, namespaces: NamespaceLabe
     """Describe the evictions that the policy matches, although no webhook can admit them."""
     admitting = gate.admitting
     unfiltered = [each for each in admitting if not _further_conditions(each, policy)]
-    skipped, filtered = [], []
+    skipped: list[str] = []
+    filtered: list[str] = []
     for name, labels in sorted(namespaces.items()):
         is_unmatched = not any(selector_matches(w.namespace_selector, labels) for w in unfiltered)
         if is_unmatched and policy.selects(name, labels):

@@ -6,6 +6,8 @@ from contextlib import closing, contextmanager
 
 import pytest
 
+from cluster.installation.patch_limits import ADMISSION_POLICIES, POLICY_BINDINGS
+from cluster.installation.registration.outage_policies import Parameter
 from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.model.policies import POLICY_API_VERSION, SURGE_RESPONDER, WAIT_RESPONDER
 from tests.chart.registration import grant
@@ -23,12 +25,25 @@ SECRET = "s3cret" * 6
 LABELS = {"app": "web"}
 REGISTRATION = "/apis/admissionregistration.k8s.io/v1"
 _KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
+_POLICY_KINDS = {
+    "ValidatingAdmissionPolicy": ADMISSION_POLICIES,
+    "ValidatingAdmissionPolicyBinding": POLICY_BINDINGS,
+}
 VALUES = {
     "registration": {"gate": {"secret": SECRET}, "pods": {"policies": True}},
     "serviceAccount": {"name": CONTROLLER.rpartition(":")[2]},
     "surge": {"enabled": True},
 }
 _NO_ROLE = {"metadata": {"labels": {"role": None}}}
+
+
+def _create_outage_policies(cluster):
+    """``usher check`` needs them. They do not deny, because tests stop and replace the webhook."""
+    rendered = render(VALUES | {"gate": "warn"})
+    for each in Parameter:
+        for kind, resource in _POLICY_KINDS.items():
+            answer = cluster.api("POST", resource.path(""), rendered.one(kind, f"usher{each}"))
+            assert answer.code in (201, 409), answer.message
 
 
 class Bed:
@@ -44,6 +59,7 @@ class Bed:
             path = f"{REGISTRATION}/{configuration['kind'].lower()}s"
             cluster.api("DELETE", f"{path}/{configuration['metadata']['name']}")
             assert cluster.api("POST", path, configuration).ok
+        _create_outage_policies(cluster)
 
     def register(self, change=lambda _kind, hook: hook):
         """Replace each of the chart's webhooks by what ``change`` returns. None removes it."""

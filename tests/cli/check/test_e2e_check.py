@@ -288,7 +288,7 @@ def _called_at(hook, old, new, **fields):
         (_for_gate(lambda *_: None), "gate-not-registered", "evicted"),
         (
             _for_gate(lambda _, hook: _called_at(hook, "/gate", "/none")),
-            *("gate-not-answering", "blocked"),  # a policy covers the namespace
+            *("gate-not-answering", "evicted"),  # the admission policies of this bed do not deny
         ),
         (
             _for_gate(

@@ -702,6 +702,8 @@ def test_every_problem_that_check_can_report_has_a_test_of_its_remedy():
     elsewhere = {"gate-not-answering", "gate-wrong-secret", "paused", "missing-permission"}
     elsewhere |= {"replacement-denied"}  # test_e2e_check.py
     elsewhere |= {"broken-registration", "admission-policy-missing"}  # in tests/chart
+    elsewhere |= {"namespace-opted-out", "outage-policy-missing"}  # in tests/chart
+    elsewhere |= {"outage-policy-left-over", "outage-policy-too-wide"}  # in tests/chart
     elsewhere |= {"several-controllers"}  # tests/chart/test_e2e_second_release.py
     elsewhere |= {
         "leftover-annotation",

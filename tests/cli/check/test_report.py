@@ -298,7 +298,8 @@ def test_check_notes_protected_pods_that_the_fail_closed_webhook_does_not_cover(
     gate = Webhook("gate.usher.dev", failure_policy=failure_policy)
     webhooks = (gate, WEBHOOKS[1], Webhook("closed.gate.usher.dev", **closed))
     report = build_report(opted_out(cluster(*PROTECTED, pod(WEB), webhooks=webhooks)))
-    assert (report.problems, [note.subjects for note in report.notes]) == ((), subjects)
+    assert [each.name for each in report.problems] == ["namespace-opted-out"]
+    assert [note.subjects for note in report.notes] == subjects
 
 
 def test_namespace_that_a_policy_covers_needs_no_label_to_fail_closed():

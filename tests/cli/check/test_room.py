@@ -147,6 +147,15 @@ def test_replacement_may_preempt_a_pod_that_it_cannot_run_beside(priority, down)
     assert drained(sized("node-2"), *residents, target).verdict.may_go_down == down
 
 
+def test_check_says_that_evictions_fail_if_ushers_pods_are_preempted():
+    labels = {"app.kubernetes.io/part-of": "usher"}
+    usher = pod("usher-system/Deployment/usher", node="node-2", spec=needs(), labels=labels)
+    report = drained(sized("node-2", "1"), usher, pod(API, spec=needs(priority=1000)))
+    (note,) = (each for each in report.notes if each.name == "may-be-preempted")
+    assert "evictions fail" in note.message
+    assert "priorityClassName=system-cluster-critical" in note.remedy
+
+
 def test_check_predicts_that_a_preempted_pod_stays_down_for_the_whole_drain():
     nodes = sized("node-1", "2"), sized("node-2", "1")
     pods = pod(API, spec=needs(priority=1000)), pod(WEB, spec=needs())

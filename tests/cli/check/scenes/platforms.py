@@ -23,7 +23,9 @@ def node(name="node-1", os_image="Debian GNU/Linux 13 (trixie)", **metadata):
 def report(platform, *objects, limit=None, wait_limit="24h"):
     leadership = read_leader_status(LEASE, lease(**{"usher.dev/wait-limit": wait_limit}), NOW)
     state = cluster(node(**platform), node("spare"), *objects, leadership=leadership)
-    return build_report(state, limit=limit and timedelta(seconds=limit))
+    found = build_report(state, limit=limit and timedelta(seconds=limit))
+    # test_outage_policies.py has this note, which every policy causes on Talos.
+    return found._replace(notes=tuple(n for n in found.notes if n.name != "denial-stops-node"))
 
 
 def findings(*arguments, **options):
