@@ -125,7 +125,7 @@ def excluding(*requirements):
         "{}",
         UNCOVERED,
         "registration: {gate: {namespaceSelector: {matchLabels: {tier: gold}}}}",
-        "registration: {gate: {matchConditions: [{name: a, expression: \"request.name  != 'a'\"}]}}",
+        "registration: {gate: {matchConditions: [{name: a, expression: \"request.uid  != 'a'\"}]}}",
         "{registration: {gate: {failClosed: true}}, webhook: {breakGlass: [on call]}}",
     ],
 )
