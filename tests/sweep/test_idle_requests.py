@@ -27,6 +27,6 @@ def test_idle_installation_stays_within_its_request_budget(tmp_path):
 
     requests = run(test, tmp_path)
     per_minute = {kind: count / MINUTES for kind, count in requests.most_common()}
-    assert sum(per_minute.values()) <= 185, per_minute
+    assert sum(per_minute.values()) <= 203, per_minute
     assert per_minute["update leases"] > 20
     assert per_minute["get secrets"] == pytest.approx(REPLICAS, abs=0.5)

@@ -180,6 +180,16 @@ rules:
     resources: [pods/eviction]
     resourceNames: [usher-probe]
     verbs: [create]
+  # To compare the admission policies on evictions with the gate.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    resourceNames: [{{ include "usher.outagePolicyNames" . | fromYaml | values | sortAlpha | join ", " }}]
+    verbs: [get]
+  # To tell a running surge from one whose record was lost.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ $name }}-controller-surge]
+    verbs: [get]
   {{- include "usher.patchLimitRules" . | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -18,6 +18,11 @@ rules:
     resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
     verbs: [list]
   {{- if ne .Values.gate "off" }}
+  # To compare the admission policies on evictions with the gate.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    resourceNames: [{{ include "usher.outagePolicyNames" . | fromYaml | values | sortAlpha | join ", " }}]
+    verbs: [get]
   # The dry run for a pod that does not exist, in a namespace that is gated.
   - apiGroups: [""]
     resources: [namespaces]
