@@ -31,7 +31,6 @@ def _missing_policies(forecast: Forecast) -> Iterator[Occurrence]:
     The policy or its binding is missing, or does not deny.
 
     Remedy: Apply Usher's manifests again.
-    See docs/outages.md.
     """
     return _policy_faults(forecast, Cause.POLICY_MISSING)
 
@@ -42,7 +41,6 @@ def _leftover_policies(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Apply Usher's manifests again. If you have removed the gate for good, delete the policy
     and its binding.
-    See docs/outages.md#if-usher-is-healthy.
     """
     return _policy_faults(forecast, Cause.POLICY_LEFT_OVER)
 
@@ -55,7 +53,6 @@ def _wide_policies(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Apply Usher's manifests again. To exclude evictions, set the chart value
     `registration.gate.namespaceSelector` or `registration.gate.matchConditions` instead.
-    See docs/outages.md#if-usher-is-healthy.
     """
     return _policy_faults(forecast, Cause.POLICY_TOO_WIDE)
 
@@ -68,7 +65,6 @@ def _opted_out_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Remove the label. If it is meant to stay, pass
     `--ignore namespace-opted-out=Namespace/NAME`.
-    See docs/outages.md#a-label-that-stays.
     """
     state = forecast.state
     if not (state.gate.probe is Probe.ANSWERED and state.does_gate_hold):
@@ -94,7 +90,6 @@ def _stopping_nodes(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Let talosctl drain the nodes, or make sure that Usher answers first. If PDBs matter more
     than policies and responders, set the chart value `registration.gate.coverNamespaces=false`.
-    See docs/outages.md#tools-that-stop-the-node.
     """
     state = forecast.state
     if not state.is_installed or state.gate.mode != "hold":
