@@ -569,7 +569,9 @@ metrics:
     labels: {}
     # Labels of each alert, for your Alertmanager.
     alertLabels: {}
-    # Namespaces for which `UsherEvictionOverdue` and `UsherPodsUnprepared` do not fire.
+    # Namespaces for which `UsherEvictionOverdue`, `UsherPodsUnprepared` and
+    # `UsherOutageProtectionLifted` do not fire. List a namespace here if its label
+    # `usher.dev/fail-closed=false` is meant to stay.
     ignoredNamespaces: []
     # Overrides of `threshold`, `for`, `severity` and `enabled` by alert name: `UsherQueueSlow:
     # {threshold: 30, for: 30m}`.

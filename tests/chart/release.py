@@ -56,6 +56,9 @@ _FORGER_RBAC: Final = {
     },
 }
 """A user who may create requests, but may use no requester name."""
+COVERAGE_POLICY: Final = (
+    f"/apis/usher.dev/v1alpha1/clusterresponderpolicies/{RELEASE}-controller-coverage"
+)
 
 
 def flags(values: Values) -> list[str]:
@@ -99,6 +102,7 @@ class Release:
         for path in (*self.configurations(), SECRET):
             self.cluster.plane.request("DELETE", path)
         eventually(self.is_gone, "the pods are gone")
+        self.cluster.plane.request("DELETE", COVERAGE_POLICY)
 
     # --- configurations -----------------------------------------------------------------------
 

@@ -40,6 +40,7 @@ STORED = "usher_controller_stored_objects"
 CONTROLLER_READS = "usher_controller_reading_failures_total"
 WEBHOOK_READS = "usher_webhook_gate_reading_failures_total"
 VIOLATIONS = "usher_webhook_namespace_violations_total"
+LIFTED = "usher_controller_outage_protection_lifted"
 OUTCOMES = "usher_controller_pod_outcomes_total"
 BUNDLE_WRITES = "usher_certs_ca_bundle_writes_total"
 AGENTS = [target(f"usher-{index}", "certs-health") for index in range(3)]
@@ -160,6 +161,7 @@ FAULTS = [
         "UsherEvictionOverdue",
         series(OLDEST_EVICTION, LEADER, appears(2.1 * HOUR), target_namespace="shop"),
     ),
+    ("UsherOutageProtectionLifted", series(LIFTED, LEADER, appears(1), resource_namespace="shop")),
     ("UsherObjectsPileUp", series(STORED, LEADER, appears(20001), resource="evictions")),
     ("UsherControllerMemory", series("process_resident_memory_bytes", STANDBY, appears(230e6))),
     (
@@ -276,6 +278,14 @@ def test_only_unprepared_pods_outside_the_ignored_namespaces_raise_an_alert():
     rule = {"enabled": True, "ignoredNamespaces": ["ci"]}
     assert metrics.fired({"metrics": {"prometheusRule": rule}}) == set()
     assert metrics.fired() == {"UsherPodsUnprepared"}
+
+
+def test_label_that_is_meant_to_stay_raises_no_alert():
+    metrics = Metrics(minutes=45)
+    metrics.set(LIFTED, LEADER, appears(1), resource_namespace="ci")
+    rule = {"enabled": True, "ignoredNamespaces": ["ci"]}
+    assert metrics.fired({"metrics": {"prometheusRule": rule}}) == set()
+    assert metrics.fired() == {"UsherOutageProtectionLifted"}
 
 
 def test_dashboard_names_the_namespaces_whose_pods_did_not_go_prepared():

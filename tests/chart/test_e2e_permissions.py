@@ -14,7 +14,7 @@ from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.model.policies import POLICY_API_VERSION
 from tests.chart.cluster import NAMESPACE, RELEASE, Cluster, kill_group, running_cluster
 from tests.chart.holds import Pods
-from tests.chart.release import QUICK, Release
+from tests.chart.release import COVERAGE_POLICY, QUICK, Release
 from tests.chart.scene import DRAINER, ROLES, Scene
 from tests.e2e.times import ago
 from tests.e2e.waiting import eventually
@@ -141,6 +141,9 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     _leave_an_eviction_without_requests(cluster)
     # This comes last: a leader that takes over after more than 30 s suspends the TTLs for a while.
     _leave_a_policy_of_former_values(cluster)
+    assert cluster.exists(COVERAGE_POLICY)
+    release.upgrade({"registration.gate.coverNamespaces": False})
+    eventually(lambda: not cluster.exists(COVERAGE_POLICY), "the coverage policy is deleted")
 
     granted = {right for name in _ACCOUNTS[topology] for right in _granted(cluster, name)}
     granted = {
@@ -168,6 +171,28 @@ def test_every_granted_permission_is_used_and_none_is_missing(
         if event.get("responseStatus", {}).get("code") == 403
     }
     assert refused == set()
+    _check_which_policies_the_controller_may_write(cluster, topology)
+
+
+def _check_which_policies_the_controller_may_write(cluster: Cluster, topology: str) -> None:
+    account = RELEASE if topology == "sidecar" else f"{RELEASE}-controller"
+
+    def write(name: str, *command: str) -> str:
+        policy = {
+            "apiVersion": POLICY_API_VERSION,
+            "kind": "ClusterResponderPolicy",
+            "metadata": {"name": name},
+            "spec": {"podSelector": {}},
+        }
+        flags = ("-f", "-", "--dry-run=server", "--validate=false", f"--as={_USER}{account}")
+        run = cluster.plane.kubectl(*command, *flags, stdin=json.dumps(policy))
+        return run.stderr if run.returncode else ""
+
+    apply, own = ("apply", "--server-side"), f"{RELEASE}-controller-coverage"
+    eventually(lambda: write(own, *apply) == "", "it may apply its own policy")
+    for name in ("new", "meshed", f"{RELEASE}-controller-surge"):
+        assert "forbidden" in write(name, *apply)
+        assert "forbidden" in write(name, "create")
 
 
 def _send_a_denied_report(cluster: Cluster, path: str) -> None:

@@ -774,8 +774,8 @@ _ASKING: Final = {(verb, "evictionrequests", "lifecycle.k8s.io") for verb in ("c
                 "registration": {"pods": {"policies": True}},
                 "mode": "native",
             },
-            _SURGE | {("get", "namespaces", "")},
-            set(),  # the coverage policy needs the same verbs
+            _SURGE | {("get", "namespaces", "")},  # the coverage policy needs create and patch too
+            {("get", "clusterresponderpolicies", "usher.dev")},
             id="surge-with-its-policy",
         ),
         pytest.param({"registration": {"pods": {"enabled": False}}}, set(), set(), id="pods"),

@@ -227,7 +227,6 @@ patches:
       resourceNames:
       - usher-controller-coverage
       verbs:
-      - get
       - create
       - patch
       - delete
@@ -457,6 +456,7 @@ patches:
             - controller
             - --chart-fullname=usher
             - --concurrency=10
+            - --cover-namespaces
             - --damping=0
             - --events=notable
             - --eviction-deadline=0

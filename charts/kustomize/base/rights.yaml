@@ -247,7 +247,6 @@ rules:
   resourceNames:
   - usher-controller-coverage
   verbs:
-  - get
   - create
   - patch
   - delete

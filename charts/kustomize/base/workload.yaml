@@ -296,6 +296,7 @@ spec:
         - controller
         - --chart-fullname=usher
         - --concurrency=10
+        - --cover-namespaces
         - --damping=0
         - --events=notable
         - --eviction-deadline=0

@@ -83,6 +83,7 @@ patches:
             - controller
             - --chart-fullname=usher
             - --concurrency=10
+            - --cover-namespaces
             - --damping=0
             - --events=notable
             - --eviction-deadline=0

@@ -127,6 +127,8 @@
   "gate-patience" $v.gatePatience
   "gate" (include "usher.gate" .)
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
+  "gate-namespace-selector" (or .Values.registration.gate.namespaceSelector nil)
+  "cover-namespaces" .Values.registration.gate.coverNamespaces
   "wait-limit" $v.waitLimit
   "wait-probes" $v.waitProbes
   "annotate-held-nodes" (or $v.annotateHeldNodes nil)
