@@ -34,6 +34,7 @@ nav:
       - Other installations: other-installations.md
       - Upgrade and uninstall: upgrade-and-uninstall.md
       - Incidents: incidents.md
+      - While Usher is down: outages.md
       - Troubleshooting: troubleshooting.md
       - Audit trail: audit-trail.md
       - Alerts: alerts.md

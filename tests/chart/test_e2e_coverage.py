@@ -1,14 +1,19 @@
-"""The namespaces that a policy covers, while Usher is down: the chart is installed, no pod runs."""
+"""The covered namespaces, while Usher is down: the chart is installed, and no pod runs."""
 
 import re
 import shlex
 
 import pytest
+from msgspec import to_builtins
 
 from cli.forecast.prediction.coverage import is_covered_by_policy
 from cli.forecast.preflight.check import PreflightContext
+from cluster.failures import ClusterFailure
+from cluster.responses.denials import is_from_gate
 from rules.model.decode import decode_model
 from rules.model.policies import POLICY_API_VERSION, ClusterResponderPolicy
+from rules.policy.coverage import coverage_spec, is_managed_by_gke
+from tests.chart import installers
 from tests.chart.cluster import Cluster
 from tests.chart.holds import NO_DIALING, STILL_HELD, Pods
 from tests.chart.release import RELEASE, Release, flags
@@ -112,29 +117,89 @@ def test_cluster_policy_covers_the_namespaces_that_it_selects_as_the_forecast_sa
     namespaces["none"].wait_for("job", 201)
 
 
-def test_label_in_the_denial_lets_pods_go_but_a_held_pod_needs_its_release_too(release):
-    pods = _with_pod(release, "shop", WAIT)
-    hold = pods.create_held("held")
-    pods.wait_for("job", 403)
-    label = "kubectl" + pods.answer["message"].rpartition(": kubectl")[2]
-    documented, removal = re.findall(r"kubectl label .*fail-closed.*", page("incidents.md"))
-    assert documented == label
+def _commands_in(message):
+    return re.findall(r"'(kubectl .*?)'", message)
 
-    _kubectl(pods, label)
+
+def test_label_in_each_denial_lets_all_pods_go_until_its_undo(release):
+    covered, held = _with_pod(release, "shop", WAIT), _with_pod(release, "only-held")
+    covered.create_held("held")
+    held.create_held("held")
+    held.set_fail_closed("true")
+    documented = re.findall(r"kubectl label .*fail-closed.*", page("outages.md"))
+    restored = ["kubectl label namespace only-held usher.dev/fail-closed=true --overwrite"]
+
+    held.wait_for("held", 403)
+    assert STILL_HELD in held.answer["message"]
+    assert _commands_in(held.answer["message"])[1:] == restored
+    covered.wait_for("job", 403)
+    assert _commands_in(covered.answer["message"]) == documented
+
+    for pods in (covered, held):
+        message = pods.answer["message"]
+        assert is_from_gate(ClusterFailure(message))
+        assert "docs/outages.md#evict-pods-without-usher" in message
+        label, undo = _commands_in(message)
+        _kubectl(pods, label)
+        pods.wait_for("held", 201)
+        assert pods.try_evict("job") == 201
+        _kubectl(pods, undo)
+        pods.wait_for("held", 403)
+
+
+def test_gkes_managed_namespaces_are_not_covered(release):
+    expected = {"gke-other": 403, "gke-gmp-system": 201, "gke-managed-cim": 201}
+    namespaces = {name: _with_pod(release, name, WAIT) for name in reversed(expected)}
+    for name, status in expected.items():
+        namespaces[name].wait_for("job", status)
+        assert is_managed_by_gke(name) == (status == 201)
+
+
+def test_leaders_policy_covers_its_namespaces_unless_the_controller_is_disabled(release):
+    listed, other = _with_pod(release, "listed"), _with_pod(release, "unlisted")
+    name, spec = f"{RELEASE}-controller-coverage", to_builtins(coverage_spec({"listed"}))
+    _store(release.cluster, CLUSTER_POLICIES, "ClusterResponderPolicy", name, spec)
+    listed.wait_for("job", 403)
+    assert "a pod in this namespace lists a responder, and Usher" in listed.answer["message"]
+    assert other.try_evict("job") == 201
+
+    release.upgrade({"controller.enabled": False})
+    listed.wait_for("job", 201)
+    release.upgrade({"controller.enabled": True, "controller.waitLimit": 0})
+    listed.wait_for("job", 403)
+    release.upgrade({"controller.waitLimit": "24h"})
+    release.cluster.call("DELETE", f"{CLUSTER_POLICIES}/{name}")
+
+
+def test_starting_api_server_admits_no_protected_pod(release):
+    """It may miss the CRDs for a time. test_e2e_backstop.py makes that certain by deleting one."""
+    covered, held = _with_pod(release, "restarted", WAIT), _with_pod(release, "restarted-held")
+    held.create_held("held")
+    held.wait_for("held", 403)
+    release.cluster.plane.restart_apiserver()
+
+    def are_denied_as_usual():
+        codes = {covered.evict("job"), held.evict("held")}
+        assert codes <= {403, 422}
+        return codes == {403} and held.try_evict("job") == 201
+
+    eventually(are_denied_as_usual, "the API server knows the CRDs")
+
+
+def test_without_coverage_only_held_pods_stay(release):
+    pods = _with_pod(release, "uncovered-by-value", WAIT)
+    pods.create_held("held")
+    pods.wait_for("job", 403)
+    release.upgrade({"registration.gate.coverNamespaces": False})
     pods.wait_for("job", 201)
-    assert (pods.try_evict("held"), STILL_HELD in pods.answer["message"]) == (403, True)
-    name = hold["metadata"]["name"]
-    _kubectl(pods, f"kubectl annotate evictionhold -n shop {name} usher.dev/release=true")
-    pods.wait_for("held", 201)
-
-    _kubectl(pods, removal)
-    pods.wait_for("job", 403)
+    assert pods.try_evict("held") == 403
+    release.upgrade({"registration.gate.coverNamespaces": True})
 
 
 def test_emergency_steps_and_modes_that_hold_no_pod_let_evictions_pass(release):
     pods = _with_pod(release, "modes", WAIT)
     pods.wait_for("job", 403)
-    (command,) = (each for each in blocks(page("incidents.md"), "sh") if "policybinding" in each)
+    (command,) = (each for each in blocks(page("outages.md"), "sh") if "policybinding" in each)
     _kubectl(pods, command)
     pods.wait_for("job", 201)
     defaults = {"audit": False, "gate": "hold", "controller.waitLimit": "24h"}
@@ -191,3 +256,19 @@ def test_coverage_starts_with_an_upgrade_outlives_a_rollback_and_ends_with_the_r
     assert pods.try_evict("job") == 403
     release.uninstall()
     pods.wait_for("job", 201)
+
+
+def test_gate_that_is_off_leaves_nothing_that_denies_without_pruning(release):
+    """The release is uninstalled by now, and this installer deletes nothing."""
+    pods = _with_pod(release, "unpruned", WAIT)
+    pods.create_held("held")
+    pods.set_fail_closed("true")
+    closed = {"registration.gate.failClosed": True, "registration.gate.failurePolicy": "Fail"}
+    installers.server_side(release.cluster, _values(release) | closed)
+    pods.wait_for("held", 403)
+    installers.server_side(release.cluster, _values(release) | closed | {"gate": "off"})
+    pods.wait_for("held", 201)
+
+    release.cluster.plane.kubectl("delete", "crd", "evictionholds.usher.dev", check=True)
+    release.cluster.plane.restart_apiserver()
+    pods.wait_for("held", 201)

@@ -378,6 +378,44 @@ def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
             runner.wait_until_gone()
 
 
+@pytest.mark.parametrize("chart", RELEASED[-1:], ids=lambda chart: chart.stem)
+def test_listed_responders_cover_their_namespace_from_the_upgrade_to_the_uninstallation(
+    cluster, release, values, chart, released_source
+):
+    coverage = f"/apis/{POLICY_API_VERSION}/clusterresponderpolicies/usher-controller-coverage"
+    _install_released(release, chart, released_source, values)
+    scene, draining = Scene(cluster, "draining"), Pods(cluster, "draining")
+    listing, plain = Pods(cluster, "listing"), Pods(cluster, "plain")
+    for pods in (draining, listing):
+        pods.create("db-0", responder=True)
+    plain.create("web")
+    scene.wait_for_gate("db-0")
+    _hold(draining, "db-0")
+
+    with repeatedly(lambda: draining.evict("db-0"), 0.5) as codes:
+        release.upgrade({"extraEnv": []})
+        cluster.await_rollout()
+        eventually(
+            lambda: cluster.exists(coverage) and "listing" in str(cluster.call("GET", coverage)),
+            "the leader lists the namespace",
+        )
+        _scale(cluster, 0)
+        listing.wait_for("db-0", 403)
+        assert plain.try_evict("web") == 201
+
+        release.helm("rollback", RELEASE, "--force-conflicts")
+        cluster.await_rollout()
+        cluster.plane.kubectl("delete", "clusterresponderpolicy", coverage.rpartition("/")[2])
+        draining.wait_for("db-0", 429)
+    assert set(codes) <= {403, 429}
+    assert not cluster.exists(coverage)
+
+    release.uninstall()
+    for pods in (draining, listing):
+        pods.wait_for("db-0", 201)
+        assert (pods.drain()[0], pods.names()) == (0, set())
+
+
 class _Replicas(Pods):
     """A ReplicaSet under ``keepAvailable``, with three ready pods on a cordoned node.
 

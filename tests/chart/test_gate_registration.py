@@ -56,6 +56,28 @@ def test_fail_closed_selects_labeled_namespaces_on_every_version(version, by_pod
     assert selectors == [(None, {"matchLabels": _LABEL})] * by_pod + [(_LABEL, None)]
 
 
+@pytest.mark.parametrize("version", ["1.30.0", "1.36.0"])
+def test_gate_that_is_off_overwrites_every_object_that_could_deny(version):
+    """An installer that does not prune keeps the objects that the chart no longer renders."""
+
+    def denies(mode):
+        closed = {"gate": {"failClosed": True, "failurePolicy": "Fail"}}
+        chart = render({"gate": mode, "registration": closed}, f"--kube-version={version}")
+        return {
+            (each["kind"], each["metadata"]["name"]): (
+                any(part.get("failurePolicy") == "Fail" for part in parts)
+                or any("Deny" in part.get("validationActions", ()) for part in parts)
+            )
+            for each in chart.objects
+            if each["kind"].startswith("Validating") and "-gate" in each["metadata"]["name"]
+            if (parts := each.get("webhooks") or [each["spec"]])
+        }
+
+    holding, off = denies("hold"), denies("off")
+    assert set(holding.values()) == {True}
+    assert off == dict.fromkeys(holding, False)
+
+
 def test_usher_check_knows_every_webhook_of_the_gate():
     webhooks = _gate_webhooks({"failClosed": True}, "--kube-version=1.36.0")
     assert set(GATE_WEBHOOKS) == webhooks.keys()
