@@ -141,9 +141,7 @@ def test_every_granted_permission_is_used_and_none_is_missing(
     _leave_an_eviction_without_requests(cluster)
     # This comes last: a leader that takes over after more than 30 s suspends the TTLs for a while.
     _leave_a_policy_of_former_values(cluster)
-    assert cluster.exists(COVERAGE_POLICY)
-    release.upgrade({"registration.gate.coverNamespaces": False})
-    eventually(lambda: not cluster.exists(COVERAGE_POLICY), "the coverage policy is deleted")
+    _turn_coverage_off(release)
 
     granted = {right for name in _ACCOUNTS[topology] for right in _granted(cluster, name)}
     granted = {
@@ -165,16 +163,12 @@ def test_every_granted_permission_is_used_and_none_is_missing(
             "Take it out of charts/usher/templates/_rights.tpl, or let this scenario need it.",
             pytrace=False,
         )
-    refused = {
-        f"{event['verb']} {event['requestURI']}"
-        for event in _events(cluster)
-        if event.get("responseStatus", {}).get("code") == 403
-    }
-    assert refused == set()
-    _check_which_policies_the_controller_may_write(cluster, topology)
+    assert _refused(cluster) == set()
+    _check_policy_writes(cluster, topology)
 
 
-def _check_which_policies_the_controller_may_write(cluster: Cluster, topology: str) -> None:
+def _check_policy_writes(cluster: Cluster, topology: str) -> None:
+    """With surge off, the controller may write only its coverage policy."""
     account = RELEASE if topology == "sidecar" else f"{RELEASE}-controller"
 
     def write(name: str, *command: str) -> str:
@@ -254,6 +248,14 @@ def _events(cluster: Cluster) -> list[dict[str, Any]]:
     return [event for event in events if event["user"]["username"].startswith(_USER)]
 
 
+def _refused(cluster: Cluster) -> set[str]:
+    return {
+        f"{event['verb']} {event['requestURI']}"
+        for event in _events(cluster)
+        if event.get("responseStatus", {}).get("code") == 403
+    }
+
+
 def _used(cluster: Cluster) -> set[Permission]:
     used: set[Permission] = set()
     for event in _events(cluster):
@@ -318,6 +320,13 @@ def _leave_a_policy_of_former_values(cluster: Cluster) -> None:
         if any(each["name"] == "controller" for each in pod["spec"]["containers"]):
             kill_group(cluster.pid(pod["metadata"]["name"], "controller"))
     eventually(lambda: not cluster.exists(f"{path}/{name}"), "it is removed")
+
+
+def _turn_coverage_off(release: Release) -> None:
+    """The next leader deletes the coverage policy."""
+    assert release.cluster.exists(COVERAGE_POLICY)
+    release.upgrade({"registration.gate.coverNamespaces": False})
+    eventually(lambda: not release.cluster.exists(COVERAGE_POLICY), "it is deleted")
 
 
 def _hold_a_requested_pod_to_its_limit(cluster: Cluster) -> None:
