@@ -24,9 +24,8 @@ from controller.add_ons.surge.add_on import SurgeAddOn
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.add_ons.wait_responder.add_on import WaitAddOn
 from controller.eviction.planning.extensions import PlanningOptions
-from controller.holds.checker import WaitSettings
 from controller.prompts.prompter import Prompts
-from rules.rule_parts.installation import Installation
+from rules.rule_parts.installation import WITHOUT_CHART, Installation
 from rules.rule_parts.mutation import ApiMode
 
 
@@ -59,9 +58,8 @@ class Settings:
     """None disables the coverage policy and its cleanup."""
     health_bind: tuple[str, ...] = ("0.0.0.0", "::")  # noqa: S104 - for the kubelet's probes
     health_port: int = 8080
-    wait: WaitSettings = field(default_factory=WaitSettings)
-    installation: Installation = field(default_factory=Installation)
-    """What the status of policies says about features that are off."""
+    installation: Installation = WITHOUT_CHART
+    """The limits of waits, and the features that the status of policies reports on."""
     annotate_held_nodes: bool = False
     """Whether to pause cluster-autoscaler's scale-down of a node whose pods are held."""
     chart_fullname: str = ""
@@ -91,7 +89,7 @@ def create_enabled_add_ons(settings: Settings, core: AddOnContext) -> Iterator[A
     if settings.annotate_held_nodes:
         yield AutoscalerAddOn(settings.installation, core)
     if settings.coverage:
-        yield CoverageAddOn(settings.coverage, settings.installation, core)
+        yield CoverageAddOn(settings.coverage, core)
     if settings.node_health:
         yield NodeHealthAddOn(settings.node_health, core)
     if settings.surges:

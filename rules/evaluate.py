@@ -27,7 +27,7 @@ from rules.rule import (
     Rule,
 )
 from rules.rule_parts.callers import classify_caller
-from rules.rule_parts.installation import Installation
+from rules.rule_parts.installation import WITHOUT_CHART, Installation
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +44,8 @@ class Policy:
     """User names to treat as controllers, in addition to Kubernetes' own."""
     break_glass: AbstractSet[str] = frozenset()
     """Groups whose guard violations are only audited."""
-    installation: Installation = field(default_factory=Installation)
-    """What the webhook's warnings about responder policies may assume."""
+    installation: Installation = WITHOUT_CHART
+    """The features and limits that decide what a responder policy can do."""
     namespace_enforcement: Mapping[str, Mapping[str, Enforcement]] = field(default_factory=dict)
     """Overrides of ``enforcement``, by guard id and then by namespace."""
     allowed_responders: Mapping[str, PriorityRange] = field(default_factory=dict)

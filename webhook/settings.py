@@ -7,9 +7,8 @@ from pathlib import Path
 from typing import Final
 
 from cluster.key import Key
-from drain.hold.limits import DEFAULT_WAIT_LIMIT
-from drain.hold.node import RECLAIM_TAINTS
 from rules.mutate import MUTATIONS
+from rules.rule_parts.installation import DEFAULT_WAIT_LIMIT, RECLAIM_TAINTS
 from rules.rule_parts.mutation import ApiMode
 from webhook.gate.decision import GateMode
 

@@ -57,6 +57,7 @@ def policy_reports(report: Report, api: ReportApi) -> Iterator[PolicyReportWrite
     by_namespace: defaultdict[str, list[DocumentReport]] = defaultdict(list)
     for document in report.documents:
         by_namespace[document.object.namespace].append(document)
+    doubts = [each.message for each in report.notices if each.is_warning]
     for namespace, documents in sorted(by_namespace.items()):
         resource = api.namespaced if namespace else api.cluster_wide
         metadata = {"name": NAME, "labels": LABELS}
@@ -64,8 +65,8 @@ def policy_reports(report: Report, api: ReportApi) -> Iterator[PolicyReportWrite
             "apiVersion": f"{resource.group}/{resource.version}",
             "kind": api.namespaced_kind if namespace else api.cluster_wide_kind,
             "metadata": metadata | ({"namespace": namespace} if namespace else {}),
-            "summary": _result_counts(documents),
-            "results": _report_results(documents, report.now),
+            "summary": _result_counts(documents) | {"error": len(doubts)},
+            "results": _report_results(documents, doubts, report.now),
         }
         yield PolicyReportWrite(resource, Key(namespace, NAME), content | api.extra)
 
@@ -74,7 +75,7 @@ def _result_counts(documents: Sequence[DocumentReport]) -> dict[str, int]:
     found = [_unsuppressed_findings(document) for document in documents]
     results = [_RESULTS[finding.severity] for findings in found for finding in findings]
     counts = {result: results.count(result) for result in ("fail", "warn")}
-    return {"pass": sum(not findings for findings in found), **counts, "error": 0, "skip": 0}
+    return {"pass": sum(not findings for findings in found), **counts, "skip": 0}
 
 
 def _unsuppressed_findings(document: DocumentReport) -> list[Finding]:
@@ -85,11 +86,15 @@ _RESULTS: Final = {Severity.ERROR: "fail", Severity.WARNING: "warn", Severity.NO
 _SEVERITIES: Final = {Severity.ERROR: "high", Severity.WARNING: "medium", Severity.NOTE: "info"}
 
 
-def _report_results(documents: Sequence[DocumentReport], now: datetime) -> list[dict[str, Any]]:
+def _report_results(
+    documents: Sequence[DocumentReport], doubts: Sequence[str], now: datetime
+) -> list[dict[str, Any]]:
+    """``doubts`` are the warnings about the whole audit, which every report repeats."""
     found = [(each, finding) for each in documents for finding in _unsuppressed_findings(each)]
     results = [_finding_result(*each) for each in found[:MAX_RESULTS]]
     if omitted := len(found) - len(results):
         results.append({"result": "skip", "message": f"and {omitted} more; usher audit shows all"})
+    results += ({"result": "error", "message": each} for each in doubts)
     time = {"seconds": int(now.timestamp()), "nanos": 0}
     return [{"source": _SOURCE, "policy": _SOURCE, **each, "timestamp": time} for each in results]
 

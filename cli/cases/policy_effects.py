@@ -14,6 +14,7 @@ from cli.cases.policy_index import PolicyIndex
 from cli.cases.schema import Case, ExpectedResponder
 from cli.terminal.suggestions import did_you_mean
 from cli.validation.objects.admission import ValidationSettings, violation_finding
+from cli.validation.objects.assumptions import name_assumption
 from cli.validation.objects.responder_declarations import pod_template_paths
 from cli.validation.report.findings import Finding
 from cli.validation.repository.placement import known_name
@@ -244,6 +245,8 @@ def _responder_faults(
         return
     adds_responders = installation.adds_responders_in(namespace)
     reason = "" if adds_responders else f"; policies add none in {namespace}"
+    if not installation.pod_policies:
+        reason = name_assumption(reason, "PodWebhookOff", installation)
     for each in expected:
         if each.name not in outcome.priorities:
             yield f"should have the responder {each.name}, and does not{reason}"

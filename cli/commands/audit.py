@@ -4,7 +4,8 @@ from typing import Final
 
 import click
 
-from cli.audit.run import AuditOptions, audit
+from cli.audit.options import AuditOptions
+from cli.audit.run import audit
 from cli.command_line.model import typed_command
 from cli.command_line.options import PATH
 
@@ -26,6 +27,7 @@ def command(options: AuditOptions) -> int:
     """Validate the objects stored in a cluster.
 
     Checks Evictions, EvictionRequests, responder policies, and the responders of pods and pod
-    templates. Only --report writes to the cluster. With FILE, audits that dump instead.
+    templates. It uses the cluster's own settings, which flags override. Only --report writes to the
+    cluster. With FILE, audits that dump instead, and assumes the chart's defaults.
     """
     return audit(options)

@@ -5,9 +5,9 @@ from typing import Annotated, Final, Literal
 import click
 
 from cli.cases.suite import run_suite
+from cli.command_line.installation_options import InstallationOptions
 from cli.command_line.model import Option, typed_command
 from cli.command_line.options import PATH
-from cli.validation.installation import InstallationOptions
 
 _EPILOG: Final = """\b
 Examples:

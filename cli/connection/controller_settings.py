@@ -2,25 +2,25 @@
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from cluster.installation.upstream import UpstreamState, read_upstream_state
-from drain.hold.limits import DEFAULT_WAIT_LIMIT
-from drain.hold.node import RECLAIM_TAINTS
+from rules.rule_parts.installation import DEFAULT_WAIT_LIMIT, RECLAIM_TAINTS, Installation
 from rules.rule_parts.mutation import ApiMode
 from rules.text.durations import to_timedelta
+
+_UNRECORDED: Final = Installation(probes=True)
+"""Probes count as on, so that no finding rests on a guess."""
 
 
 class ControllerSettings(NamedTuple):
     """The defaults apply if the Lease is unreadable, or does not have the settings."""
 
-    wait_limit: timedelta = DEFAULT_WAIT_LIMIT
+    installation: Installation = _UNRECORDED
+    """The Lease has the wait limit, probes, reclaim taints and surge."""
     eviction_deadline: timedelta = timedelta.max
-    has_probes: bool = True
-    has_surge: bool = True
     is_recorded: bool = False
     is_paused: bool = False
-    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
     annotates_nodes: bool = False
     stores_holds: bool = True
     """False if no controller that stores EvictionHolds has written the Lease."""
@@ -32,6 +32,11 @@ class ControllerSettings(NamedTuple):
     """Where Usher reads a pod's responders. None if the controller has not published it."""
 
     @property
+    def has_surge(self) -> bool:
+        """Whether surge may run. It counts as on while that is unknown."""
+        return self.installation.surge is not False
+
+    @property
     def is_standing_down(self) -> bool:
         return self.upstream is UpstreamState.ACTIVE
 
@@ -40,12 +45,16 @@ def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettin
     wait_limit = to_timedelta(annotations.get("usher.dev/wait-limit", ""))
     deadline = to_timedelta(annotations.get("usher.dev/eviction-deadline", ""))
     taints = annotations.get("usher.dev/reclaim-taints")
-    return ControllerSettings(
-        reclaim_taints=RECLAIM_TAINTS if taints is None else tuple(taints.split(",")),
+    surge = annotations.get("usher.dev/surge")
+    installation = Installation(
         wait_limit=DEFAULT_WAIT_LIMIT if wait_limit is None else wait_limit,
+        probes=annotations.get("usher.dev/wait-probes") != "false",
+        reclaim_taints=RECLAIM_TAINTS if taints is None else tuple(taints.split(",")),
+        surge=None if surge is None else surge != "false",
+    )
+    return ControllerSettings(
+        installation=installation,
         eviction_deadline=deadline or timedelta.max,
-        has_probes=annotations.get("usher.dev/wait-probes") != "false",
-        has_surge=annotations.get("usher.dev/surge") != "false",
         annotates_nodes=annotations.get("usher.dev/annotate-held-nodes") == "true",
         stores_holds=taints is not None,
         is_recorded=wait_limit is not None,

@@ -9,6 +9,7 @@ from typing import Annotated, Any, NamedTuple
 import click
 import msgspec
 
+from cli.command_line.installation_options import InstallationOptions
 from cli.command_line.model import Option
 from cli.command_line.options import PATH
 from cli.command_line.policy_options import GuardOptions
@@ -33,13 +34,14 @@ from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.model.decode import DecodeError
 from rules.model.facts import Facts
 from rules.text.texts import pluralize, printable
+from webhook.policy_warnings import with_effectiveness
 from webhook.response import respond
 from webhook.review import decode
 from webhook.type_errors import type_error_verdict
 from webhook.unjudged import unjudged_warnings
 
 
-class ReplayOptions(RbacOptions, GuardOptions):
+class ReplayOptions(RbacOptions, GuardOptions, InstallationOptions):
     files: tuple[str, ...] = ()
     now: Now = None
     diff: Annotated[
@@ -153,7 +155,7 @@ def _replay_line(
         if authorizer is not None:
             found = authorizer.check_permissions(review.user, validation.needed_lookups())
             facts = Facts({**facts.answers, **found.answers})
-        verdict = validation.verdict(facts)
+        verdict = with_effectiveness(validation.verdict(facts), review, policy)
     # The summary names the skipped guards.
     for warning in unjudged_warnings(review, Verdict(verdict.violations)):
         echo_inert(f"{line}: warning: {printable(warning)}", err=True)

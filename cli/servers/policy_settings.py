@@ -1,53 +1,37 @@
 """The settings about responder policies that ``usher serve`` and ``usher controller`` share."""
 
-from datetime import timedelta
+from dataclasses import replace
 from typing import Annotated
 
-from cli.command_line.durations import Duration
-from cli.command_line.model import Option, Options
-from drain.hold.limits import DEFAULT_WAIT_LIMIT
-from drain.hold.node import RECLAIM_TAINTS
-from rules.rule_parts.installation import Installation
+from cli.command_line.installation_options import FeatureOptions
+from cli.command_line.model import Option
+from rules.rule_parts.installation import WITHOUT_CHART, Installation
 
 
-class ResponderPolicyOptions(Options):
-    wait_limit: Annotated[
-        timedelta,
+class ResponderPolicyOptions(FeatureOptions):
+    gate_exclude_namespace: Annotated[
+        tuple[str, ...],
         Option(
-            "Upper limit for a policy's wait.atMost. With 0, policies hold no pod. Give the "
-            "webhook and the controller the same value.",
-            type=Duration(most="365d"),
+            "The gate admits all evictions in this namespace. May be repeated. The webhook and "
+            "the controller need the same values.",
+            metavar="NAMESPACE",
         ),
-    ] = DEFAULT_WAIT_LIMIT
-    wait_probes: Annotated[
-        bool,
-        Option(
-            "Let the controller call pods for a policy's wait.until.httpGet. Give the webhook and "
-            "the controller the same value.",
-            "--wait-probes/--no-wait-probes",
-        ),
-    ] = False
+    ] = WITHOUT_CHART.excluded_namespaces
     reclaim_taint: Annotated[
         tuple[str, ...],
         Option(
             "No policy holds the pods of a node with this taint, as it is about to be reclaimed. "
-            "May be repeated. Give the webhook and the controller the same values.",
+            "May be repeated. The webhook and the controller need the same values.",
             metavar="KEY",
         ),
-    ] = RECLAIM_TAINTS
+    ] = WITHOUT_CHART.reclaim_taints
     pod_policies: Annotated[
         bool,
         Option(
             "Whether /mutate is registered for pods. If not, the webhook denies new responders in "
             "a policy, and stored policies with responders get a status condition."
         ),
-    ] = True
+    ] = WITHOUT_CHART.pod_policies
 
-    def installation(self, gate: str, excluded_namespaces: tuple[str, ...]) -> Installation:
-        return Installation(
-            pod_policies=self.pod_policies,
-            gate=gate,
-            excluded_namespaces=excluded_namespaces,
-            wait_limit=self.wait_limit,
-            probes=self.wait_probes,
-        )
+    def installation(self, gate: str) -> Installation:
+        return replace(super().installation(gate), reclaim_taints=self.reclaim_taint)

@@ -101,10 +101,6 @@ class ServeOptions(
             "responders. --gate-secret takes precedence."
         ),
     ] = None
-    gate_exclude_namespace: Annotated[
-        tuple[str, ...],
-        Option("Admit all evictions in this namespace. May be repeated.", metavar="NAMESPACE"),
-    ] = WebhookSettings.gate_excluded_namespaces
     gate_slots: Annotated[
         bool,
         Option(
@@ -146,7 +142,7 @@ class ServeOptions(
             yield f"--gate {self.gate} needs a cluster; remove --offline or --gate"
 
     def policy(self) -> Policy:
-        installation = self.installation(self._gate_mode(), self.gate_exclude_namespace)
+        installation = self.installation(self._gate_mode())
         if self.offline or register_responders.MUTATION.name not in self.mutations:
             installation = replace(installation, pod_policies=False, is_offline=self.offline)
         return replace(super().policy(), installation=installation)

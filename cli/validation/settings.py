@@ -5,12 +5,12 @@ from typing import Annotated, Final, Literal
 
 import click
 
+from cli.command_line.installation_options import InstallationOptions
 from cli.command_line.model import Option
 from cli.command_line.options import PATH
 from cli.command_line.policy_options import GuardOptions, Mutations
 from cli.command_line.values import Now
 from cli.manifests.sources import STANDARD_INPUT
-from cli.validation.installation import InstallationOptions
 from cli.validation.objects.patching import PatchType
 from cli.validation.objects.rbac.options import RbacOptions
 from cli.validation.report.output.destinations import ReportOptions

@@ -46,7 +46,6 @@ from rules.policy.coverage import (
     listed_namespaces,
 )
 from rules.policy.stored import decode_policy
-from rules.rule_parts.installation import Installation
 
 KEEP_SECONDS: Final = 300.0
 """How long a namespace stays listed after its last pod with a responder."""
@@ -79,11 +78,9 @@ class CoverageSettings:
 class CoverageAddOn(AddOn):
     work_while_paused = frozenset({_WORK_ITEM_KIND})
 
-    def __init__(
-        self, settings: CoverageSettings, installation: Installation, core: AddOnContext
-    ) -> None:
+    def __init__(self, settings: CoverageSettings, core: AddOnContext) -> None:
         self._settings = settings
-        self._installation = installation
+        self._installation = core.installation
         self._core = core
         self._informer = core.policies.cluster_policies
         self._key = Key("", settings.policy_name)
@@ -183,7 +180,7 @@ class CoverageAddOn(AddOn):
         """Yield the namespaces that only their label keeps from being covered."""
         if not (self._is_leading and self._settings.is_enabled):
             return
-        cache, has_waits = self._core.policies, bool(self._core.wait_settings.limit)
+        cache, has_waits = self._core.policies, bool(self._installation.wait_limit)
         for entry in cache.namespaces.store:
             name, labels = entry.key.name, entry.value
             if not is_lifted(labels) or self._is_excluded(name):

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
@@ -31,8 +30,8 @@ from controller.workloads.causes import ReplacementCauses
 from drain.disruption.tolerations import Toleration
 from drain.hold.clock import reset_clocks
 from drain.hold.conditions import policy_waits
-from drain.hold.limits import DEFAULT_WAIT_LIMIT, NOT_HELD, WaitDecision, hold_to_limit
-from drain.hold.node import RECLAIM_TAINTS, NodeState
+from drain.hold.limits import NOT_HELD, WaitDecision, hold_to_limit
+from drain.hold.node import NodeState
 from drain.hold.phases import (
     Attempt,
     HoldInputs,
@@ -60,6 +59,7 @@ from rules.model.lifecycle.request_metadata import (
     node_cordoned_by_command,
 )
 from rules.model.policies import AnyPolicy
+from rules.rule_parts.installation import Installation
 
 _CONTROLLER: Final = "usher-controller"
 _RETRY_TIME: Final = timedelta(seconds=10)
@@ -68,18 +68,6 @@ _RETRY_TIME: Final = timedelta(seconds=10)
 The gate updates an EvictionHold only during a call. Once an update is due, the controller waits
 this long before it writes the update itself.
 """
-
-
-@dataclass(frozen=True)
-class WaitSettings:
-    """The administrator's settings for the ``wait`` of policies."""
-
-    limit: timedelta = DEFAULT_WAIT_LIMIT
-    """Caps every policy's ``atMost``, so that a tenant cannot hold a node indefinitely."""
-    probes: bool = False
-    """Whether to call the endpoints of ``until.httpGet``."""
-    reclaim_taints: tuple[str, ...] = RECLAIM_TAINTS
-    """No policy holds the pods of a node with one of these taints."""
 
 
 def expired_waits_counter(registry: CollectorRegistry) -> Counter:
@@ -95,20 +83,20 @@ class WaitChecker:
 
     def __init__(
         self,
-        settings: WaitSettings,
+        installation: Installation,
         cluster: Cluster,
         view: InformerCaches,
         policies: PolicyCache,
         holds: HoldStore,
         events: HoldEvents,
     ) -> None:
-        self._settings = settings
+        self._installation = installation
         self._cluster = cluster
         self._view = view
         self._policies = policies
         self.pods = HeldPodCache(cluster, view.pods)
         self.holds = holds
-        self.nodes = NodeReader(cluster, settings.reclaim_taints)
+        self.nodes = NodeReader(cluster, installation.reclaim_taints)
         self.newly_ready = NewlyReadyPods(holds, self.nodes, view.pods)
         self.causes = ReplacementCauses(cluster)
         self.events = events
@@ -217,8 +205,8 @@ class WaitChecker:
         holds_of = partial(self.holds.of_workload, key.namespace)
         inputs = HoldInputs(
             waiting_pod(pod, policies, hold, holds_of),
-            cap=self._settings.limit,
-            has_probes=self._settings.probes,
+            cap=self._installation.wait_limit,
+            has_probes=self._installation.probes,
             trusted_since=self._cluster.time.last_correction,
             is_disrupted=self.has_disruption_started(key.namespace, pod.pod.uid),
             has_surge_ended=has_surge_ended(self.unfinished_eviction(key.namespace, pod.pod.uid)),
@@ -316,7 +304,7 @@ class WaitChecker:
         reason, now = "cannot read the pod's wait conditions", self._cluster.time.now()
         clocks = reset_clocks(hold, now).status.clocks
         start = clocks.running_since or now
-        decision = hold_to_limit(f"{reason}: {error}", start, self._settings.limit, now)
+        decision = hold_to_limit(f"{reason}: {error}", start, self._installation.wait_limit, now)
         return decision.without_limit(reason)
 
     def _report(self, before: EvictionHold, decision: WaitDecision) -> WaitDecision:

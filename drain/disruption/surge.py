@@ -9,6 +9,7 @@ from datetime import timedelta
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from drain.disruption.workload_protection import opts_out_of_surge
 from rules.model.api import ObjectMeta, OwnerReference
 from rules.model.policies import SURGE_LABEL
 
@@ -22,6 +23,7 @@ DEFAULT_SURGE_TIMEOUT: Final = timedelta(minutes=10)
 class ObstacleReason(Enum):
     PAUSED = auto()
     STRATEGY = auto()
+    OPT_OUT = auto()
     ROLLOUT = auto()
     AUTOSCALER_OWNER = auto()
     VOLUME = auto()
@@ -71,11 +73,26 @@ class SurgeFacts(NamedTuple):
     """Those that its ready pods share, but only on one node."""
     written_volumes: Sequence[str] = ()
     """The descriptions of those without a claim, if a second pod must not write to them."""
+    opt_out: str = ""
+    """What :func:`find_opt_out` returns."""
 
 
 def find_surge_obstacle(facts: SurgeFacts) -> SurgeObstacle | None:
     """Return why no replacement starts before the pod goes. A certain obstacle comes first."""
     return max(_obstacles(facts), key=lambda each: each.is_certain, default=None)
+
+
+def find_opt_out(deployment: ObjectMeta, template: ObjectMeta) -> str:
+    """Say where a Deployment opts out of surge, or return "". No "true" overrides that.
+
+    The same label on its pods is no obstacle: it keeps ``keepAvailable`` from asking for surge.
+    """
+    places = {
+        "its labels": deployment.labels,
+        "its annotations": deployment.annotations,
+        "its pod template's annotations": template.annotations,
+    }
+    return next((place for place, entries in places.items() if opts_out_of_surge(entries)), "")
 
 
 def is_scaled_object(owner: OwnerReference) -> bool:
@@ -116,6 +133,9 @@ def _obstacles_in_volumes(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
 
 def _obstacles_in_deployment(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
     name = f"Deployment {facts.name}"
+    if facts.opt_out:
+        message = f"{name} opts out of surge with {SURGE_LABEL}=false in {facts.opt_out}"
+        yield SurgeObstacle(ObstacleReason.OPT_OUT, message)
     if facts.is_paused:
         yield SurgeObstacle(ObstacleReason.PAUSED, f"{name} is paused")
     if facts.strategy != "RollingUpdate":

@@ -65,7 +65,7 @@ def can_surge(workload: str) -> bool:
 
 
 def opts_out_of_surge(labels: Mapping[str, str]) -> bool:
-    """Whether a pod's labels forbid starting its replacement while it still runs."""
+    """Whether these labels or annotations forbid starting a pod's replacement beside it."""
     return labels.get(SURGE_LABEL) == "false"
 
 

@@ -19,7 +19,7 @@ from drain.hold.clock import (
     without_time_before,
 )
 from drain.hold.conditions import unmet_conditions
-from drain.hold.limits import DEFAULT_WAIT_LIMIT, WaitDecision, decide_wait
+from drain.hold.limits import WaitDecision, decide_wait
 from drain.hold.node import TOLERATE_ALL, NodeState
 from drain.node import NodeDrainState
 from drain.time_limits import truncate_keeping_limit
@@ -37,6 +37,7 @@ from rules.model.hold_record import (
     is_recent,
 )
 from rules.policy.conditions.condition import NO_TURN, NOT_PROBED, PROBES_OFF, WaitingPod
+from rules.rule_parts.installation import DEFAULT_WAIT_LIMIT
 from rules.text.texts import truncate
 
 RARE_RECORD: Final = timedelta(minutes=5)

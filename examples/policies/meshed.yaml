@@ -1,4 +1,5 @@
 # Adds a responder to new pods. Needs the chart value registration.pods.policies=true.
+#   usher validate --pod-policies examples/policies/meshed.yaml
 apiVersion: usher.dev/v1alpha1
 kind: ClusterResponderPolicy
 metadata: {name: meshed}

@@ -1,4 +1,5 @@
 # Pods leave only on Saturday morning. Needs the chart value controller.waitLimit=7d.
+#   usher validate --wait-limit 7d examples/policies/weekly-window.yaml
 apiVersion: usher.dev/v1alpha1
 kind: ResponderPolicy
 metadata: {name: weekly-window}

@@ -19,6 +19,10 @@ rules:
   - apiGroups: [batch]
     resources: [cronjobs, jobs]
     verbs: [list]
+  # To judge by the settings that the chart publishes.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    verbs: [list]
   # For --report.
   - apiGroups: [openreports.io]
     resources: [reports, clusterreports]

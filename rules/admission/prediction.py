@@ -4,7 +4,7 @@ The chart publishes the settings that decide it. The gate reports a digest of th
 with, in its answer to the probe of ``usher check``.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from hashlib import sha256
 from typing import Final, NamedTuple
@@ -23,24 +23,16 @@ from rules.model.request import Operation, Request
 from rules.mutations import register_responders
 from rules.pod.responder_lists import OWN_RESPONDERS, own_responder_count, responder_lists
 from rules.rule import Enforcement
+from rules.rule_parts.installation import Installation
 from rules.rule_parts.mutation import ApiMode, MutationContext
 from rules.rule_parts.patch import compact_json, set_field
 from rules.text.hazards import RESTARTS
 
 _GUARDS: Final = tuple(rule for rule in catalog.POD if rule.guard)
 _ALL_DENY: Final = {guard.name: Enforcement.DENY for guard in _GUARDS}
-_DIGEST_PREFIX: Final = "Usher validates pods"
-
-
-class PodAdmission(NamedTuple):
-    """The webhook's settings that decide whether it admits a new pod."""
-
-    policy: Policy = Policy()
-    adds_responders: bool = False
-    """Whether policies add their responders to the pod first."""
-
-
-STRICTEST: Final = PodAdmission(Policy(_ALL_DENY, response_budget=0), adds_responders=True)
+STRICTEST: Final = Policy(
+    _ALL_DENY, response_budget=0, installation=Installation(pod_policies=True)
+)
 """Every installation admits a pod that these settings admit."""
 
 
@@ -50,21 +42,14 @@ def has_denying_guard(policy: Policy, namespace: str) -> bool:
     return Enforcement.DENY in modes
 
 
-def describe_pod_admission(policy: Policy) -> str:
-    """Return a text with a digest of the pod guards' settings, which do not fit a warning."""
+def pod_settings_digest(policy: Policy) -> str:
+    """Return a digest of the pod guards' settings, which do not fit the gate's answer."""
     modes = [
         (policy.enforcement_for(each), policy.namespace_enforcement.get(each.name, {}))
         for each in _GUARDS
     ]
     settings = (modes, policy.audit_only, policy.response_budget, policy.allowed_responders)
-    digest = sha256(json.encode(settings, order="sorted")).hexdigest()[:12]
-    return f"{_DIGEST_PREFIX} (settings={digest})"
-
-
-def reports_other_settings(warnings: Iterable[str], policy: Policy) -> bool:
-    """Whether the gate has answered that it runs with other settings for pods than ``policy``."""
-    expected = describe_pod_admission(policy)
-    return any(_DIGEST_PREFIX in each and expected not in each for each in warnings)
+    return sha256(json.encode(settings, order="sorted")).hexdigest()[:12]
 
 
 class NewPod(NamedTuple):
@@ -115,14 +100,15 @@ class PodDenial(NamedTuple):
         return remedy
 
 
-def predict_denial(new: NewPod, admission: PodAdmission, now: datetime) -> PodDenial | None:
+def predict_denial(new: NewPod, policy: Policy, now: datetime) -> PodDenial | None:
     """Return why the webhook would deny the pod's creation, or None if it would admit it."""
 
     def denied(pod: Pod) -> tuple[Violation, ...]:
         request = Request(Operation.CREATE, now, pod, namespace=pod.metadata.namespace)
-        return evaluate(request, admission.policy, new.facts).denied
+        return evaluate(request, policy, new.facts).denied
 
-    pod, additions = with_policy_responders(new) if admission.adds_responders else (new.pod, "")
+    adds_responders = policy.installation.pod_policies
+    pod, additions = with_policy_responders(new) if adds_responders else (new.pod, "")
     violations = denied(pod)
     if not violations:
         return None

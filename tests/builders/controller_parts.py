@@ -16,8 +16,8 @@ from controller.eviction.writer import Writer
 from controller.evictor.evictor import Evictor
 from controller.evictor.termination import termination_cause
 from controller.evictor.uncached_check import UncachedCheck
-from controller.holds.checker import WaitSettings
 from controller.metrics import Metrics
+from rules.rule_parts.installation import WITHOUT_CHART
 from rules.rule_parts.mutation import ApiMode
 
 
@@ -39,7 +39,7 @@ def add_on_context(cluster: Any, **fields: Any) -> AddOnContext:
         "record": ignore,
         "metrics": Metrics(),
         "enqueue": ignore,
-        "wait_settings": WaitSettings(),
+        "installation": WITHOUT_CHART,
         "is_standing_down": lambda: False,
         "stale_cache_reason": lambda: None,
     } | fields

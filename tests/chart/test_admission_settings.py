@@ -1,15 +1,15 @@
 """The settings file that the chart publishes configures what the webhook's arguments do."""
 
-from dataclasses import replace
-
 import pytest
 
-from cli.audit.run import AuditOptions
-from cli.forecast.reading.admission_settings import published_admission
+from cli.audit.options import AuditOptions
+from cli.connection.published_settings import published_settings
+from cli.servers.controller_settings import ControllerOptions
 from cli.servers.webhook_settings import ServeOptions
 from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, WebhookConfiguration
-from rules.admission.prediction import describe_pod_admission
+from rules.catalog import GUARDS
 from rules.model.decode import decode_model
+from rules.rule_parts.installation import Installation
 from tests.chart.parameters import parsed
 from tools.generate.rendering import containers, render
 
@@ -32,6 +32,7 @@ VALUES = {
     "strict": STRICT,
     "audit": STRICT | {"audit": True, "gate": "hold"},
     "extra arguments": STRICT | {"webhook": {"extraArgs": EXTRA_ARGUMENTS}},
+    "surge": {"surge": {"enabled": True}},
 }
 
 
@@ -56,17 +57,41 @@ def test_file_gives_the_commands_the_settings_of_the_webhook(values, tmp_path):
     assert policy_of(AuditOptions, ["audit", "--config", str(file)]) == expected
 
     configurations = [decode_model(WebhookConfiguration, each) for each in rendered.all(KIND)]
-    admission = published_admission(configurations)
-    assert replace(admission.policy, installation=expected.installation) == expected
-    assert describe_pod_admission(admission.policy) == describe_pod_admission(expected)
+    assert published_settings(configurations).policy() == expected
 
 
-def test_report_job_has_the_settings_of_the_webhook():
+def test_defaults_are_those_of_the_chart():
+    chart = webhook_policy(render({}))
+    assert chart.installation == Installation(surge=False)
+    offline = policy_of(AuditOptions, ["audit"])
+    assert offline.installation == Installation()
+    assert offline.response_budget == chart.response_budget
+    for guard in GUARDS.values():
+        assert offline.enforcement_for(guard) == chart.enforcement_for(guard)
+
+
+@pytest.mark.parametrize(
+    ("values", "has_surge"), [({}, False), ({"surge": {"enabled": True}}, True)], ids=str
+)
+def test_webhook_and_controller_get_the_same_installation(values, has_surge):
+    rendered = render(STRICT | values)
+    (arguments,) = (c["args"] for c in containers(rendered.objects) if "controller" in c["args"])
+    flags = parsed(arguments[arguments.index("controller") :])[1]
+    options = ControllerOptions.model_validate(flags)
+    assert options.installation(options.gate) == webhook_policy(rendered).installation
+    assert options.surge is has_surge
+
+
+def test_report_job_reads_the_published_settings():
     rendered = render(STRICT | {"reports": {"enabled": True}})
-    (job,) = rendered.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"][
-        "containers"
-    ]
-    assert policy_of(AuditOptions, job["args"]) == webhook_policy(rendered)
+    template = rendered.one("CronJob")["spec"]["jobTemplate"]["spec"]["template"]
+    (job,) = template["spec"]["containers"]
+    assert policy_of(AuditOptions, job["args"]) == policy_of(AuditOptions, ["audit"])
+    assert {
+        "apiGroups": ["admissionregistration.k8s.io"],
+        "resources": ["validatingwebhookconfigurations"],
+        "verbs": ["list"],
+    } in rendered.one("ClusterRole", "usher-reports")["rules"]
 
 
 def test_file_has_no_secret():

@@ -222,7 +222,7 @@ def test_lease_with_the_clock_error_of_0_10_keeps_its_leader_pause_and_settings(
     assert state.leader
     assert state.pause.reason == "storage incident"
     settings = read_controller_settings(lease["metadata"]["annotations"])
-    assert (settings.wait_limit, settings.mode) == (timedelta(days=1), None)
+    assert (settings.installation.wait_limit, settings.mode) == (timedelta(days=1), None)
 
 
 @pytest.mark.parametrize("release", RELEASES[12:])

@@ -21,15 +21,16 @@ import asyncio
 import json
 import re
 from contextlib import asynccontextmanager, nullcontext
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
 import pytest
 
 from controller.add_ons.wait_responder import http_probe
-from controller.holds.checker import WaitSettings
 from rules.model.decode import decode_model
 from rules.model.hold_record import EvictionHold, Phase
+from rules.rule_parts.installation import WITHOUT_CHART
 from rules.text.times import format_time, parse_time
 from tests.compat import LAST_RELEASE
 from tests.compat.recorded_cluster import CALLER, RecordedCluster, Snapshot, pod_of
@@ -117,7 +118,9 @@ async def taken_over(snapshot, pod, probe_problem="it answered 503"):
         # The pod recorded with 773fa55d and later has a loopback address.
         patch.setattr(http_probe, "_pod_address", lambda _: "pod")
         patch.setattr(simulated, "Replica", partial(Replica, wait_probes=True))
-        async with usher(takeover.world, wait=WaitSettings(probes=True)) as takeover.gate:
+        async with usher(
+            takeover.world, installation=replace(WITHOUT_CHART, probes=True)
+        ) as takeover.gate:
             yield takeover
 
 

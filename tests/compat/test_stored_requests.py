@@ -22,8 +22,8 @@ from datetime import timedelta
 import pytest
 import yaml
 
-from cli.audit.run import AuditOptions
-from cli.forecast.reading.admission_settings import published_admission
+from cli.audit.options import AuditOptions
+from cli.connection.published_settings import published_settings
 from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, WebhookConfiguration
 from cluster.resources import VALIDATING_CONFIGURATIONS
 from controller.eviction.planning.extensions import PlanningOptions
@@ -119,10 +119,12 @@ def published_configuration():
 
 
 def test_published_settings_give_the_same_admission():
-    admission = published_admission([decode_model(WebhookConfiguration, published_configuration())])
-    assert admission.adds_responders
-    assert admission.policy.enforcement["allowed-responders"] == Enforcement.DENY
-    assert admission.policy.allowed_responders == {
+    configuration = decode_model(WebhookConfiguration, published_configuration())
+    admission = published_settings([configuration]).policy()
+    assert admission.installation.pod_policies
+    assert admission.installation.surge is None
+    assert admission.enforcement["allowed-responders"] == Enforcement.DENY
+    assert admission.allowed_responders == {
         "db.acme.io/*": PriorityRange(1000, 49999),
         "*": PriorityRange(1000, 2000),
     }

@@ -18,7 +18,7 @@ from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from controller.add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
 from controller.eviction.caches import read_pod
 from rules.model.api import RESPONDERS_ANNOTATION
-from rules.rule_parts.installation import Installation
+from rules.rule_parts.installation import WITHOUT_CHART
 from tests.fakes import virtual_time
 
 FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]
@@ -105,7 +105,7 @@ def reconcile(cluster, seconds=1):
 
 @asynccontextmanager
 async def running(cluster, cache):
-    reconciler = PolicyReconciler(cluster, cluster.pods, cache, Installation(), lambda: False)
+    reconciler = PolicyReconciler(cluster, cluster.pods, cache, WITHOUT_CHART, lambda: False)
     task = asyncio.create_task(reconciler.run())
     yield
     assert not task.done()

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from rules.admission.prediction import NewPod, PodAdmission, predict_denial
+from rules.admission.prediction import NewPod, predict_denial
 from rules.admission.reapplied import with_own_count
 from rules.admission.rollouts import rollout_warnings
 from rules.evaluate import Policy, Validation, evaluate
@@ -170,7 +170,7 @@ def test_only_what_a_cluster_policy_adds_is_exempt_and_the_prediction_agrees(
     assert any("ResponderPolicies" in each for each in found) is (denied_position == 1)
     policies = known.policies(PoliciesLookup(NAMESPACE)) + known.policies(CLUSTER_POLICIES)
     new = NewPod(decode_model(Pod, pod), policies, is_native=how is NATIVE)
-    predicted = predict_denial(new, PodAdmission(STRICT, adds_responders=True), NOW)
+    predicted = predict_denial(new, STRICT, NOW)
     assert ([str(predicted.violation.error)] if predicted else []) == found
 
 

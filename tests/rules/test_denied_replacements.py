@@ -9,7 +9,6 @@ from msgspec.structs import replace
 from drain.hold.phases import Attempt, HoldInputs, Step, decide_hold, record_attempt
 from rules.admission.prediction import (
     NewPod,
-    PodAdmission,
     has_denying_guard,
     predict_denial,
     without_policy_responders,
@@ -55,7 +54,7 @@ def test_guard_denies_only_in_its_namespaces():
 
 
 def denial_of(responders):
-    return predict_denial(NewPod(pod(json.dumps(responders))), PodAdmission(STRICT), NOW)
+    return predict_denial(NewPod(pod(json.dumps(responders))), STRICT, NOW)
 
 
 def test_remedy_fits_the_cause_of_the_denial():

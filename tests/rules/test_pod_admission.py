@@ -5,13 +5,12 @@ from datetime import UTC, datetime
 
 import pytest
 
+from cluster.installation.registration.probe import format_gate_answer, read_gate_answers
 from rules.admission.prediction import (
     STRICTEST,
     NewPod,
-    PodAdmission,
-    describe_pod_admission,
+    pod_settings_digest,
     predict_denial,
-    reports_other_settings,
 )
 from rules.evaluate import Policy, evaluate
 from rules.model.api import Pod
@@ -40,7 +39,7 @@ def test_predicted_pod_denial_equals_the_webhooks_decision_for_every_sample_pod(
     for document in NEW_PODS:
         creation = request("Pod", document)
         new, denied = NewPod(creation.object), evaluate(creation, settings).denied
-        denial = predict_denial(new, PodAdmission(settings), NOW)
+        denial = predict_denial(new, settings, NOW)
         assert (denial and denial.violation) == next(iter(denied), None)
         assert denial is None or predict_denial(new, STRICTEST, NOW)
 
@@ -55,10 +54,7 @@ def test_digest_differs_for_each_setting_that_decides_about_pods():
         Policy(allowed_responders={"*": PriorityRange(1000, 2001)}),
         Policy(namespace_enforcement={"response-budget": {"team-a": Enforcement.DENY}}),
     ]
-    for running in different:
-        warnings = ["other", f'299 - "{describe_pod_admission(running)}"']
-        for published in different:
-            assert reports_other_settings(warnings, published) is (published is not running)
+    assert len(set(map(pod_settings_digest, different))) == len(different)
 
 
 def test_digest_ignores_order_defaults_and_settings_that_do_not_judge_pods():
@@ -71,13 +67,16 @@ def test_digest_ignores_order_defaults_and_settings_that_do_not_judge_pods():
         namespace_enforcement={"requester-identity": {"team-a": Enforcement.WARN}},
         installation=Installation(gate="off"),
     )
-    assert describe_pod_admission(running) == describe_pod_admission(published)
-    assert len(describe_pod_admission(running)) < 120
+    assert pod_settings_digest(running) == pod_settings_digest(published)
 
 
-def test_another_warning_reports_no_settings():
-    warning = "Usher's gate answered: no such pod (mode=hold secret=valid)"
-    assert not reports_other_settings([warning], Policy())
+def test_gates_answer_carries_the_digest_as_a_field():
+    digest = pod_settings_digest(Policy())
+    answer = f'299 - "{format_gate_answer("hold", "valid", digest)}"'
+    without_digest = "Usher's gate answered: no such pod (mode=hold secret=valid)"
+    of_0_16 = f"{without_digest}. Usher validates pods (settings=4b349983fa40)"
+    warnings = ["mode=off secret=none settings=other", answer, of_0_16, without_digest]
+    assert [each.settings for each in read_gate_answers(warnings)] == [digest, digest, ""]
 
 
 @pytest.mark.parametrize(("build", "is_native"), [(annotated, False), (with_field, True)])
@@ -86,7 +85,8 @@ def test_responders_added_by_policies_count_toward_a_pods_response_budget(build,
         policies = [decode_model(ResponderPolicy, policy("mesh", added))]
         new = NewPod(decode_model(Pod, build(*entries)), policies, is_native=is_native)
         settings = Policy({"response-budget": Enforcement.DENY}, response_budget=1)
-        return predict_denial(new, PodAdmission(settings, adds_responders), NOW)
+        installation = Installation(pod_policies=adds_responders)
+        return predict_denial(new, replace(settings, installation=installation), NOW)
 
     assert predict() is None
     assert predict(FIRST).additions == "mesh.acme.io/drain (ResponderPolicy mesh)"
@@ -96,7 +96,7 @@ def test_responders_added_by_policies_count_toward_a_pods_response_budget(build,
 
 
 def test_policies_add_responders_only_with_their_webhook_and_outside_excluded_namespaces():
-    installation = Installation(excluded_namespaces=("usher-system",))
+    installation = Installation(pod_policies=True, excluded_namespaces=("usher-system",))
     namespaces = ("shop", "usher-system", "kube-system")
     assert [each for each in namespaces if installation.adds_responders_in(each)] == ["shop"]
     assert not Installation(pod_policies=False).adds_responders_in("shop")

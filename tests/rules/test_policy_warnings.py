@@ -1,5 +1,6 @@
 """Warnings about valid policies that will not do what they say, and policies' status."""
 
+import dataclasses
 import json
 import random
 from datetime import UTC, datetime, timedelta
@@ -42,7 +43,8 @@ SATURDAY = {"days": ["Sat"], "from": "02:00", "for": "3h"}
 PROBE = {"atMost": "1h", "until": {"httpGet": {"port": "admin"}}}
 KEEP = {"atMost": "10m", "keepAvailable": True}
 NAME_LABEL = "kubernetes.io/metadata.name"
-EXCLUDING = Installation(excluded_namespaces=("kube-system",))
+ALL_ON = Installation(pod_policies=True, probes=True, surge=True, wait_limit=timedelta(days=365))
+EXCLUDING = dataclasses.replace(ALL_ON, excluded_namespaces=("kube-system",))
 
 
 def policy(namespace="shop", **spec):
@@ -56,7 +58,8 @@ def surge(priority):
 
 
 def reasons(subject, **installation):
-    return [each.reason for each in policy_warnings(subject, Installation(**installation))]
+    warnings = policy_warnings(subject, dataclasses.replace(ALL_ON, **installation))
+    return [each.reason for each in warnings]
 
 
 @pytest.mark.parametrize(
@@ -64,6 +67,7 @@ def reasons(subject, **installation):
     [
         ({}, {}, ["NothingToDo"]),
         ({"wait": KEEP}, {}, []),
+        ({"wait": KEEP}, {"surge": None}, []),
         ({"wait": KEEP}, {"surge": False}, ["SurgeOff"]),
         ({"wait": KEEP}, {"has_upstream_controller": True}, ["UpstreamController"]),
         ({"wait": PROBE}, {"surge": False, "has_upstream_controller": True}, []),
@@ -106,7 +110,7 @@ def test_policy_gets_the_expected_warnings_for_its_installation(spec, installati
     ],
 )
 def test_misspelled_built_in_responder_gets_a_suggestion(name, meant):
-    warnings = list(policy_warnings(policy(responders=[{"name": name, "priority": 1000}])))
+    warnings = list(policy_warnings(policy(responders=[{"name": name, "priority": 1000}]), ALL_ON))
     assert [each.message.split("did you mean ")[1] for each in warnings] == (
         [f"'{meant}'?"] if meant else []
     )
@@ -132,7 +136,7 @@ def test_cluster_policy_that_names_an_excluded_namespace_gets_a_warning(selector
 
 def test_gap_between_windows_named_in_the_warning_clears_the_warning_when_set_as_at_most():
     windows = [{**SATURDAY, "for": "2h29m30s"}]
-    (warning,) = policy_warnings(policy(wait={"atMost": "4h", "windows": windows}))
+    (warning,) = policy_warnings(policy(wait={"atMost": "4h", "windows": windows}), ALL_ON)
     assert "gap of 6d21h30m30s between" in warning.message
     assert reasons(policy(wait={"atMost": "6d21h30m30s", "windows": windows})) == []
 
@@ -176,7 +180,13 @@ def test_surge_label_belongs_on_the_template():
         "(restarts the pods); see docs/concepts.md#changing-a-pod-template"
     )
     assert not any(surge_label_warnings(label, label))
-    assert not any(surge_label_warnings({"usher.dev/surge": "false"}, {}))
+
+
+@pytest.mark.parametrize("template", [{}, {"usher.dev/surge": "true"}])
+def test_opt_out_is_not_misplaced_on_a_deployment_but_must_be_spelled_right(template):
+    assert not any(surge_label_warnings({"usher.dev/surge": "false"}, template))
+    (warning,) = surge_label_warnings({"usher.dev/surge": "False"}, template)
+    assert warning.reason == "InvalidLabel"
 
 
 def test_status_counts_running_pods_that_lack_a_responder():
@@ -285,7 +295,7 @@ def test_empty_fields_mean_the_same_as_absent_ones():
     assert empty == absent
     assert to_builtins(absent.spec) == {"podSelector": {}, "wait": {"atMost": "1h"}}
     empty_fields = find_empty_fields({"spec": to_builtins(absent.spec)})
-    assert not any(policy_warnings(absent, empty_fields=empty_fields))
+    assert not any(policy_warnings(absent, ALL_ON, empty_fields))
 
 
 @pytest.mark.parametrize(
@@ -348,12 +358,12 @@ def test_only_admission_warns_of_a_wait_for_every_pod_without_a_condition(
     namespace, spec, is_warned
 ):
     subject = policy(namespace, **spec)
-    found = [each.reason for each in admission_warnings(subject, Installation(), ())]
+    found = [each.reason for each in admission_warnings(subject, ALL_ON, ())]
     assert found == (["HoldsEveryPod"] if is_warned else [])
     assert reasons(subject) == []
 
 
 def test_warning_about_an_empty_field_replaces_the_one_about_a_dropped_key():
     subject = policy(wait={"atMost": "1h", "whileAnnotated": False})
-    (warning,) = admission_warnings(subject, Installation(), [Path("spec.wait.whileAnnotated")])
+    (warning,) = admission_warnings(subject, ALL_ON, [Path("spec.wait.whileAnnotated")])
     assert warning.reason == "EmptyField"

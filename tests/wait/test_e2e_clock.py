@@ -11,13 +11,13 @@ from functools import partial
 import pytest
 
 from cluster.leases.controller_lease import PAUSED
-from drain.hold.node import RECLAIM_TAINTS
 from rules.model.api import PodReference
 from rules.model.lifecycle.old_hold_format import (
     HELD_LABEL,
     WAIT_REASON_ANNOTATION,
     WAIT_START_ANNOTATION,
 )
+from rules.rule_parts.installation import RECLAIM_TAINTS
 from rules.text.times import parse_time
 from tests.chart.registration import request_for
 from tests.controller.rights import CONTROLLER

@@ -5,11 +5,11 @@ import random
 
 import pytest
 
-from controller.holds.checker import WaitSettings
 from rules.model.api import EVICTOR, MAX_POD_RESPONDERS, MAX_PRIORITY, Eviction
 from rules.model.decode import decode_model
 from rules.model.lifecycle.states import sort_responders
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.rule_parts.installation import WITHOUT_CHART
 from tests.builders.served_objects import target_of
 from tests.controller.add_ons.cluster_autoscaler.simulated import RUNNER, in_virtual_time, usher
 from tests.controller.program import reasons, states
@@ -58,7 +58,7 @@ def started(world):
 @in_virtual_time
 async def test_responders_start_in_their_own_order_only_after_the_wait(world, listed, is_idle):
     own = [name for name, _ in listed if name != WAIT_RESPONDER]
-    async with usher(world, wait=WaitSettings()):
+    async with usher(world, installation=WITHOUT_CHART):
         await request_busy_pod(world, listed)
         await asyncio.sleep(480)
         assert started(world) == []
@@ -71,7 +71,7 @@ async def test_responders_start_in_their_own_order_only_after_the_wait(world, li
 
 @in_virtual_time
 async def test_priorities_stay_if_the_wait_responder_is_first_anyway(world):
-    async with usher(world, wait=WaitSettings()):
+    async with usher(world, installation=WITHOUT_CHART):
         await request_busy_pod(world, [(IO, MAX_PRIORITY)])
     targets = only_eviction(world)["status"]["targetResponders"]
     assert {each["name"]: each["priority"] for each in targets}[IO] == MAX_PRIORITY
@@ -79,7 +79,7 @@ async def test_priorities_stay_if_the_wait_responder_is_first_anyway(world):
 
 @in_virtual_time
 async def test_held_eviction_of_a_pod_with_a_full_list_can_be_canceled(world):
-    async with usher(world, wait=WaitSettings()):
+    async with usher(world, installation=WITHOUT_CHART):
         name = await request_busy_pod(world, FULL)
         with world.change() as store:
             store.flip_request(name, "Withdrawn")

@@ -6,7 +6,7 @@ import json
 import pytest
 from structlog.testing import capture_logs
 
-from rules.admission.prediction import describe_pod_admission
+from rules.admission.prediction import pod_settings_digest
 from rules.evaluate import Policy
 from tests.builders.reviews import review
 from tests.e2e.waiting import eventually
@@ -172,6 +172,6 @@ def test_dry_run_for_the_probe_pod_reports_the_gate_state(tmp_path, settings, ta
             response = site.call(call, target=target).response
             assert response["allowed"]
             (warning,) = response["warnings"]
-            digest = describe_pod_admission(Policy())
-            assert warning == f"Usher's gate answered: no such pod ({state}). {digest}"
+            digest = pod_settings_digest(Policy())
+            assert warning == f"Usher's gate answered: no such pod ({state} settings={digest})"
         assert "warnings" not in site.call(_probe(), target=target).response

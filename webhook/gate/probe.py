@@ -1,7 +1,8 @@
 """Answer the dry run with which ``usher check`` tests the path from an API server to the gate."""
 
 from cluster.client import PROBE
-from rules.admission.prediction import describe_pod_admission
+from cluster.installation.registration.probe import format_gate_answer
+from rules.admission.prediction import pod_settings_digest
 from rules.evaluate import Policy
 from rules.model.api import ApiType
 from rules.model.decode import read
@@ -25,6 +26,5 @@ def is_probe(review: Review) -> bool:
 
 def answer_probe(review: Review, mode: GateMode, secret: str, policy: Policy) -> PendingReview:
     """Admit the dry run, with a warning that has the gate's state and a digest of its settings."""
-    text = f"Usher's gate answered: no such pod (mode={mode} secret={secret})"
-    text += f". {describe_pod_admission(policy)}"
+    text = format_gate_answer(mode, secret, pod_settings_digest(policy))
     return PendingReview({}, lambda _: encode(review, Decision(Answer.WARN, "probe"), text))

@@ -8,7 +8,6 @@ from msgspec import structs
 from cluster.caches.policy_cache import PolicyCache
 from rules.admission.prediction import (
     NewPod,
-    PodAdmission,
     PodDenial,
     has_denying_guard,
     predict_denial,
@@ -52,7 +51,7 @@ class ReplacementPredictor:
             self._policies.known_labels(call.namespace) or {},
             is_native=self._mode is ApiMode.NATIVE,
         )
-        return predict_denial(new, PodAdmission(self._policy, adds_responders), call.now)
+        return predict_denial(new, self._policy, call.now)
 
     async def denial_message(self, call: EvictionCall, target: PodToEvict) -> str:
         """Return "" unless the pod webhook would see the replacement, and deny it."""

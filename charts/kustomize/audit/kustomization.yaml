@@ -443,6 +443,7 @@ patches:
             - --mutations=register-responders
             - --no-pod-policies
             - --response-budget=5
+            - --no-surge
             - --wait-limit=86400
             - --no-wait-probes
             - --log-format=json
@@ -521,6 +522,7 @@ patches:
           - register-responders
           pod-policies: false
           response-budget: 5
+          surge: false
           wait-limit: 86400
           wait-probes: false
     webhooks:

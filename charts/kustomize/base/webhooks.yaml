@@ -288,6 +288,7 @@ metadata:
       - register-responders
       pod-policies: false
       response-budget: 5
+      surge: false
       wait-limit: 86400
       wait-probes: false
 webhooks:

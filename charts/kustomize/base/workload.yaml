@@ -236,6 +236,7 @@ spec:
         - --mutations=register-responders
         - --no-pod-policies
         - --response-budget=5
+        - --no-surge
         - --wait-limit=86400
         - --no-wait-probes
         - --log-format=json

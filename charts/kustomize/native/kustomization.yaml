@@ -70,6 +70,7 @@ patches:
             - --mutations=register-responders
             - --no-pod-policies
             - --response-budget=5
+            - --no-surge
             - --wait-limit=86400
             - --no-wait-probes
             - --log-format=json
@@ -148,5 +149,6 @@ patches:
           - register-responders
           pod-policies: false
           response-budget: 5
+          surge: false
           wait-limit: 86400
           wait-probes: false

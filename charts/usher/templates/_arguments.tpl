@@ -52,6 +52,7 @@
   "gate-exclude-namespace" (include "usher.excludedNamespaces" . | fromYamlArray)
   "wait-limit" $v.controller.waitLimit
   "wait-probes" $v.controller.waitProbes
+  "surge" (and $v.controller.enabled $v.surge.enabled)
   "pod-policies" (not (empty (include "usher.registersResponders" .)))
   "response-budget" $v.webhook.responseBudget
   "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)

@@ -34,8 +34,6 @@ spec:
               args:
                 - audit
                 - --report
-                {{- $settings := include "usher.admissionSettings" . | fromJson }}
-                {{- include "usher.flags" (omit $settings "mode" "mutations") | nindent 16 }}
                 {{- include "usher.commonLabelsFlag" . | nindent 16 }}
                 {{- include "usher.logFlags" . | nindent 16 }}
 {{- if .Values.serviceAccount.create }}
@@ -65,6 +63,10 @@ rules:
     verbs: [list]
   - apiGroups: [batch]
     resources: [cronjobs, jobs]
+    verbs: [list]
+  # To judge by the settings that the chart publishes.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
     verbs: [list]
   # The job writes whichever report kind the cluster serves.
   - apiGroups: [openreports.io]

@@ -67,7 +67,8 @@ def _denying_parameters(namespace: str, state: ClusterState) -> set[Parameter]:
 
 
 def _covering_policies(namespace: str, context: PreflightContext) -> Iterator[AnyPolicy]:
-    labels, has_waits = context.labels_of(namespace), bool(context.settings.wait_limit)
+    labels = context.labels_of(namespace)
+    has_waits = bool(context.settings.installation.wait_limit)
     policies = (*(context.policies or ()), *context.coverage_policies)
     return (each for each in policies if covers(each, namespace, labels, has_waits=has_waits))
 

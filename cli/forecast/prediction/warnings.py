@@ -1,7 +1,9 @@
 """Collect the warnings that the webhook gives when a policy or a pod is applied. No I/O."""
 
+import dataclasses
 import re
 from collections.abc import Iterable, Iterator
+from datetime import timedelta
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -10,7 +12,6 @@ from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.state import POD_WEBHOOKS, ClusterState
 from rules.field import Path
 from rules.model.policies import AnyPolicy
-from rules.rule_parts.installation import Installation
 from rules.text.hazards import RESTARTS
 from rules.warnings.policies import (
     FieldWarning,
@@ -42,11 +43,11 @@ def policy_name(policy: AnyPolicy) -> str:
 def _of_policies(state: ClusterState) -> Iterator[tuple[str, FieldWarning]]:
     """The gate's mode and its excluded namespaces are left out, because findings cover them."""
     settings = state.context.settings
-    installation = Installation(
+    installation = dataclasses.replace(
+        settings.installation,
         pod_policies=state.is_registered(POD_WEBHOOKS),
-        wait_limit=settings.wait_limit if state.leadership else None,
-        probes=settings.has_probes,
-        surge=settings.has_surge,
+        excluded_namespaces=(),
+        wait_limit=settings.installation.wait_limit if state.leadership else timedelta.max,
         has_upstream_controller=settings.is_standing_down,
     )
     for policy in state.context.policies or ():

@@ -10,10 +10,12 @@ from cli.forecast.preflight.templates import Replacement, Templates
 from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, Webhook
 from cluster.key import Key
 from drain.disruption.selector_index import SelectorIndex
-from rules.admission.prediction import STRICTEST, NewPod, PodAdmission, PodDenial, predict_denial
+from rules.admission.prediction import STRICTEST, NewPod, PodDenial, predict_denial
 from rules.admission.responders import responders_of
+from rules.evaluate import Policy
 from rules.model.policies import policy_selects_pod
 from rules.policy.validation import is_invalid_policy
+from rules.rule_parts.installation import Installation
 from rules.rule_parts.mutation import ApiMode
 
 _CHART_CONDITION: Final = "declares-responders"
@@ -74,10 +76,10 @@ def _has_custom_conditions(webhook: Webhook) -> bool:
 
 
 def find_denials(
-    candidates: Iterable[Candidate], admission: PodAdmission | None, context: PreflightContext
+    candidates: Iterable[Candidate], admission: Policy | None, context: PreflightContext
 ) -> dict[Key, DeniedReplacement]:
     """Without the webhook's settings, find only the violations of rules, which are not guards."""
-    found, settings = {}, admission or PodAdmission()
+    found, settings = {}, admission or Policy(installation=Installation())
     for each in candidates:
         if denial := predict_denial(each.new, settings, context.now):
             doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
@@ -106,7 +108,7 @@ def _describe(denial: PodDenial, doubt: str) -> str:
 
 
 def find_gate_denials(
-    copies: Iterable[Candidate], admission: PodAdmission | None, context: PreflightContext
+    copies: Iterable[Candidate], admission: Policy | None, context: PreflightContext
 ) -> dict[Key, str]:
     """Return why the gate holds pods. It reads no template, and judges ``copies`` of the pods."""
     if admission is None:

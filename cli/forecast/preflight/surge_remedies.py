@@ -16,7 +16,8 @@ def surges_by_policy(pod: DrainedPod, context: PreflightContext) -> bool:
     """Whether ``keepAvailable`` would ask for a surge, so that the pod needs no responder."""
     is_kept = any(map(keeps_available, selecting_policies(pod, context)))
     is_single = context.workload_sizes.get(pod.workload_key) == 1
-    can_hold = bool(context.settings.wait_limit) and not context.settings.is_standing_down
+    settings = context.settings
+    can_hold = bool(settings.installation.wait_limit) and not settings.is_standing_down
     return is_kept and is_single and can_hold
 
 

@@ -58,7 +58,7 @@ def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
     A condition that can change counts in full, and the others count as they are. A hold that is
     under way counts to its limit.
     """
-    cap, now = context.settings.wait_limit, context.now.replace(microsecond=0)
+    cap, now = context.settings.installation.wait_limit, context.now.replace(microsecond=0)
     if not pod.has_started:
         return PodWait()
     selecting = [each for each in selecting_policies(pod, context) if each.spec.wait]
@@ -93,7 +93,8 @@ def decide_pod_hold(
         # Only a leader gives turns. The forecast predicts them from the workload's pods instead.
         waiting = waiting._replace(workload="")
     node = context.node_states.get(pod.spec.node_name, NodeState())
-    inputs = HoldInputs(waiting, node, settings.wait_limit, settings.has_probes)
+    installation = settings.installation
+    inputs = HoldInputs(waiting, node, installation.wait_limit, installation.probes)
     return decide_hold(hold_of(pod, context), inputs, context.now)
 
 

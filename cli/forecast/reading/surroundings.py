@@ -60,7 +60,7 @@ async def _with_room(
     else:
         state = replace(state, node_autoscalers=await read_node_autoscalers(cluster))
     volumes = await list_volumes(cluster, denials)
-    taints = state.context.settings.reclaim_taints
+    taints = state.context.settings.installation.reclaim_taints
     states = {n.metadata.name: node_state(n, taints) for n in nodes}
     context = replace(state.context, node_states=states)
     return replace(state, context=context, nodes=nodes, volumes=volumes)

@@ -1,9 +1,11 @@
 """Findings about valid policies and workloads that will not do what they say."""
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import Any, Final
 
 from cli.manifests.objects import Manifest, nested_value
+from cli.validation.objects.assumptions import name_assumption
 from cli.validation.report import checks
 from cli.validation.report.findings import Finding, Severity
 from cli.validation.report.reporting import field_finding, field_warning
@@ -50,9 +52,8 @@ def effect_findings(
         for each in _policy_warnings(manifest, written, installation):
             is_responder = each.field.startswith("spec.responders[")
             severity = ineffective if is_responder else Severity.WARNING
-            yield field_finding(
-                manifest, EFFECTIVE_POLICY, each.message, each.field, severity=severity
-            )
+            message = name_assumption(each.message, each.reason, installation)
+            yield field_finding(manifest, EFFECTIVE_POLICY, message, each.field, severity=severity)
     elif isinstance(written, Pod):
         warnings = list(pod_warnings(written, request.root))
         if manifest.name.kind == "Deployment":
@@ -68,8 +69,8 @@ def effect_findings(
 def _policy_warnings(
     manifest: Manifest, policy: AnyPolicy, installation: Installation
 ) -> Iterable[FieldWarning]:
-    """The webhook also guesses at dropped keys. Repeat that only if it is known how it runs."""
-    find_warnings = policy_warnings if installation == Installation() else admission_warnings
+    """The webhook also guesses at dropped keys. Repeat that only with all of its settings."""
+    find_warnings = policy_warnings if installation.assumed else admission_warnings
     return find_warnings(policy, installation, find_empty_fields(manifest.value))
 
 
@@ -83,10 +84,9 @@ def deny_ignored_responders(
     others = [
         each for each in findings if (each.rule, each.field) != (EFFECTIVE_POLICY, error.field)
     ]
-    denial = field_finding(
-        manifest, EFFECTIVE_POLICY, error.message, error.field, severity=Severity.ERROR
-    )
-    return [*others, denial]
+    text = name_assumption(error.message, "PodWebhookOff", policy.installation)
+    denial = field_finding(manifest, EFFECTIVE_POLICY, text, error.field, severity=Severity.ERROR)
+    return [*others, replace(denial, is_denial=True)]
 
 
 def null_findings(manifest: Manifest, value: Any, path: Path) -> Iterator[Finding]:

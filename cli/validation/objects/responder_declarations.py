@@ -28,6 +28,7 @@ from rules.model.lifecycle.request_metadata import (
     CACHED_ANNOTATIONS,
     CALLER_PREFIX,
 )
+from rules.model.policies import SURGE_LABEL
 from rules.pod.responder_lists import OWN_RESPONDERS, annotation_path
 from rules.policy.conditions.annotations import KARPENTER_MARK
 from rules.warnings.policies import NOT_A_SWITCH_VALUE, SWITCH_VALUES
@@ -55,6 +56,11 @@ _SWITCHES: Final = (
     Path("metadata.labels").key(f"{ANNOTATION_PREFIX}fail-closed"),
 )
 """What people set to "true". The surge label is left out, because the webhook also checks it."""
+_MISLEADING_OPT_OUTS: Final = ("Namespace", "ResponderPolicy", "ClusterResponderPolicy")
+_NOT_AN_OPT_OUT: Final = (
+    "has no effect: as an annotation, it works only with the string 'false', on a Deployment or "
+    "its pod template"
+)
 _is_placeholder = ANY_PLACEHOLDER.pattern.search
 _KEY_WORDS: Final = ("usher", "evict", "respon")
 _is_candidate_key = re.compile("|".join(_KEY_WORDS), re.IGNORECASE).search
@@ -207,6 +213,9 @@ def _check_spelling_and_location(
         elif mention.key in (RESPONDERS_ANNOTATION, FIELD):
             if paths.isdisjoint(valid_paths):  # A copy of a pod's declaration is harmless.
                 yield from _report_responders_outside_pod(manifest, mention, roots, ineffective)
+        elif mention.is_annotation and mention.key == SURGE_LABEL and manifest.name.kind != "Lease":
+            if not _is_opt_out(manifest, mention):
+                yield known_fields(_NOT_AN_OPT_OUT, mention.path, severity=unknown)
         elif _is_unknown_annotation(manifest, mention):
             names = [name.removeprefix(ANNOTATION_PREFIX) for name in _ANNOTATIONS]
             hint = did_you_mean(mention.key.removeprefix(ANNOTATION_PREFIX), names)
@@ -214,6 +223,13 @@ def _check_spelling_and_location(
             yield known_fields(message, mention.path, severity=unknown)
         elif _is_mistyped_switch(mention):
             yield known_fields(NOT_A_SWITCH_VALUE, mention.path, severity=unknown)
+
+
+def _is_opt_out(manifest: Manifest, mention: ManifestKey) -> bool:
+    """Kubernetes and Kustomize copy a Deployment's annotation to other kinds, which is harmless."""
+    if manifest.name.kind in _MISLEADING_OPT_OUTS:
+        return False
+    return mention.value == "false" or bool(_is_placeholder(str(mention.value)))
 
 
 def _is_mistyped_switch(mention: ManifestKey) -> bool:

@@ -1,7 +1,7 @@
 """Suppress findings with the annotation ``ignore.usher.dev/RULE: "reason"``.
 
-Suppressed findings are still reported, but do not fail the run. Kubernetes' own rules cannot be
-suppressed.
+Suppressed findings are still reported, but do not fail the run. The webhook ignores the annotation,
+so what it denies cannot be suppressed.
 """
 
 from collections.abc import Iterator, Sequence
@@ -34,8 +34,13 @@ def suppress(manifest: Manifest, findings: Sequence[Finding]) -> Iterator[Findin
     ignored = _ignored_rules(manifest)
     for finding in findings:
         reason = ignored.get(finding.rule) if finding.rule in _SUPPRESSIBLE else None
-        is_suppressed = reason is not None and not finding.broken
-        yield replace(finding, suppressed=reason) if is_suppressed else finding
+        if reason is None or finding.broken:
+            yield finding
+        elif finding.is_denial or finding.denies_pods:
+            note = f"{PREFIX}{finding.rule} cannot suppress what the cluster denies"
+            yield replace(finding, message=f"{finding.message}; {note}")
+        else:
+            yield replace(finding, suppressed=reason)
     for rule in ignored:
         if rule not in _SUPPRESSIBLE:
             hint = did_you_mean(rule, _SUPPRESSIBLE)

@@ -121,7 +121,7 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         The label usher.dev/surge should be 'true' or 'false'. The webhook warns about these three,
         and about a misplaced surge label. In 'usher audit' and 'usher test', this is a warning.
 
-        Why: responders or the label usher.dev/surge in a Deployment's own metadata have no effect.
+        Why: responders or usher.dev/surge=true in a Deployment's own metadata have no effect.
         API servers without spec.evictionResponders drop it (--mode crd), and those that have it
         ignore the annotation (--mode native). Declare both to support both.
         Source: docs/validate-and-audit.md (Usher's own).
@@ -145,7 +145,8 @@ _DOCUMENTS: Final[dict[str, tuple[str, Enforcement]]] = {
         The webhook denies a write that sets or changes responders if the chart value
         registration.pods.policies is off, because no pod would get them.
 
-        With the cluster's settings, `usher validate`, `test` and `audit` report these too.
+        `usher validate`, `test` and `audit` report these too, by the cluster's settings or else the
+        chart's defaults.
 
         Why: such a policy is valid, so its pods would look protected.
         Source: docs/policies.md (Usher's own).

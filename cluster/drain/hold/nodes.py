@@ -15,10 +15,11 @@ from cluster.key import Key
 from cluster.resources import NODES
 from cluster.responses.missing_permissions import is_refusal_final
 from drain.disruption.tolerations import Toleration
-from drain.hold.node import DELETED_NODE, RECLAIM_TAINTS, TOLERATE_ALL, NodeState, node_state
+from drain.hold.node import DELETED_NODE, TOLERATE_ALL, NodeState, node_state
 from drain.node import Node, NodeDrainState
 from rules.model.decode import DecodeError, decode_model
 from rules.model.lifecycle.states import CLOCK_SKEW
+from rules.rule_parts.installation import RECLAIM_TAINTS
 from rules.text.times import ZERO, parse_time
 
 LABEL_SECONDS: Final = 300.0

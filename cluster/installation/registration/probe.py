@@ -1,16 +1,17 @@
 """The results of the dry runs that test the path from an API server to Usher."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
 WEBHOOK_ANSWER: Final = "Usher's webhook answered this dry run"
 """The warning for the dry run of a policy that has the probe's name."""
-_read_gate_warning: Final = re.compile(r"Usher's gate answered.*mode=(\w+) secret=(\w+)").search
 _find_crd_error: Final = re.compile(
     r"failed to configure (?:policy|binding): [\w :'`]+usher\.dev/\w+, Kind=\w+[\w '`]*"
 ).search
+_GATE_ANSWER: Final = "Usher's gate answered"
+_find_fields: Final = re.compile(r"(\w+)=(\w+)").findall
 
 
 class Probe(Enum):
@@ -33,6 +34,8 @@ class GateAnswer(NamedTuple):
     """Whether the secret was valid, unset or wrong."""
     error: str = ""
     """The API server's words for ``UNKNOWN_CRD``."""
+    settings: str = ""
+    """The digest of the settings with which the webhook judges pods, if the gate has sent one."""
 
     @property
     def has_failed(self) -> bool:
@@ -44,10 +47,23 @@ class GateAnswer(NamedTuple):
         return self.mode == "hold" and self.authentication == "wrong"
 
 
+def format_gate_answer(mode: str, authentication: str, settings: str) -> str:
+    """Return the gate's warning. An admitted eviction has no other place for these fields."""
+    return f"{_GATE_ANSWER}: no such pod (mode={mode} secret={authentication} settings={settings})"
+
+
+def read_gate_answers(warnings: Iterable[str]) -> Iterator[GateAnswer]:
+    """Yield the answer of each of the gate's webhooks. Different replicas may have sent them."""
+    for warning in warnings:
+        fields = dict(_find_fields(warning.partition(_GATE_ANSWER)[2]))
+        if "mode" in fields and "secret" in fields:
+            digest = fields.get("settings", "")
+            yield GateAnswer(Probe.ANSWERED, fields["mode"], fields["secret"], settings=digest)
+
+
 def read_gate_answer(warnings: Iterable[str]) -> GateAnswer:
     """Read the gate's warnings. Its validating webhooks are called without the secret."""
-    found = filter(None, map(_read_gate_warning, warnings))
-    answers = [GateAnswer(Probe.ANSWERED, *match.groups()) for match in found]
+    answers = read_gate_answers(warnings)
     return min(
         answers, key=lambda a: a.authentication == "wrong", default=GateAnswer(Probe.FAILED_OPEN)
     )

@@ -10,7 +10,7 @@ from cluster.key import Key
 from cluster.resources import DEPLOYMENTS
 from controller.workloads.claims import ClaimReader
 from drain.disruption.pod_volumes import SpecWithVolumes
-from drain.disruption.surge import SurgeFacts, find_surge_obstacle
+from drain.disruption.surge import SurgeFacts, find_opt_out, find_surge_obstacle
 from drain.disruption.workload_protection import opts_in_to_surge
 from rules.model.api import ApiType, ObjectMeta
 from rules.model.decode import decode
@@ -41,9 +41,11 @@ class SurgeOutlookReader:
         if kind != "Deployment":
             return SurgeOutlook()
         try:
-            spec = (await self._cluster.get(DEPLOYMENTS, Key(namespace, name)))["spec"]
+            deployment = await self._cluster.get(DEPLOYMENTS, Key(namespace, name))
+            spec = deployment["spec"]
+            template = decode(_Template, spec.get("template", {}))
             # Several ready replicas already share their volumes.
-            pod = decode(_Template, spec.get("template", {}) if spec["replicas"] <= 1 else {})
+            pod = template if spec["replicas"] <= 1 else _Template()
             names = sorted(pod.spec.claim_names)
             claims = [await self._claims.read(Key(namespace, each)) for each in names]
         except ClusterFailure as failure:  # the permissions come with surge
@@ -57,6 +59,7 @@ class SurgeOutlookReader:
             max_surge=strategy.get("rollingUpdate", {}).get("maxSurge", "25%"),
             claims=claims,
             written_volumes=() if is_allowed else sorted(pod.spec.written_volumes),
+            opt_out=find_opt_out(decode(ObjectMeta, deployment["metadata"]), template.metadata),
         )
         obstacle = find_surge_obstacle(facts)
         return SurgeOutlook(spec["replicas"], obstacle.message if obstacle else "")

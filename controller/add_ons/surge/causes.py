@@ -120,6 +120,7 @@ def find_obstacles(
             cause = cause or (None if _must_try(turn, now) else doubt)
         elif phases[turn.pod] is ReplacementPhase.ADDING:
             cause = _rollout_problem(surge, deployment, stuck_rollout) or volume
+            cause = cause or _late_opt_out(surge, deployment, turn)
             cause = cause or (None if is_starting else full)
             cause = cause or (None if turn.refusing_pdb or new_pods_start else doubt)
         else:
@@ -137,6 +138,14 @@ def _rollout_problem(
     problem = (deployment.obstacle or stuck_rollout) if deployment.is_rolling_out else None
     is_stuck = problem is not None and problem.reason is FailureReason.ROLLOUT
     return None if is_stuck and surge.has_available_replacements(deployment) else problem
+
+
+def _late_opt_out(
+    surge: Surge, deployment: Deployment, turn: PodToReplace
+) -> ReplacementProblem | None:
+    """If the old pod can go now, finishing leaves one pod just as soon, and without an outage."""
+    can_finish = surge.has_available_replacements(deployment) and not turn.hold
+    return deployment.obstacle if deployment.opts_out and not can_finish else None
 
 
 def _must_try(turn: PodToReplace, now: datetime) -> bool:

@@ -83,7 +83,7 @@ def keep_starting_replacements(
     """
     running = after.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
     spare = count_extra_pods(after, deployment) - len(running)
-    if spare <= 0 or deployment.exclusive_volume:
+    if spare <= 0 or deployment.exclusive_volume or deployment.opts_out:
         return after
     failed = {uid for uid, cause in causes.items() if cause.reason not in _HARMLESS_REASONS}
     ended = {pod.uid for pod in deployment.pods if pod.uid in pods} - running - failed

@@ -293,6 +293,8 @@ class Deployment(NamedTuple):
     """Whether raising the autoscaler's ``minReplicas`` has any effect."""
     last_failure: ReplacementProblem | None = None
     """A recent :attr:`SurgePlan.failure` with the same pod template."""
+    opts_out: bool = False
+    """Whether ``obstacle`` is an opt-out, which also ends the replacements that have started."""
 
     @property
     def is_rolling_out(self) -> bool:

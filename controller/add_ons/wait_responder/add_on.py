@@ -40,7 +40,7 @@ class WaitAddOn(AddOn):
         self._core = core
         self._waits = core.waits
         self._waiting: set[WorkItem] = set()
-        self._prober = Prober(core, self._waits) if core.wait_settings.probes else None
+        self._prober = Prober(core, self._waits) if core.installation.probes else None
         waiting_pods_gauge(core.metrics.registry).set_function(lambda: len(self._waiting))
         self._waits.holds.listeners.append(lambda key: self._enqueue_pod(*key))
 

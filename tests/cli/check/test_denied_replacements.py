@@ -13,7 +13,8 @@ from cli.forecast.preflight.results import check_pod
 from cli.forecast.reading.replacements import with_denied_replacements
 from cli.forecast.report.as_json import report_json
 from cli.forecast.report.building import build_report
-from rules.admission.prediction import describe_pod_admission
+from cluster.installation.registration.probe import format_gate_answer
+from rules.admission.prediction import pod_settings_digest
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.rule import Enforcement
 from tests.cli.check.printing import printed
@@ -54,7 +55,11 @@ class FakeCluster:
         self.calls += 1
         self.probed.append(namespace)
         flags = {key.replace("-", "_"): value for key, value in self.running.items()}
-        return [describe_pod_admission(PolicyOptions(**flags).policy())]
+        return [
+            format_gate_answer(
+                "hold", "valid", pod_settings_digest(PolicyOptions(**flags).policy())
+            )
+        ]
 
 
 def owned(workload, number=0, *responders, **more):

@@ -246,6 +246,7 @@ OBSTACLES = {
     ],
     ObstacleReason.PAUSED: [{"paused": True}],
     ObstacleReason.STRATEGY: [{"strategy": each} for each in TRAITS["strategy"]],
+    ObstacleReason.OPT_OUT: [{"annotations": {"usher.dev/surge": "false"}}],
     ObstacleReason.ROLLOUT: [{"stuck rollout": True, "annotations": LISTS_SURGE}],
     ObstacleReason.AUTOSCALER_OWNER: [{"autoscaler": OWNED_AUTOSCALER}],
     ObstacleReason.VOLUME: [{"volume": each} for each in ({}, NFS, {"mode": "ReadWriteOncePod"})],

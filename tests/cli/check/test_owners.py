@@ -8,6 +8,7 @@ import pytest
 from cli.forecast.prediction.outages import Outage, OutageRemedy
 from cli.forecast.report.building import build_report
 from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from rules.rule_parts.installation import Installation
 from tools.generate.check_scene import HOSTNAME, cluster, node, pod, policy
 
 KEEP = policy("host/Any/keep", podSelector={}, wait={"atMost": "10m", "keepAvailable": True})
@@ -26,7 +27,7 @@ def virtual_pod(app, number=0, kind="ReplicaSet", annotation=None, **spec):
 
 def report_of(*pods):
     state = cluster(node("node-1"), node("node-2"), KEEP, *pods)
-    settings = state.context.settings._replace(has_surge=True)
+    settings = state.context.settings._replace(installation=Installation(surge=True))
     return build_report(replace(state, context=replace(state.context, settings=settings)))
 
 

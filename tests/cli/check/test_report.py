@@ -16,6 +16,7 @@ from cluster.leases.controller_lease import PAUSED
 from rules.model.api import MIRROR_ANNOTATION
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_RESPONDER, ClusterResponderPolicy, LabelSelector
+from rules.rule_parts.installation import Installation
 from tests.cli.check.printing import printed
 from tests.examples.shell import page
 from tools.generate.check_scene import WEBHOOKS, cluster, pdb, pod, policy
@@ -158,7 +159,7 @@ def test_do_not_disrupt_annotation_is_a_problem_without_a_while_annotated_policy
 def test_http_get_is_a_problem_if_probes_are_off():
     state = cluster(policy(DB, wait={"atMost": "1h", "until": {"httpGet": {"port": 80}}}))
     assert names(state) == []
-    off = replace(state.context, settings=ControllerSettings(has_probes=False))
+    off = replace(state.context, settings=ControllerSettings(Installation(probes=False)))
     assert names(replace(state, context=off)) == ["probes-off"]
 
 

@@ -13,6 +13,7 @@ from cluster.installation.upstream import UpstreamState
 from controller.add_ons.surge.deployments import AutoscalerObject
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_RESPONDER
+from rules.rule_parts.installation import Installation
 from tests.builders.forecast_objects import deployment, disk, with_counts
 from tests.builders.realistic_cluster import claim
 from tests.cli.check.printing import printed
@@ -184,7 +185,12 @@ def test_pod_that_has_only_the_surge_label_must_restart_once_surge_is_on(respond
 
 @pytest.mark.parametrize("name", ["surge-off", "spent-budget"])
 @pytest.mark.parametrize(
-    "settings", [{}, {"upstream": UpstreamState.ACTIVE}, {"wait_limit": timedelta()}]
+    "settings",
+    [
+        {},
+        {"upstream": UpstreamState.ACTIVE},
+        {"installation": Installation(wait_limit=timedelta())},
+    ],
 )
 def test_single_replica_must_restart_for_surge_if_keep_available_cannot_hold_it(name, settings):
     only = pod(WEB, labels={"app": "web", "pod-template-hash": "5f7c", "usher.dev/surge": "true"})

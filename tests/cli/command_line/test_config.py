@@ -43,8 +43,7 @@ spec:
 @pytest.mark.parametrize(
     ("config", "severity"),
     [
-        ("", "warning"),
-        ("# nothing\n", "warning"),
+        ("{}", "warning"),
         ("guards: off\n", None),
         ("response-budget: 6\n", None),
         ("enforce: {response-budget: deny}\n", "error"),
@@ -78,6 +77,8 @@ def test_flags_can_be_set_in_the_config_file(
         ("response-budget: many\n", "'many' is not a valid integer"),
         ("enforce: {first-sinc: deny}\n", "did you mean 'first-sync'?"),
         ("strict: true\nstrict: false\n", "config.yaml:2: the key 'strict' appears twice"),
+        ("", "config.yaml: the configuration file is empty"),
+        ("# nothing\n", "config.yaml: the configuration file is empty"),
         ("- output\n", "must be a map of flags to values"),
         ("a: [\n", "must be valid YAML"),
     ],
@@ -168,7 +169,7 @@ def test_invalid_dry_run_value_is_an_error_and_not_skipped(usher):
     assert run.stderr.startswith("Error: config.yaml:1: dry-run: ")
 
 
-@pytest.mark.parametrize("text", ["surge-pods:\n", "---\n", '{"audit-only": true, "port": 1}'])
+@pytest.mark.parametrize("text", ["surge-pods:\n", '{"audit-only": true, "port": 1}'])
 def test_empty_values_and_json_are_accepted(usher, text):
     run = usher("version", "--config", _config(text))
     assert (run.exit_code, run.stderr) == (0, "")

@@ -141,8 +141,8 @@ def test_leader_publishes_its_settings_before_its_first_renewal(cluster, tmp_pat
     with running(cluster, tmp_path, *flags, identity="admin") as program:
         program.wait_for_lead()
         settings = read_controller_settings(annotations_of(cluster, LEFTOVER))
-    assert settings.wait_limit == timedelta(minutes=5)
-    assert (settings.has_probes, settings.has_surge) == (False, False)
+    assert settings.installation.wait_limit == timedelta(minutes=5)
+    assert (settings.installation.probes, settings.has_surge) == (False, False)
 
 
 def test_two_running_controllers_are_both_paused(cluster, command, tmp_path):

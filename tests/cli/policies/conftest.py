@@ -17,3 +17,8 @@ def builds(monkeypatch):
 
     monkeypatch.setattr(build.Builder, "build", record)
     return names
+
+
+@pytest.fixture(autouse=True)
+def _policies_add_responders(pod_policies):
+    """Many of these policies have responders, which the chart's defaults deny."""

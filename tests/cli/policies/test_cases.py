@@ -46,7 +46,7 @@ def faults(usher, *flags, **fields):
 def test_documented_case_fails_only_for_the_mistyped_selector(usher):
     page = (ROOT / "docs/validate-and-audit.md").read_text("utf-8")
     (cases,) = re.findall(r"# policy-cases.yaml\n[^`]*", page)
-    (output,) = re.findall(r"\$ usher test policy-cases.yaml\n([^`]*)", page)
+    (output,) = re.findall(r"\$ usher test --pod-policies policy-cases.yaml\n([^`]*)", page)
     Path("policy-cases.yaml").write_text(cases)
     for app, expected in (("web", (0, "1 case: 1 passed, 0 failed\n")), ("wbe", (1, output))):
         protect = policy(labeled(app=app))

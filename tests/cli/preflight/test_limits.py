@@ -13,6 +13,7 @@ from cli.forecast.preflight.results import check_pod
 from drain.disruption.pdbs import BudgetMeta
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.rule_parts.installation import Installation
 from rules.text.hazards import BEFORE_SURGE
 from tools.generate.check_scene import cluster, pdb, pod, policy
 from tools.generate.status_scene import FAILOVER
@@ -111,7 +112,7 @@ def test_finished_pod_does_not_keep_surge_from_unblocking_a_pdb():
 
 
 def test_pdb_still_blocks_a_surge_pod_if_surge_is_disabled():
-    settings = ControllerSettings(has_surge=False)
+    settings = ControllerSettings(Installation(surge=False))
     spent, unheard = checked(
         pod(WEB, 0, SURGE_RESPONDER), pdb(WEB, 1, 1), settings=settings
     ).remarks

@@ -35,6 +35,7 @@ from rules.model.policies import (
     ResponderPolicy,
 )
 from rules.policy.conditions.condition import WaitingPod
+from rules.rule_parts.installation import Installation
 from tests.cli.status_screen import drawn
 from tools.generate import check_scene
 from tools.generate.status_scene import (
@@ -272,7 +273,7 @@ def test_surge_pod_is_shown_as_blocked_only_if_surge_is_off():
     web = "shop/Deployment/web"
     pods, pdbs = [check_scene.pod(web, 0, SURGE_RESPONDER)], (check_scene.pdb(web, 1, 1),)
     for has_surge, state in ((True, "remaining"), (False, "blocked")):
-        settings = ControllerSettings(has_surge=has_surge)
+        settings = ControllerSettings(Installation(surge=has_surge))
         (pod,) = remaining_pods(pods, PreflightContext(NOW, budgets=pdbs, settings=settings))
         assert pod.state == state
 

@@ -9,6 +9,8 @@ import pytest
 from tests.cli.corpus import Case, cases, judged
 from tools.binaries import binary_path
 
+pytestmark = pytest.mark.usefixtures("pod_policies")
+
 ALL = tuple(cases())
 
 

@@ -5,6 +5,7 @@ import json
 import pytest
 
 SURGE = {"usher.dev/surge": "true"}
+ALL_ON = ("--pod-policies", "--wait-probes", "--wait-limit=7d")
 WAIT = {"atMost": "4h"}
 
 
@@ -18,7 +19,7 @@ def policy(**spec):
 
 
 def findings(usher, document, *arguments):
-    run = usher(*arguments, "-o", "json", "-", stdin=json.dumps(document))
+    run = usher(*arguments, *ALL_ON, "-o", "json", "-", stdin=json.dumps(document))
     found = json.loads(run.stdout)["findings"]
     return run.exit_code, [(each["severity"], each["rule"], each["field"]) for each in found]
 
@@ -54,7 +55,7 @@ def test_ineffective_policy_is_reported(usher, command, spec, field):
     assert findings(usher, policy(**spec), command, "--fail-on-warnings") == (1, wanted)
 
 
-def test_unknown_installation_settings_cause_no_warning(usher):
+def test_features_that_are_on_cause_no_warning(usher):
     wait = {"atMost": "7d", "until": {"httpGet": {"port": "admin"}}}
     document = policy(wait=wait, responders=[{"name": "acme.io/db", "priority": 1000}])
     assert findings(usher, document, "validate") == (0, [])
@@ -105,6 +106,28 @@ def test_surge_label_on_a_deployment_but_not_its_template_is_an_error(
     }
     wanted = [("error", "effective-responders", "metadata.labels[usher.dev/surge]")] * count
     assert findings(usher, deployment, "validate") == (count, wanted)
+
+
+@pytest.mark.parametrize("place", ["labels", "annotations", "template"])
+@pytest.mark.parametrize(("value", "count"), [("false", 0), ("False", 1), (False, 1)])
+def test_surge_opt_out_is_accepted_wherever_it_works(usher, place, value, count):
+    entry, template = {"usher.dev/surge": value}, {"labels": SURGE}
+    own = {} if place == "template" else {place: entry}
+    template |= {"annotations": entry} if place == "template" else {}
+    deployment = {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "web", **own},
+        "spec": {"template": {"metadata": template}},
+    }
+    code, found = findings(usher, deployment, "validate", "--fail-on-warnings")
+    assert (bool(code), len(found)) == (bool(count), count)
+
+
+def test_surge_opt_out_in_a_namespaces_annotations_is_an_error(usher):
+    metadata = {"name": "db", "annotations": {"usher.dev/surge": "false"}}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
+    assert findings(usher, namespace, "validate")[0] == 1
 
 
 @pytest.mark.parametrize(("name", "count"), [("responders-unblock", 0), ("responders-unlock", 1)])

@@ -6,9 +6,11 @@ import pytest
 
 from tests.cli.typed_policies import CASES, Typed
 
+ALL_ON = ("--pod-policies", "--wait-probes", "--wait-limit=365d")
+
 
 def findings(usher, text, *flags):
-    run = usher("validate", "-o", "json", *flags, "-", stdin=text)
+    run = usher("validate", "-o", "json", *ALL_ON, *flags, "-", stdin=text)
     return json.loads(run.stdout)["findings"]
 
 

@@ -9,6 +9,8 @@ from tests.builders.yaml_manifests import REQUEST
 from tests.cli.gitops.runs import ONLY_ERRORS, POLICY, RESPONDERS, write
 from tests.cli.gitops.wrappers import ANNOTATION
 
+pytestmark = pytest.mark.usefixtures("pod_policies")
+
 LIST = json.loads(RESPONDERS.strip("'"))
 DECLARED = {"annotations": {ANNOTATION: json.dumps(LIST)}}
 

@@ -17,7 +17,6 @@ from cluster.process.metrics import MAX_SERIES
 from controller.add_ons.coverage import KEEP_SECONDS, CoverageAddOn, CoverageSettings
 from controller.eviction.caches import read_pod
 from controller.eviction.loop import WorkerLoop
-from controller.holds.checker import WaitSettings
 from controller.work_queue import WorkQueue
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER, LabelSelector
@@ -47,12 +46,11 @@ class Scene:
             self,
             enqueue=self._queue.add,
             stale_cache_reason=lambda: self.stale_reason,
-            wait_settings=WaitSettings(wait_limit),
+            installation=Installation(excluded_namespaces=("kube-system",), wait_limit=wait_limit),
         )
         self.policies = self.core.policies.cluster_policies
         self.policies.synced.set()
-        installation = Installation(excluded_namespaces=("kube-system",))
-        self.add_on = CoverageAddOn(CoverageSettings(NAME, **settings), installation, self.core)
+        self.add_on = CoverageAddOn(CoverageSettings(NAME, **settings), self.core)
 
     @asynccontextmanager
     async def leading(self):

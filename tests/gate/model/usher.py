@@ -22,9 +22,9 @@ from controller.add_ons import policy_status as policies
 from controller.add_ons.surge import responder as surge_responder
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.add_ons.wait_responder import http_probe
-from controller.holds.checker import WaitSettings
 from controller.metrics import Metrics
 from controller.work_queue import WorkQueue
+from rules.rule_parts.installation import WITHOUT_CHART
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import NodeLink, instant
 from tests.fakes.stateful_set_cluster import HOLDS, Replica
@@ -58,7 +58,7 @@ class Usher:
             ElectionTimings(60, 40, LEASE_RETRY),
             workers=2,
             stand_down=False,
-            wait=WaitSettings(timedelta(seconds=cap), probes),
+            installation=replace(WITHOUT_CHART, wait_limit=timedelta(seconds=cap), probes=probes),
             gate_patience=timedelta(seconds=patience),
             annotate_held_nodes=pauses,
         )
@@ -89,10 +89,10 @@ class Usher:
             )
 
     async def _run_gate(self, number):
-        wait = self._settings.wait
-        options = {"controller": "usher", "wait_probes": wait.probes, "wait_limit": wait.limit}
+        installed = self._settings.installation
+        options = {"wait_probes": installed.probes, "wait_limit": installed.wait_limit}
         while True:
-            self._replicas[number] = Replica(self._world, self._loss, **options)
+            self._replicas[number] = Replica(self._world, self._loss, controller="usher", **options)
             await self._until_restart(self._replicas[number].gate.run())
 
     async def _until_restart(self, work):

@@ -12,7 +12,7 @@ from cli.validation.repository.policies.groups import Group
 from cli.validation.repository.policies.labels import Labels
 from cli.validation.repository.policies.matching import GivenPolicy, Match, PolicySet, new_pod
 from cli.validation.repository.policies.workloads import Workload
-from rules.admission.prediction import PodAdmission, PodDenial, predict_denial
+from rules.admission.prediction import PodDenial, predict_denial
 from rules.field import Path
 from rules.mutations import register_responders
 from rules.rule_parts.mutation import ApiMode
@@ -69,8 +69,7 @@ class PolicyReview:
         pod = new_pod(
             workload, matches, labels, ApiMode(settings.mode), settings.policy.installation
         )
-        admission = PodAdmission(settings.policy, adds_responders=True)
-        denial = predict_denial(pod, admission, settings.now)
+        denial = predict_denial(pod, settings.policy, settings.now)
         return denial if denial and denial.additions else None
 
 

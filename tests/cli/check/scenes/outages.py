@@ -26,6 +26,8 @@ def remedies(state, nodes=POOL):
     return [each["remedy"] for each in report_json(build_report(state, nodes))["outages"]]
 
 
-def with_settings(state, **changes):
+def with_settings(state, has_surge=None, **changes):
     settings = state.context.settings._replace(**changes)
+    if has_surge is not None:
+        settings = settings._replace(installation=replace(settings.installation, surge=has_surge))
     return replace(state, context=replace(state.context, settings=settings))

@@ -5,6 +5,7 @@ The controller runs in the test's process, so that every pod's address can be th
 
 import asyncio
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -15,9 +16,9 @@ from cluster.connection.kubeconfig import find_kubeconfig
 from cluster.event import EventLevel
 from controller.add_ons.wait_responder import http_probe, prober
 from controller.app import Controller
-from controller.holds.checker import WaitSettings
 from controller.metrics import Metrics
 from controller.settings import Settings
+from rules.rule_parts.installation import WITHOUT_CHART
 from tests.chart.registration import request_for
 from tests.e2e.times import now
 from tests.e2e.waiting import eventually, eventually_reach
@@ -59,7 +60,11 @@ def loopback(monkeypatch):
 async def probing_controller(cluster):
     kubeconfig = find_kubeconfig(cluster.plane.kubeconfig(), "", {})
     settings = Settings(
-        kubeconfig, "test", None, events=EventLevel.NONE, wait=WaitSettings(probes=True)
+        kubeconfig,
+        "test",
+        None,
+        events=EventLevel.NONE,
+        installation=replace(WITHOUT_CHART, probes=True),
     )
     async with Cluster(kubeconfig, "usher-controller") as client:
         task = asyncio.create_task(Controller(client, settings, Metrics()).watch_and_reconcile())

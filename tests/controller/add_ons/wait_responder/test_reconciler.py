@@ -3,6 +3,7 @@
 import asyncio
 import random
 from contextlib import nullcontext
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -10,11 +11,11 @@ import pytest
 from cluster.failures import Forbidden
 from cluster.leases.leader_election import ElectionTimings
 from controller.add_ons.wait_responder import http_probe
-from controller.holds.checker import WaitSettings
 from rules.model.api import EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.lifecycle.controller_failure import controller_failure
 from rules.model.policies import WAIT_RESPONDER
+from rules.rule_parts.installation import WITHOUT_CHART
 from tests.builders.served_objects import target_of
 from tests.controller.add_ons.cluster_autoscaler.simulated import (
     JOB,
@@ -27,7 +28,7 @@ from tests.fakes.hold_cluster import HoldWorld, NodeLink
 from tests.fakes.stateful_set_cluster import LEASE
 
 PROBE = JOB | {"until": {"httpGet": {"port": 80}}}
-PROBING = WaitSettings(probes=True)
+PROBING = replace(WITHOUT_CHART, probes=True)
 
 
 @pytest.fixture
@@ -53,7 +54,7 @@ def problems(monkeypatch):
 @in_virtual_time
 async def test_pod_whose_probe_passes_is_admitted_at_the_second_call(world, problems, period):
     world.add_pod("db", [PROBE])
-    async with usher(world, wait=PROBING) as gate:
+    async with usher(world, installation=PROBING) as gate:
         assert await gate.admit("descheduler", "db", "") == 429
         await asyncio.sleep(period)
         assert await gate.admit("descheduler", "db", "") == 200
@@ -64,7 +65,7 @@ async def test_pod_whose_probe_passes_is_admitted_at_the_second_call(world, prob
 async def test_pausing_usher_resets_the_clock_of_an_http_probe(world, problems, is_paused):
     uid = world.add_pod("db", [PROBE])
     problems["db"] = "it answered 503"
-    async with usher(world, LEASE, terms=ElectionTimings(60, 40, 10), wait=PROBING) as gate:
+    async with usher(world, LEASE, terms=ElectionTimings(60, 40, 10), installation=PROBING) as gate:
         assert await gate.admit("jane", "db", "") == 429
         await asyncio.sleep(30)
         if is_paused:
@@ -96,7 +97,7 @@ async def test_controller_that_may_not_list_policies_leaves_the_gates_hold(world
 @in_virtual_time
 async def test_explicit_request_needs_no_retries_even_beside_that_of_the_gate(world, is_requested):
     uid = world.add_pod("db", [RUNNER])
-    async with usher(world, LEASE, wait=WaitSettings()):
+    async with usher(world, LEASE, installation=WITHOUT_CHART):
         with world.change() as store:
             store.note_call(store.pods["db"])
             if is_requested:
@@ -133,7 +134,7 @@ async def test_wait_responder_tells_the_requester_that_it_waits_for_a_clock_that
     rejected = []
     world.refused = lambda _, violations: rejected.append(violations)
     world.add_pod("db", [RUNNER])
-    async with usher(world, LEASE, wait=WaitSettings()):
+    async with usher(world, LEASE, installation=WITHOUT_CHART):
         with world.change() as store:
             store.create_request(target_of(store.pods["db"]), "ops.acme.io/drain", "Eviction")
         await asyncio.sleep(60)
