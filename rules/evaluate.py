@@ -18,15 +18,9 @@ from rules.model.lifecycle.reports import pair_responder_reports
 from rules.model.lifecycle.states import state_transition
 from rules.model.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.pod.responder_lists import responder_lists
-from rules.rule import (
-    DEFAULT_RESPONSE_BUDGET,
-    Context,
-    DenialReason,
-    Enforcement,
-    PriorityRange,
-    Rule,
-)
+from rules.rule import DEFAULT_RESPONSE_BUDGET, Advisory, Context, DenialReason, Enforcement, Rule
 from rules.rule_parts.callers import classify_caller
+from rules.rule_parts.grants import Grants, ResponderTable
 from rules.rule_parts.installation import WITHOUT_CHART, Installation
 
 
@@ -48,8 +42,10 @@ class Policy:
     """The features and limits that decide what a responder policy can do."""
     namespace_enforcement: Mapping[str, Mapping[str, Enforcement]] = field(default_factory=dict)
     """Overrides of ``enforcement``, by guard id and then by namespace."""
-    allowed_responders: Mapping[str, PriorityRange] = field(default_factory=dict)
-    """The table of the guard ``allowed-responders``. A key is a name, ``DOMAIN/*`` or ``*``."""
+    allowed_responders: ResponderTable = field(default_factory=dict)
+    """The table of the guard ``allowed-responders``."""
+    responder_grants: Grants = field(default_factory=Grants)
+    """What that guard allows besides its table."""
 
     def enforcement_for(
         self, rule: Rule[Any], groups: Iterable[str] = (), namespace: str = ""
@@ -149,6 +145,8 @@ class Validation:
             caller=classify_caller(self._user, self._policy.controllers),
             response_budget=self._policy.response_budget,
             allowed_responders=self._policy.allowed_responders,
+            grants=self._policy.responder_grants,
+            has_controller=request.has_controller,
             adds_responders=self._policy.installation.pod_policies,
             changed=changed,
         )
@@ -197,6 +195,8 @@ class Validation:
                 continue
             for error in check(new, old=old, context=context):
                 enforcement = self._enforcement(rule)
+                if enforcement == Enforcement.DENY and isinstance(error, Advisory):
+                    enforcement = Enforcement.WARN
                 if enforcement != Enforcement.OFF:
                     yield Violation(rule.name, error, enforcement, rule.outcome)
 

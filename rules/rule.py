@@ -1,11 +1,11 @@
 """The Rule type, and the context that its checks receive."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Any, Final, Protocol
 
 from msgspec import Struct
 
@@ -15,6 +15,7 @@ from rules.model.lifecycle.reports import ResponderReport
 from rules.model.lifecycle.states import StateTransition
 from rules.model.request import Operation, User
 from rules.rule_parts.callers import Caller
+from rules.rule_parts.grants import Grants, ResponderTable
 
 DEFAULT_RESPONSE_BUDGET: Final = 5
 """Five unresponsive responders delay a drain by 100 minutes, which fits a two-hour window."""
@@ -38,14 +39,12 @@ class DenialReason(StrEnum):
     """The user lacks permission, or the write contradicts the cluster's state: HTTP 403."""
 
 
-class PriorityRange(NamedTuple):
-    """The priorities that a responder may have, including both ends."""
+class Advisory(FieldError, frozen=True, gc=False):  # noqa: N818 - not an exception
+    """A guard's finding that never denies: in the mode ``deny``, it is a warning."""
 
-    lowest: int
-    highest: int
-
-    def __str__(self) -> str:
-        return f"{self.lowest}-{self.highest}"
+    @property
+    def message(self) -> str:
+        return self.detail
 
 
 class Context(Struct, gc=False):
@@ -60,8 +59,12 @@ class Context(Struct, gc=False):
     caller: Caller
     response_budget: int
     """The limit of the guard ``response-budget`` on a pod's number of responders."""
-    allowed_responders: Mapping[str, PriorityRange]
+    allowed_responders: ResponderTable
     """The table of the guard ``allowed-responders``."""
+    grants: Grants
+    """What that guard allows besides its table."""
+    has_controller: bool
+    """Whether the workload that has the pod template has a controller."""
     adds_responders: bool
     """Whether policies add their responders to new pods."""
     changed: AbstractSet[str]

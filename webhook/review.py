@@ -13,7 +13,15 @@ from msgspec import Raw, Struct
 from rules.evaluate import validates_deletion
 from rules.field import FieldError, Path
 from rules.model.api import ApiType, ObjectMeta, Pod
-from rules.model.decode import KIND_SCHEMAS, DecodeError, KindSchema, load, read, read_object
+from rules.model.decode import (
+    KIND_SCHEMAS,
+    DecodeError,
+    KindSchema,
+    has_controller,
+    load,
+    read,
+    read_object,
+)
 from rules.model.partial_decoding import UndecodableField, decode_partially
 from rules.model.request import STATUS, Operation, Request, User, ValidatedObject
 from rules.rule_parts.patch import Document
@@ -156,6 +164,7 @@ def decode(data: bytes, now: datetime) -> Review:
             root=schema.root,
             user=user,
             dry_run=wire.dry_run,
+            has_controller=bool(schema.root) and has_controller(wire.object),
         )
     return Review(
         uid=wire.uid,

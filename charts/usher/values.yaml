@@ -278,6 +278,9 @@ webhook:
   # is a name, `DOMAIN/*` or `*`, and its value is a range of priorities, such as `1000-49999`. The
   # most specific key applies. If empty, every responder is allowed.
   allowedResponders: {}
+  # Grants that allow more than `allowedResponders`, by name. Each has `namespaces` and a table of
+  # `responders`, and optionally `podLabels` and `until`. See docs/guards.md#grant-more-to-a-team-or-a-workload.
+  responderGrants: {}
   # Enabled mutations; at least one. `register-responders` needs `registration.pods.policies`.
   mutations: [fill-target-uid, trim-requesters, register-responders]
   # Resource requests and limits. Avoid a CPU limit: throttling causes webhook timeouts.

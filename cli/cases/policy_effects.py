@@ -178,6 +178,7 @@ def _admit(
         namespace=workload.namespace,
         root=workload.root,
         user=None if workload.root else settings.user,  # A controller creates a workload's pods.
+        has_controller=bool(workload.root),
     )
     violations = evaluate(request, settings.policy, new.facts).violations if additions else ()
     return _Outcome(

@@ -7,14 +7,14 @@ import click
 from pydantic import AfterValidator, Field
 
 from cli.command_line.model import Option, Options
+from cli.command_line.responder_tables import parse_allowed_responder, parse_grant
 from cli.terminal.suggestions import did_you_mean
 from rules.catalog import GUARDS, RULES
 from rules.evaluate import Policy
-from rules.model.api import MAX_PRIORITY
-from rules.model.facts import EVERY_NAME
 from rules.mutate import MUTATIONS
-from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement, PriorityRange
-from rules.text.formats import SHORT_NAME_HELP, is_dns_label, is_dns_subdomain, is_prefixed_key
+from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement
+from rules.rule_parts.grants import Grants
+from rules.text.formats import SHORT_NAME_HELP, is_dns_label
 
 _ALL_USERS: Final = frozenset({"system:authenticated", "system:unauthenticated"})
 
@@ -47,23 +47,13 @@ def _check_enforce_in_flag(setting: str) -> str:
     return setting
 
 
-def _parse_allowed_responder(entry: str) -> tuple[str, PriorityRange]:
-    key, _, priorities = entry.partition("=")
-    domain, _, name = key.partition("/")
-    is_domain = name == EVERY_NAME and is_dns_subdomain(domain)
-    if not (key == EVERY_NAME or is_domain or is_prefixed_key(key)):
-        raise ValueError(f"'{entry}': the key must be a responder's name, DOMAIN/* or *")
-    ends = re.fullmatch("([0-9]{1,6})-([0-9]{1,6})", priorities)
-    if ends is None or not int(ends[1]) <= int(ends[2]) <= MAX_PRIORITY:
-        raise ValueError(
-            f"'{entry}': the range must be like 1000-49999, from the lowest priority to the "
-            f"highest, which is at most {MAX_PRIORITY}"
-        )
-    return key, PriorityRange(int(ends[1]), int(ends[2]))
-
-
 def _check_allowed_responder(entry: str) -> str:
-    _parse_allowed_responder(entry)
+    parse_allowed_responder(entry)
+    return entry
+
+
+def _check_grant(entry: str) -> str:
+    parse_grant(entry)
     return entry
 
 
@@ -112,6 +102,15 @@ class PolicyOptions(Options):
             metavar="NAME=MIN-MAX",
         ),
     ] = ()
+    responder_grants: Annotated[
+        tuple[Annotated[str, AfterValidator(_check_grant)], ...],
+        Option(
+            "Allow more than --allowed-responders in some namespaces. The object has the keys "
+            "namespaces and responders, and optionally podLabels and until. May be repeated; a "
+            "map of objects in the configuration file.",
+            metavar="NAME=JSON",
+        ),
+    ] = ()
     controllers: Annotated[
         tuple[str, ...],
         Option(
@@ -135,7 +134,8 @@ class PolicyOptions(Options):
             controllers=frozenset(self.controllers),
             break_glass=frozenset(self.break_glass),
             namespace_enforcement=self._namespace_enforcement(),
-            allowed_responders=dict(map(_parse_allowed_responder, self.allowed_responders)),
+            allowed_responders=dict(map(parse_allowed_responder, self.allowed_responders)),
+            responder_grants=Grants(map(parse_grant, self.responder_grants)),
         )
 
     def _enforcement(self) -> dict[str, Enforcement]:

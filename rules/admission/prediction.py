@@ -48,7 +48,8 @@ def pod_settings_digest(policy: Policy) -> str:
         (policy.enforcement_for(each), policy.namespace_enforcement.get(each.name, {}))
         for each in _GUARDS
     ]
-    settings = (modes, policy.audit_only, policy.response_budget, policy.allowed_responders)
+    tables = (policy.allowed_responders, policy.responder_grants.by_name)
+    settings = (modes, policy.audit_only, policy.response_budget, tables)
     return sha256(json.encode(settings, order="sorted")).hexdigest()[:12]
 
 

@@ -1,7 +1,8 @@
-"""Warns of an admitted change to a pod template or a policy whose pods will be denied.
+"""Warns of an admitted change to a pod template or a policy whose pods will violate a rule.
 
 An update is not judged for the responders that it leaves unchanged, but each new pod is. So a
-rollout can remove a pod that nothing replaces.
+rollout can remove a pod that nothing replaces. And a new pod's warnings go to its controller, where
+no person reads them.
 """
 
 from collections.abc import Mapping
@@ -9,6 +10,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from rules.admission.status import not_among
 from rules.catalog import GUARDS
 from rules.evaluate import Policy, Violation, evaluate
 from rules.field import Path
@@ -28,7 +30,7 @@ _POLICY_CONSEQUENCE: Final = "new pods that this policy selects will be denied, 
 def rollout_warnings(
     request: Request, policy: Policy, new: Encoded, old: Encoded
 ) -> list[Violation]:
-    """Return a warning for each cause that denies the new pods of an admitted update.
+    """Return a warning for each cause that denies or warns of an admitted update's new pods.
 
     ``new`` and ``old`` are the whole objects, because ``request`` has only a part of the template.
     """
@@ -37,13 +39,20 @@ def rollout_warnings(
     if not (request.root or _changes_selector(request)):
         return []
     # A controller creates the pods, so the writer's break-glass group does not count.
-    creation = request._replace(operation=Operation.CREATE, old_object=None, user=None)
-    denied = evaluate(creation, policy).denied
-    if not request.root:  # Any other violation makes the policy invalid, so it adds nothing.
-        return [_as_warning(each, _POLICY_CONSEQUENCE) for each in denied if each.rule in GUARDS]
-    if not denied or _has_same_template(new, old, request.root):
+    creation = request._replace(
+        operation=Operation.CREATE, old_object=None, user=None, has_controller=True
+    )
+    verdict = evaluate(creation, policy)
+    if not verdict.violations or (request.root and _has_same_template(new, old, request.root)):
         return []
-    return [_as_warning(each, _CONSEQUENCE) for each in denied]
+    if request.root:
+        denied = [_as_warning(each, _CONSEQUENCE) for each in verdict.denied]
+    else:  # Any other violation makes the policy invalid, so it adds nothing.
+        denied = [
+            _as_warning(each, _POLICY_CONSEQUENCE) for each in verdict.denied if each.rule in GUARDS
+        ]
+    warned = verdict.violations_by_enforcement(Enforcement.WARN)
+    return [*denied, *not_among(evaluate(request, policy).violations, warned)]
 
 
 def _changes_selector(request: Request) -> bool:

@@ -56,3 +56,5 @@ class Request(NamedTuple):
     user: User | None = None
     """None in offline validation without a user. A user with an empty name has no permissions."""
     dry_run: bool = False
+    has_controller: bool = False
+    """Whether the workload that has the pod template has a controller, like a CronJob's Job."""

@@ -108,6 +108,14 @@ MATRIX: Final[dict[str, Values]] = {
             "controllers": ["system:serviceaccount:ops:mover"],
             "breakGlass": ["oncall"],
             "allowedResponders": {"platform.acme.io/*": "50000-100000", "*": "1000-49999"},
+            "responderGrants": {
+                "ledger": {
+                    "namespaces": ["payments"],
+                    "podLabels": {"app": "ledger"},
+                    "until": "2999-03-01",
+                    "responders": {"db.acme.io/failover": "90000-90000"},
+                }
+            },
             "responseBudget": 7,
             "resources": _RESOURCES,
             "extraArgs": ["--max-body=3Mi"],

@@ -34,7 +34,8 @@ from rules.model.lifecycle.delete_options import requested_annotations
 from rules.model.lifecycle.denied_reports import denying_rule
 from rules.model.lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.model.lifecycle.turns import find_active_responder
-from rules.rule import Enforcement, PriorityRange
+from rules.rule import Enforcement
+from rules.rule_parts.grants import PriorityRange
 from rules.text.formats import is_uuid
 from tests.builders.served_objects import NAMESPACE
 from tests.chart.parameters import parsed

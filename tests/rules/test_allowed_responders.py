@@ -14,7 +14,8 @@ from rules.model.facts import CLUSTER_POLICIES, PoliciesLookup
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.model.request import Operation, Request
 from rules.pod.responder_lists import OWN_RESPONDERS
-from rules.rule import Enforcement, PriorityRange
+from rules.rule import Enforcement
+from rules.rule_parts.grants import PriorityRange
 from rules.rule_parts.installation import Installation
 from rules.rule_parts.patch import render
 from tests.builders.policy_manifests import workload

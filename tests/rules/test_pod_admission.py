@@ -16,7 +16,8 @@ from rules.evaluate import Policy, evaluate
 from rules.model.api import Pod
 from rules.model.decode import decode_model
 from rules.model.policies import ResponderPolicy
-from rules.rule import Enforcement, PriorityRange
+from rules.rule import Enforcement
+from rules.rule_parts.grants import PriorityRange
 from rules.rule_parts.installation import Installation
 from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import load_cases

@@ -102,17 +102,33 @@ def test_other_updates_get_no_warning(new):
 @pytest.mark.parametrize(
     ("settings", "rules"),
     [
-        ({}, []),
+        ({"enforcement": {BUDGET: Enforcement.OFF}}, []),
         ({"enforcement": {BUDGET: Enforcement.AUDIT}}, []),
         ({"enforcement": {BUDGET: Enforcement.DENY}}, [BUDGET]),
         ({"enforcement": {BUDGET: Enforcement.DENY}, "break_glass": {"sre"}}, [BUDGET]),
         ({"namespace_enforcement": {BUDGET: {"shop": Enforcement.DENY}}}, [BUDGET]),
-        ({"namespace_enforcement": {BUDGET: {"other": Enforcement.DENY}}}, []),
+        ({"namespace_enforcement": {BUDGET: {"shop": Enforcement.AUDIT}}}, []),
     ],
 )
 def test_guard_counts_only_if_it_denies_the_controllers_pods(settings, rules):
     policy, old = Policy(response_budget=1, **settings), workload(own=[FAILOVER, BACKUP])
     assert warned_rules(with_new_image(old), old, policy) == rules
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("modes", [{}, {BUDGET: {"other": Enforcement.DENY}}])
+def test_guard_that_warns_does_so_once_for_each_change_to_the_template(kind, modes):
+    policy, old = Policy(response_budget=1, namespace_enforcement=modes), workload(kind, own=TWO)
+
+    def warnings(new, old):
+        request = update(new, old)
+        return [*evaluate(request, policy).violations, *rollout_warnings(request, policy, new, old)]
+
+    (warning,) = warnings(with_new_image(old), old)
+    assert (warning.rule, warning.enforcement) == (BUDGET, Enforcement.WARN)
+    assert DENIED_PODS not in warning.error.detail
+    assert warnings(old, workload(kind, own=[FAILOVER])) == [warning]
+    assert warnings(old, old) == []
 
 
 def test_update_that_a_break_glass_group_takes_over_the_budget_is_warned_about():

@@ -8,7 +8,12 @@ from typing import Any, Final
 import click
 
 from cli.cases.schema import CaseTable
-from cli.command_line.configuration import configurable_options, takes_map, takes_nested_map
+from cli.command_line.configuration import (
+    configurable_options,
+    takes_map,
+    takes_map_of_objects,
+    takes_nested_map,
+)
 from cli.command_line.group import usher
 from cli.nodes.timeline import TimelineFile
 
@@ -52,6 +57,8 @@ def _variants(option: click.Option) -> list[dict[str, Any]]:
     if not option.multiple:
         return [value]
     variants = [value, {"type": "array", "items": value}]
+    if takes_map_of_objects(option):
+        value = {"type": "object"}
     if takes_nested_map(option):
         value = {"type": "object", "additionalProperties": value}
     if takes_map(option):

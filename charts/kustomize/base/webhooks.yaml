@@ -287,6 +287,7 @@ metadata:
       - trim-requesters
       - register-responders
       pod-policies: false
+      responder-grants: []
       response-budget: 5
       surge: false
       wait-limit: 86400

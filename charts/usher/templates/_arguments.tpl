@@ -27,15 +27,62 @@
 {{- include "usher.flags" (dict "log-format" .Values.log.format "log-level" .Values.log.level) -}}
 {{- end -}}
 
-{{/* The table of allowed responders, as a YAML list of NAME=MIN-MAX. Null removes an entry. */}}
+{{/* A table of responders as a JSON map, without the entries that null removes. Takes the `table`
+     and its `path` in the values. */}}
+{{- define "usher.responderTable" -}}
+{{- $table := dict -}}
+{{- range $key, $range := .table -}}
+{{- if $range -}}
+{{- $ends := split "-" $range -}}
+{{- if or (gt (atoi $ends._0) (atoi $ends._1)) (gt (atoi $ends._1) 100000) -}}
+{{- fail (printf "%s: the range %s of %s must go from the lowest priority to the highest, which is at most 100000" $.path $range $key) -}}
+{{- end -}}
+{{- $_ := set $table $key $range -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $table -}}
+{{- end -}}
+
+{{/* The table of allowed responders, as a YAML list of NAME=MIN-MAX. */}}
 {{- define "usher.allowedResponders" -}}
-{{- range $key, $range := .Values.webhook.allowedResponders }}
-{{- if $range }}
-{{- $ends := split "-" $range }}
-{{- if or (gt (atoi $ends._0) (atoi $ends._1)) (gt (atoi $ends._1) 100000) }}
-{{- fail (printf "webhook.allowedResponders: the range %s of %s must go from the lowest priority to the highest, which is at most 100000" $range $key) }}
-{{- end }}
+{{- $table := dict "table" .Values.webhook.allowedResponders "path" "webhook.allowedResponders" }}
+{{- range $key, $range := include "usher.responderTable" $table | fromJson }}
 - {{ printf "%s=%s" $key $range | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* One grant as JSON, without the keys that null removes. Takes the `grant` and its `path` in the
+     values. */}}
+{{- define "usher.responderGrant" -}}
+{{- $responders := include "usher.responderTable" (dict "table" .grant.responders "path" .path) | fromJson -}}
+{{- if not $responders }}{{ fail (printf "%s: responders must have at least one entry" .path) }}{{ end -}}
+{{- $grant := dict "namespaces" .grant.namespaces "responders" $responders -}}
+{{- $labels := dict -}}
+{{- range $key, $value := .grant.podLabels -}}
+{{- if kindIs "string" $value }}{{ $_ := set $labels $key $value }}{{ end -}}
+{{- end -}}
+{{- if $labels }}{{ $_ := set $grant "podLabels" $labels }}{{ end -}}
+{{- with .grant.until -}}
+{{- $day := trunc 10 . -}}
+{{- if ne $day (dateInZone "2006-01-02" (toDate "2006-01-02Z07" (print $day "Z")) "UTC") -}}
+{{- fail (printf "%s: until has the date %s, which does not exist" $.path $day) -}}
+{{- end -}}
+{{- $_ := set $grant "until" . -}}
+{{- end -}}
+{{- toJson $grant -}}
+{{- end -}}
+
+{{/* The grants, as a YAML list of NAME=JSON. Null removes a grant. */}}
+{{- define "usher.responderGrants" -}}
+{{- range $name, $grant := .Values.webhook.responderGrants }}
+{{- if $grant }}
+{{- $path := printf "webhook.responderGrants.%s" $name }}
+{{- $text := include "usher.responderGrant" (dict "grant" $grant "path" $path) }}
+{{- /* Linux starts no program with an argument above 128 KiB. */}}
+{{- if gt (len $text) (mul 127 1024) }}
+{{- fail (printf "%s may not be larger than 127 KiB as JSON; split it" $path) }}
+{{- end }}
+- {{ printf "%s=%s" $name $text | quote }}
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -56,6 +103,7 @@
   "pod-policies" (not (empty (include "usher.registersResponders" .)))
   "response-budget" $v.webhook.responseBudget
   "allowed-responders" (include "usher.allowedResponders" . | fromYamlArray)
+  "responder-grants" (include "usher.responderGrants" . | fromYamlArray)
   "enforce" (include "usher.enforced" . | fromYamlArray)
   "enforce-in" (include "usher.enforcedIn" . | fromYamlArray)
   "mutations" $v.webhook.mutations
@@ -77,7 +125,12 @@
 {{- $_ := set $settings $flag $value -}}
 {{- end -}}
 {{- end -}}
-{{ toYaml $settings }}
+{{- $file := toYaml $settings -}}
+{{- /* All annotations of an object may have 256 KiB. */ -}}
+{{- if gt (len $file) (mul 250 1024) -}}
+{{- fail (printf "the admission settings have %d KiB, but their annotation may have at most 250 KiB; shorten webhook.responderGrants, webhook.allowedResponders or enforceIn" (div (len $file) 1024)) -}}
+{{- end -}}
+{{ $file }}
 {{ end -}}
 
 {{- define "usher.webhookArguments" -}}
