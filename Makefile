@@ -25,7 +25,7 @@ endif
 .PHONY: slow-tests test-models test-sweep test-tenant-sweep hold-models test-lowest
 .PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
 	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
-	bench-kyverno bench-check bench-crowded-pod bench-footprint bench-outage \
+	bench-kyverno bench-check bench-crowded-pod bench-grants bench-footprint bench-outage \
 	controlplane rule docs chart kustomize \
 	site image krew sbom release lock clean
 
@@ -237,7 +237,7 @@ soak: setup ## Random schedules of failures and holds, and GitOps repositories (
 	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SOAK_TIMEOUT) $(SWEEP)
 	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) tests/cli/gitops/test_generated_repositories.py
 
-bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-kyverno bench-check bench-crowded-pod ## Run all benchmarks
+bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-kyverno bench-check bench-crowded-pod bench-grants ## Run all benchmarks
 
 bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
 	$(BIN)/python -m tools.bench
@@ -280,6 +280,9 @@ bench-check: setup ## The time and API calls of usher check for ten times the po
 
 bench-crowded-pod: setup ## The CPU time for ten times the requests, Evictions or policies of one pod
 	$(BIN)/python -m tests.bench.crowded_pod
+
+bench-grants: setup ## The CPU time of an allowed review with 1,000 grants and with none
+	$(BIN)/python -m tests.bench.grants
 
 bench-footprint: setup ## Idle memory and CPU per pod on real kubelets; not part of bench
 	$(ON_NODES) $(BIN)/python -m tests.bench.footprint

@@ -16,6 +16,8 @@ from rules.evaluate import Verdict
 from rules.model.decode import KIND_SCHEMAS
 from rules.model.request import STATUS
 from rules.mutate import MutationResult
+from rules.rule import Enforcement
+from rules.rule_parts.grants import NEVER, Grants
 from webhook.limits import ConnectionLimiter, OverloadedError
 from webhook.response import decision
 from webhook.review import Review, resource_plural
@@ -54,7 +56,17 @@ class WebhookMetrics:
             new, "guard_violations", "Guard violations in any mode", "guard"
         )
         self._namespace_violations = NamespaceCounter(
-            new, "namespace_violations", "Rule violations except in dry runs", "rule", "enforcement"
+            new,
+            "namespace_violations",
+            "Rule violations except in dry runs",
+            "rule",
+            "enforcement",
+            reserved=Enforcement.DENY,
+        )
+        self._grant_expiry = new.gauge(
+            "grant_expiry_timestamp_seconds",
+            "End of each grant that has an `until`, in Unix time.",
+            "grant",
         )
         self._mutations = new.counter("mutations", "Mutations applied.", "mutation")
         self._skipped_guards = new.counter(
@@ -102,6 +114,11 @@ class WebhookMetrics:
         self._connections.set_function(lambda: len(bounds.open))
         self._not_before.set_function(lambda: certificate.not_before.timestamp())  # noqa: PLW0108
         self._not_after.set_function(lambda: certificate.not_after.timestamp())  # noqa: PLW0108
+
+    def record_grants(self, grants: Grants) -> None:
+        for grant in grants.by_name.values():
+            if grant.until != NEVER:
+                self._grant_expiry.labels(grant.name).set(grant.until.timestamp())
 
     def record_validation(self, review: Review, verdict: Verdict, seconds: float) -> None:
         self.record_request(VALIDATING, review, decision(verdict), seconds)

@@ -13,6 +13,7 @@ from rules.model.decode import DecodeError
 from rules.model.policies import AnyPolicy
 from rules.rule import DenialReason, Enforcement
 from rules.warnings.empty_fields import find_empty_fields
+from rules.warnings.misplaced_responders import misplaced_responder_warnings
 from rules.warnings.policies import (
     EFFECTIVE_POLICY,
     EFFECTIVE_RESPONDERS,
@@ -57,6 +58,8 @@ def _policy_warnings(review: Review, subject: AnyPolicy, policy: Policy) -> Iter
 def _workload_warnings(review: Review, template: Pod) -> Iterator[FieldWarning]:
     assert review.request is not None  # noqa: S101 - checked by the caller
     yield from pod_warnings(template, review.request.root)
-    if review.kind == "Deployment":
-        with suppress(DecodeError):
-            yield from surge_label_warnings(review.labels(), template.metadata.labels)
+    with suppress(DecodeError):
+        own = review.metadata()
+        yield from misplaced_responder_warnings(own.annotations, template, review.request.root)
+        if review.kind == "Deployment":
+            yield from surge_label_warnings(own.labels, template.metadata.labels)

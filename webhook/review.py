@@ -135,9 +135,9 @@ class Review(Struct, frozen=True, gc=False):
         document: Document = load(bytes(self.raw))
         return document
 
-    def labels(self) -> dict[str, str]:
-        """Decode the labels of the request's object, whatever its kind. Raises DecodeError."""
-        return read(_AnyObject, self.raw).metadata.labels
+    def metadata(self) -> ObjectMeta:
+        """Decode the metadata of the request's object, whatever its kind. Raises DecodeError."""
+        return read(_AnyObject, self.raw).metadata
 
 
 def decode(data: bytes, now: datetime) -> Review:

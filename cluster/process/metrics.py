@@ -13,6 +13,8 @@ MAX_SERIES: Final = 2000
 OTHER_NAMESPACES: Final = "(other)"
 """No namespace can have this name."""
 
+type _Series = dict[tuple[str, ...], Counter]
+
 
 class MetricFactory(NamedTuple):
     """Creates metrics in one registry, with a common name prefix."""
@@ -33,27 +35,38 @@ class MetricFactory(NamedTuple):
 class NamespaceCounter:
     """Counts in each namespace, in a bounded number of series."""
 
-    def __init__(self, new: MetricFactory, name: str, subject: str, *labels: str) -> None:
-        """``subject`` begins the metric's description. ``labels`` must have few values."""
+    def __init__(
+        self, new: MetricFactory, name: str, subject: str, *labels: str, reserved: str | None = None
+    ) -> None:
+        """``subject`` begins the metric's description. ``labels`` must have few values.
+
+        The series with the label value ``reserved`` have a limit of their own.
+        """
+        exception = (
+            f" The series with `{reserved}` have such a limit of their own." if reserved else ""
+        )
         # Prometheus gives the label `namespace` to the pod that it scrapes.
         self._counter = new.counter(
             name,
             f"{subject}, by the object's namespace. After {MAX_SERIES:,} "
-            f"series, further namespaces count as {OTHER_NAMESPACES}.",
+            f"series, further namespaces count as {OTHER_NAMESPACES}.{exception}",
             *labels,
             "resource_namespace",
         )
-        self._series: dict[tuple[str, ...], Counter] = {}
+        self._reserved = reserved
+        self._series: _Series = {}
+        self._reserved_series: _Series = {}
 
     def count(self, namespace: str, *labels: str) -> None:
         """``namespace`` is "" for a cluster-scoped object."""
-        series = self._series.get((*labels, namespace)) or self._add_series(namespace, *labels)
+        known = self._reserved_series if self._reserved in labels else self._series
+        series = known.get((*labels, namespace)) or self._add_series(known, namespace, *labels)
         series.inc()
 
-    def _add_series(self, namespace: str, *labels: str) -> Counter:
-        if len(self._series) >= MAX_SERIES or (namespace and not is_dns_label(namespace)):
+    def _add_series(self, known: _Series, namespace: str, *labels: str) -> Counter:
+        if len(known) >= MAX_SERIES or (namespace and not is_dns_label(namespace)):
             namespace = OTHER_NAMESPACES
-        series = self._series[*labels, namespace] = self._counter.labels(*labels, namespace)
+        series = known[*labels, namespace] = self._counter.labels(*labels, namespace)
         return series
 
 

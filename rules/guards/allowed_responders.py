@@ -17,6 +17,7 @@ Refused: the same with priority 50000
 """
 
 from collections.abc import Iterator, Mapping
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -44,6 +45,18 @@ _BUILT_IN: Final = (SURGE_RESPONDER, WAIT_RESPONDER)
 _POLICY_LIST: Final = Path("spec.responders")
 _MAY_BE_ADDED: Final = "look for it in the namespace's ResponderPolicies"
 _EXTEND: Final = "change the responder, or ask the cluster's owner to extend the grant"
+
+
+class EndingGrant(Advisory, frozen=True, gc=False, kw_only=True):
+    """A warning about a responder whose grant expires soon, or has expired."""
+
+    responder: str
+    grant: Grant
+
+
+def describe_end(grant: Grant, now: datetime) -> str:
+    verb = "expired" if grant.state(now) is GrantState.EXPIRED else "expires"
+    return f'the grant "{grant.name}", which {verb} at {format_time(grant.until)}'
 
 
 class _Entry(NamedTuple):
@@ -161,12 +174,11 @@ def _expiry_error(
     state = grant.state(context.now)
     if state is GrantState.VALID:
         return None
-    name, end = entry.responder.name, format_time(grant.until)
-    verb = "expires" if state is GrantState.EXPIRING else "expired"
-    detail = f'needs the grant "{grant.name}", which {verb} at {end}; {_EXTEND}'
+    name, path = entry.responder.name, entry.path.child("name")
+    detail = f"needs {describe_end(grant, context.now)}; {_EXTEND}"
     if state is GrantState.EXPIRED and not _has_controller(new, context):
-        return invalid(entry.path.child("name"), name, detail)
-    return Advisory(ErrorType.INVALID, entry.path.child("name"), f"{name} {detail}")
+        return invalid(path, name, detail)
+    return EndingGrant(ErrorType.INVALID, path, f"{name} {detail}", responder=name, grant=grant)
 
 
 def _has_controller(new: _Declaring, context: Context) -> bool:

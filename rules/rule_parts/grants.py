@@ -3,10 +3,12 @@
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime, timedelta
 from enum import Enum, auto
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from rules.model.api import EvictionResponder
 from rules.model.facts import EVERY_NAME, rbac_resource_names
+from rules.text.memoize import memoized
 
 EXPIRY_NOTICE: Final = timedelta(days=14)
 """How long before a grant's end its users are warned. The alert UsherGrantExpires has the same."""
@@ -31,13 +33,17 @@ type ResponderTable = Mapping[str, PriorityRange]
 """A key is a name, ``DOMAIN/*`` or ``*``."""
 
 
+@memoized
 def _keys_for(name: str) -> tuple[str, ...]:
     return (*rbac_resource_names(name), EVERY_NAME)
 
 
 def matching_key(table: ResponderTable, name: str) -> str | None:
     """Return the table's most specific key for a responder's name."""
-    return next((key for key in _keys_for(name) if key in table), None)
+    for key in _keys_for(name):
+        if key in table:
+            return key
+    return None
 
 
 def table_allows(table: ResponderTable, responder: EvictionResponder) -> bool:
@@ -93,15 +99,15 @@ class Grants:
         self, responder: EvictionResponder, namespace: str, labels: Mapping[str, str]
     ) -> Grant | None:
         """Return the grant that allows a responder for longest. It may have expired."""
-        grants = (
+        grants = [
             grant
             for by_label in self._entries(responder.name, namespace)
             for label in (None, *labels.items())
             for grant in by_label.get(label, ())
             if grant.pod_labels.items() <= labels.items()
             and table_allows(grant.responders, responder)
-        )
-        return max(grants, key=lambda grant: (grant.until, grant.name), default=None)
+        ]
+        return max(grants, key=attrgetter("until"), default=None)
 
     def naming(self, name: str, namespace: str) -> Iterator[Grant]:
         """Yield the namespace's grants with a key for the name, whatever else they require."""
@@ -109,5 +115,5 @@ class Grants:
             for grants in by_label.values():
                 yield from grants
 
-    def _entries(self, name: str, namespace: str) -> Iterator[_GrantsByLabel]:
-        return filter(None, (self._index.get((namespace, key)) for key in _keys_for(name)))
+    def _entries(self, name: str, namespace: str) -> list[_GrantsByLabel]:
+        return [found for key in _keys_for(name) if (found := self._index.get((namespace, key)))]

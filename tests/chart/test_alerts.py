@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from rules.rule_parts.grants import EXPIRY_NOTICE
 from tests.chart.cluster import CHART
 from tests.chart.matrix import MATRIX
 from tests.chart.promtool import (
@@ -75,7 +76,14 @@ def violations(value, enforcement="deny", namespace="shop"):
     return series(VIOLATIONS, WEBHOOK, value, enforcement=enforcement, **labels)
 
 
+def grant_that_ends_in(seconds):
+    metric = "usher_webhook_grant_expiry_timestamp_seconds"
+    return series(metric, WEBHOOK, seconds, grant="ledger-migration")
+
+
 FAULTS = [
+    ("UsherGrantExpires", grant_that_ends_in(EXPIRY_NOTICE.total_seconds())),
+    ("UsherGrantExpires", grant_that_ends_in(-DAY)),
     ("UsherWritesDenied", violations(fresh(1))),
     # A ReplicaSet's controller at its longest delay
     ("UsherWritesDenied", violations(lambda now: 1 + now * 60 // 1000)),
@@ -245,6 +253,12 @@ def test_old_events_raise_no_alert_when_prometheus_starts_or_scrapes_again():
     count_single_events(metrics, lambda now: ends(3, gap.start)(now) if now in gap else 3)
     for scraped in (API_SERVER, WEBHOOK, LEADER):
         metrics.set("up", scraped, lambda now: int(now not in gap))
+    assert metrics.fired() == set()
+
+
+def test_grant_raises_no_alert_before_the_webhook_warns_of_it():
+    metrics = Metrics()
+    grant_that_ends_in(EXPIRY_NOTICE.total_seconds() + HOUR)(metrics)
     assert metrics.fired() == set()
 
 

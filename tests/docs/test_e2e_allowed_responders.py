@@ -1,15 +1,19 @@
 """Follows docs/guards.md from an empty table of responders to denials, and onboards a tenant."""
 
 import json
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from rules.pod.responder_lists import OWN_RESPONDERS
+from rules.text.times import format_time
+from tests.builders.grants import FLUSH, with_owner
 from tests.builders.policy_manifests import FAILOVER, workload
 from tests.chart.shared_release import SMALL, cluster, release
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually
 from tests.examples.shell import ROOT, blocks, page
+from tests.patience import PATIENCE
 from tests.rules.revising import policy
 
 __all__ = ["cluster", "release"]
@@ -17,6 +21,8 @@ pytestmark = pytest.mark.e2e
 
 AHEAD = FAILOVER | {"priority": 90000}
 MESH = ("mesh.acme.io/drain", 95000)
+GRANT_LIVES = (timedelta(seconds=40), timedelta(minutes=2), timedelta(minutes=10))
+"""The first grant that outlasts the installation is used."""
 TEAM = ("--as=lead", "--as-group=shop-team")
 
 
@@ -72,7 +78,7 @@ def assert_only_a_cluster_policy_may_add_any_responder(cluster):
 
 def test_table_goes_from_an_audit_to_denials_with_an_exempt_namespace(cluster, release, tmp_path):
     terminal = Terminal(cluster, tmp_path)
-    (table,) = (each for each in blocks(page("guards.md"), "yaml") if "allowedResponders" in each)
+    (table,) = (each for each in blocks(page("guards.md"), "yaml") if "# responders.yaml" in each)
     terminal.files["responders.yaml"] = table
     assert table.partition("\n")[2] in (ROOT / "README.md").read_text()
     release.install(SMALL | {"registration.pods.policies": True})
@@ -143,3 +149,50 @@ def test_onboarded_tenant_sees_evictions_and_runs_its_own_responder(cluster, rel
     assert created.returncode == 0, created.stderr
     assert may("get", "resourcequota", "-o=jsonpath={.items[0].metadata.name}")
     assert "No evictions" in terminal.run(f"usher status -n shop {' '.join(TEAM)}")
+
+
+def install_grants(release, folder, until):
+    (text,) = (each for each in blocks(page("guards.md"), "yaml") if "responderGrants" in each)
+    values = folder / "grants.yaml"
+    values.write_text(text.replace("2027-03-01", format_time(until)))
+    release.install(SMALL | {"enforce.allowed-responders": "deny"}, f"--values={values}")
+    release.await_verdicts()
+
+
+def test_guides_grant_expires_without_a_rollout_and_takes_no_workload_down(
+    cluster, release, tmp_path
+):
+    def kubectl(*arguments):
+        return cluster.plane.kubectl(*arguments, "-n", "payments", check=True)
+
+    def ledger(kind, name):
+        labels = {"app": "ledger"}
+        spec = {"replicas": 0, "selector": {"matchLabels": labels}} if kind == "Deployment" else {}
+        return workload(kind, name=name, namespace="payments", labels=labels, own=[AHEAD], **spec)
+
+    for name in ("payments", "team-a"):
+        create_namespace(cluster, name)
+    for life in GRANT_LIVES:
+        install_grants(release, tmp_path, datetime.now(UTC) + life)
+        created = create(cluster, ledger("Deployment", "ledger"))
+        if "which expired at" not in created.stderr:
+            break
+        release.clear()
+    assert (created.returncode, "which expires at" in created.stderr) == (0, True), created.stderr
+    assert response(cluster, pod("team-a", FLUSH)) == "nothing"
+    assert response(cluster, pod("payments", FLUSH)) == "a denial"
+
+    eventually(
+        lambda: response(cluster, ledger("Deployment", "new")) == "a denial",
+        "the grant expires",
+        patience=life.total_seconds() + PATIENCE,
+    )
+    assert "which expired at" in kubectl("set", "image", "deployment/ledger", "c=new").stderr
+    assert "which expired at" in kubectl("rollout", "restart", "deployment/ledger").stderr
+    kubectl("scale", "deployment/ledger", "--replicas=1")
+    assert response(cluster, ledger("Pod", "bare")) == "a denial"
+    replacement = with_owner(ledger("Pod", "replacement"))
+    assert response(cluster, replacement) == "a warning"
+
+    run_step(Terminal(cluster, tmp_path), "When a grant ends")
+    eventually(lambda: response(cluster, replacement) == "a denial", "the grant is removed")

@@ -1,12 +1,16 @@
 """The counters of violations by namespace."""
 
+from msgspec.structs import replace
 from prometheus_client import CollectorRegistry
 
 from cluster.process.metrics import MAX_SERIES, OTHER_NAMESPACES, MetricFactory, NamespaceCounter
-from rules.evaluate import Policy
-from rules.rule import Enforcement
-from tests.builders.reviews import eviction_request, review
+from rules.evaluate import Policy, Verdict, Violation
+from rules.field import Path, required
+from rules.rule import DenialReason, Enforcement
+from tests.builders.reviews import NOW, encoded, eviction_request, review
 from tests.webhook.running import running
+from webhook.metrics import WebhookMetrics
+from webhook.review import decode
 
 METRIC = "usher_webhook_guard_violations_total"
 BY_MODE = "usher_webhook_namespace_violations_total"
@@ -59,6 +63,23 @@ def test_namespaces_beyond_the_limit_share_one_series():
     counts = counted([*(f"team-{number}" for number in range(MAX_SERIES + 50)), "team-0"])
     assert len(counts) == MAX_SERIES + 1
     assert (counts["team-0"], counts[OTHER_NAMESPACES]) == (2, 50)
+
+
+def test_warnings_do_not_use_up_the_series_for_denials():
+    metrics, call = WebhookMetrics(), decode(encoded(review("CREATE", eviction_request())), NOW)
+
+    def record(namespace, mode):
+        violation = Violation(GUARD, required(Path("spec")), mode, DenialReason.INVALID)
+        metrics.record_validation(replace(call, namespace=namespace), Verdict((violation,)), 0)
+
+    def count(namespace, mode):
+        labels = {"rule": GUARD, "enforcement": mode, "resource_namespace": namespace}
+        return metrics.registry.get_sample_value(BY_MODE, labels)
+
+    for mode in (Enforcement.WARN, Enforcement.DENY):
+        for number in range(MAX_SERIES + 1):
+            record(f"team-{number}", mode)
+        assert count(f"team-{MAX_SERIES - 1}", mode) == count(OTHER_NAMESPACES, mode) == 1
 
 
 def test_text_that_is_no_namespace_name_never_becomes_a_label():

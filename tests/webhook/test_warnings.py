@@ -5,10 +5,18 @@ import json
 import pytest
 
 from cli.servers.webhook_settings import ServeOptions
+from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.facts import NO_FACTS
 from tests.builders.policy_manifests import workload
 from tests.builders.reviews import NOW, encoded, metadata, review
-from tests.builders.rollouts import DENIED_PODS, RESERVED, with_new_image
+from tests.builders.rollouts import (
+    DENIED_PODS,
+    KINDS,
+    RESERVED,
+    schema_of,
+    template_of,
+    with_new_image,
+)
 from webhook.endpoints import ValidatingEndpoint
 from webhook.metrics import WebhookMetrics
 from webhook.review import decode
@@ -98,6 +106,24 @@ def test_surge_label_on_a_deployment_but_not_its_template_gets_a_warning(templat
     assert response["allowed"] is True
     fields = [warning.partition(":")[0] for warning in response.get("warnings", ())]
     assert fields == ["metadata.labels[usher.dev/surge]"] * count
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("place", ["nowhere", "annotation", "field"])
+def test_list_in_a_workloads_own_metadata_gets_a_warning_unless_its_template_has_one(kind, place):
+    document = workload(kind, own=FAILOVER if place == "annotation" else ())
+    if place == "field":
+        template_of(document)["spec"]["evictionResponders"] = FAILOVER
+    document["metadata"]["annotations"] = {RESPONDERS_ANNOTATION: json.dumps(FAILOVER)}
+    group, _, version = document["apiVersion"].rpartition("/")
+    response = respond(review("CREATE", document, kind=(group, version, kind)))
+    assert response["allowed"] is True
+    expected = (
+        f"metadata.annotations[{RESPONDERS_ANNOTATION}]: has no effect here: only pods have "
+        f"responders; move it to {schema_of(document).root}.metadata.annotations"
+    )
+    warnings = [each[: len(expected)] for each in response.get("warnings", ())]
+    assert warnings == ([expected] if place == "nowhere" else [])
 
 
 def rollout_review(new, old):

@@ -28,7 +28,7 @@ _ADD_LABEL: Final = _patch(f"/metadata/labels/{ADMITTED_LABEL.replace('/', '~1')
 
 def label_if_admitted(review: Review, pending: PendingReview) -> PendingReview:
     """Add the label's patch to the gate's answer, if that admits the call. Raises DecodeError."""
-    labels = review.labels()
+    labels = review.metadata().labels
     if ADMITTED_LABEL in labels:
         return pending
 

@@ -27,12 +27,22 @@
 {{- include "usher.flags" (dict "log-format" .Values.log.format "log-level" .Values.log.level) -}}
 {{- end -}}
 
+{{/* A pattern for the key of a label, with an optional domain. The templates check keys, because
+     Helm's error for the schema's propertyNames does not say which grant has the key. */}}
+{{- define "usher.labelKeyPattern" -}}
+^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+{{- end -}}
+
 {{/* A table of responders as a JSON map, without the entries that null removes. Takes the `table`
      and its `path` in the values. */}}
 {{- define "usher.responderTable" -}}
 {{- $table := dict -}}
 {{- range $key, $range := .table -}}
 {{- if $range -}}
+{{- $isName := and (contains "/" $key) (regexMatch (include "usher.labelKeyPattern" $) (regexReplaceAll `/\*$` $key "/any")) -}}
+{{- if not (or $isName (eq $key "*")) -}}
+{{- fail (printf "%s: the key %q must be a responder's name, DOMAIN/* or *" $.path $key) -}}
+{{- end -}}
 {{- $ends := split "-" $range -}}
 {{- if or (gt (atoi $ends._0) (atoi $ends._1)) (gt (atoi $ends._1) 100000) -}}
 {{- fail (printf "%s: the range %s of %s must go from the lowest priority to the highest, which is at most 100000" $.path $range $key) -}}
@@ -59,6 +69,9 @@
 {{- $grant := dict "namespaces" .grant.namespaces "responders" $responders -}}
 {{- $labels := dict -}}
 {{- range $key, $value := .grant.podLabels -}}
+{{- if not (regexMatch (include "usher.labelKeyPattern" $) $key) -}}
+{{- fail (printf "%s: %q in podLabels is not the key of a label" $.path $key) -}}
+{{- end -}}
 {{- if kindIs "string" $value }}{{ $_ := set $labels $key $value }}{{ end -}}
 {{- end -}}
 {{- if $labels }}{{ $_ := set $grant "podLabels" $labels }}{{ end -}}

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from cli.command_line.policy_options import PolicyOptions
 from cluster.resources import NAMESPACES, POLICIES, VALIDATING_CONFIGURATIONS
 from rules.evaluate import Policy
 from rules.model.api import RESPONDERS_ANNOTATION
@@ -12,6 +13,7 @@ from rules.model.hold_record import RELEASE_ANNOTATION
 from rules.model.lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
 from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.rule import Enforcement
+from tests.builders.grants import AHEAD, LEDGER, grant_flags
 from tests.builders.reviews import POD_UID, metadata
 from tests.fakes.gate_cluster import FAILOVER, World, call, gated
 from tests.webhook.gate.calls import MESH, denial, hold_message
@@ -108,6 +110,16 @@ def test_responders_start_without_another_read_if_no_guard_denies(world, tmp_pat
     with gated(tmp_path, world, policy=policy) as site:
         assert hold_message(call(site))
     assert not [each for each in world.asked if VALIDATING_CONFIGURATIONS.name in each]
+
+
+@pytest.mark.parametrize(("app", "is_denied"), [("ledger", False), ("other", True)])
+def test_pod_whose_grant_has_expired_still_gets_a_replacement(world, tmp_path, app, is_denied):
+    grant = LEDGER | {"namespaces": ["default"], "until": "2001-01-01"}
+    policy = PolicyOptions(**grant_flags({"old": grant}), controllers=("usher",)).policy()
+    annotations = {RESPONDERS_ANNOTATION: json.dumps([AHEAD])}
+    world.put_pod(metadata=OWNED | {"labels": {"app": app}, "annotations": annotations})
+    with gated(tmp_path, world, policy=policy) as site:
+        assert call(site, userInfo=EVICTOR).response["allowed"] is not is_denied
 
 
 def test_replacement_gets_the_responders_of_the_current_policies(world, tmp_path):
