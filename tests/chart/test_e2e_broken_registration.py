@@ -200,7 +200,7 @@ def test_narrowed_gate_fails_the_check_the_probe_and_the_agents_test(drain):
     assert (probe.returncode, "in the namespace shop." in probe.stderr) == (1, True)
 
     helm_4(cluster, _VALUES)
-    eventually(lambda: _problems(cluster) == {}, "the remedy works")
+    eventually(lambda: _problems(cluster) == {}, "the edit is undone")
 
 
 @pytest.mark.exhaustive

@@ -31,6 +31,7 @@ def _missing_policies(forecast: Forecast) -> Iterator[Occurrence]:
     The policy or its binding is missing, or does not deny.
 
     Remedy: Apply Usher's manifests again.
+    See docs/outages.md.
     """
     return _policy_faults(forecast, Cause.POLICY_MISSING)
 
@@ -41,6 +42,7 @@ def _leftover_policies(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Apply Usher's manifests again. If you have removed the gate for good, delete the policy
     and its binding.
+    See docs/outages.md#if-usher-is-healthy.
     """
     return _policy_faults(forecast, Cause.POLICY_LEFT_OVER)
 
@@ -51,8 +53,9 @@ def _wide_policies(forecast: Forecast) -> Iterator[Occurrence]:
 
     The selectors, rules or match conditions of the gate's mutating webhooks were edited.
 
-    Remedy: Apply Usher's manifests again. To exclude evictions, set the chart value
+    Remedy: Undo that edit. To exclude evictions, set the chart value
     `registration.gate.namespaceSelector` or `registration.gate.matchConditions` instead.
+    See docs/outages.md#if-usher-is-healthy.
     """
     return _policy_faults(forecast, Cause.POLICY_TOO_WIDE)
 
@@ -65,6 +68,7 @@ def _opted_out_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Remove the label. If it is meant to stay, pass
     `--ignore namespace-opted-out=Namespace/NAME`.
+    See docs/outages.md#a-label-that-stays.
     """
     state = forecast.state
     if not (state.gate.probe is Probe.ANSWERED and state.does_gate_hold):
@@ -90,6 +94,7 @@ def _stopping_nodes(forecast: Forecast) -> Iterator[Occurrence]:
 
     Remedy: Let talosctl drain the nodes, or make sure that Usher answers first. If PDBs matter more
     than policies and responders, set the chart value `registration.gate.coverNamespaces=false`.
+    See docs/outages.md#tools-that-stop-the-node.
     """
     state = forecast.state
     if not state.is_installed or state.gate.mode != "hold":

@@ -26,9 +26,10 @@ _LEFT_OVER: Final = Fault(
     f"{APPLY}. If you have removed the gate for good, delete the policy and its binding",
 )
 _ALIGN: Final = (
-    f"to undo the edit, {APPLY}. To exclude evictions from both the gate and the policy, "
-    "set the chart value registration.gate.namespaceSelector or "
-    "registration.gate.matchConditions instead (docs/outages.md#if-usher-is-healthy)"
+    "undo the edit of the gate's MutatingWebhookConfigurations, and remove any patch that repeats "
+    "it. To exclude evictions from both the gate and the policy, set the chart value "
+    "registration.gate.namespaceSelector or registration.gate.matchConditions instead "
+    "(docs/outages.md#if-usher-is-healthy)"
 )
 
 
@@ -112,7 +113,10 @@ def _fault(
     if should_deny is False:
         return _LEFT_OVER if policy.denies or policy.fails_closed else None
     if should_deny and (gap := _describe_gap(policy)):
-        return Fault(Cause.POLICY_MISSING, gap, APPLY)
+        # An apply does not remove a selector that someone else has added.
+        is_narrowed = policy.is_bound and not policy.is_in_effect
+        remedy = f"delete the policy and its binding, and then {APPLY}" if is_narrowed else APPLY
+        return Fault(Cause.POLICY_MISSING, gap, remedy)
     if holds is False or not policy.denies:
         return None
     if excess := _describe_excess(policy, gate, namespaces):
