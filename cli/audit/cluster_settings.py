@@ -27,7 +27,7 @@ async def with_cluster_settings(
     if published := published_settings(configurations):
         return _override(published, options), None
     if denials:
-        cause = f"missing permission: {denials[0].permission}"
+        cause = f"no permission to {denials[0].permission}"
     elif any(hook.belongs_to_usher for each in configurations for hook in each.webhooks):
         cause = f"the annotation {ADMISSION_SETTINGS} is missing, invalid or there twice"
     else:

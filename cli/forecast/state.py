@@ -30,6 +30,7 @@ from cluster.installation.registration.webhooks import (
 from cluster.key import Key
 from controller.add_ons.surge.deployments import AutoscalerObject, DeploymentObject
 from drain.node import Node
+from rules.admission.prediction import PodDenial
 from rules.field import Path
 from rules.model.api import EvictionRequest, ObjectMeta
 from rules.model.policies import selector_matches
@@ -97,6 +98,10 @@ class ClusterState:
     """Whether all PDBs and policies could be listed, and the labels that policies select."""
     unreadable: Sequence[UnreadableObject] = ()
     """The listed objects that no other field has, because they cannot be decoded."""
+    denied_cron_jobs: Mapping[str, PodDenial] = field(default_factory=dict)
+    """Why Usher would deny a CronJob's pods, by its subject."""
+    unchecked_cron_jobs: Sequence[str] = ()
+    """Those for which that depends on settings that are unknown."""
     outage_policies: Sequence[OutagePolicy] | None = None
     policy_faults: Mapping[str, Fault] = field(default_factory=dict)
     """Of ``outage_policies``, by subject."""

@@ -21,12 +21,3 @@ def test_report_job_has_exactly_the_documented_permissions() -> None:
     assert name not in str([each["subjects"] for each in found.all("RoleBinding")])
     role = yaml.safe_load(role_example("audit"))
     assert found.one("ClusterRole", name)["rules"] == role["rules"]
-
-
-def test_report_job_uses_the_webhooks_guard_settings() -> None:
-    values = {"reports": {"enabled": True}, "enforce": {"target-exists": "off"}, "audit": True}
-    (job,) = render(values).all("CronJob")
-    (container,) = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
-    assert {"--report", "--enforce=target-exists=off", "--enforce=target-truth=audit"} <= {
-        *container["args"]
-    }

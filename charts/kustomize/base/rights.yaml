@@ -644,6 +644,7 @@ rules:
   - batch
   resources:
   - jobs
+  - cronjobs
   verbs:
   - list
 - apiGroups:

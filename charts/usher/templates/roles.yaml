@@ -130,7 +130,7 @@ rules:
     resources: [deployments, replicasets, statefulsets]
     verbs: [list]
   - apiGroups: [batch]
-    resources: [jobs]
+    resources: [jobs, cronjobs]
     verbs: [list]
   - apiGroups: [argoproj.io]
     resources: [rollouts]

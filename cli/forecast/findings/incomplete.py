@@ -38,6 +38,7 @@ _TOPICS: Final = {
     "persistentvolumeclaims": "whether a replacement still has its claim",
     "csinodes": "which nodes can attach a pod's volume",
     "replicasets": "what a replacement requests",
+    "cronjobs": "whether Usher admits a CronJob's pods",
     "deployments": "whether surge can start a second pod",
     "horizontalpodautoscalers": "whether surge can start a second pod",
     "resourcequotas": "whether a quota admits a second pod or a hold",
@@ -47,6 +48,10 @@ _TOPICS: Final = {
 _STORAGE: Final = ("persistentvolumes", "persistentvolumeclaims", "csinodes")
 _MAKE_SURE: Final = "make sure that a replacement can start elsewhere"
 _AWAITED: Final = "The drain would wait for its replacement"
+_FIX_SETTINGS: Final = (
+    "finish Usher's rollout, or correct the annotation "
+    "(docs/validate-and-audit.md#use-the-clusters-settings)"
+)
 FINDINGS: Final = Findings()
 
 
@@ -171,9 +176,11 @@ def _skipped_checks(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(
                 each.subject,
                 f"has responders that a guard may deny in its replacements: {UNKNOWN_SETTINGS}",
-                "finish Usher's rollout, or correct the annotation "
-                "(docs/validate-and-audit.md#use-the-clusters-settings)",
+                _FIX_SETTINGS,
             )
+    for subject in () if forecast.selection else state.unchecked_cron_jobs:
+        message = f"has responders that a guard may deny in its pods: {UNKNOWN_SETTINGS}"
+        yield Occurrence(subject, message, _FIX_SETTINGS)
     for webhook in (each for each in required_pod_webhooks(state) if each.service is None):
         is_covering = any(covers_pod(webhook, each.pod, state) for each in forecast.evictions)
         if is_covering and not webhook.is_beside_api_server:

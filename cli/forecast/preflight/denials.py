@@ -13,13 +13,16 @@ from drain.disruption.selector_index import SelectorIndex
 from rules.admission.prediction import STRICTEST, NewPod, PodDenial, predict_denial
 from rules.admission.responders import responders_of
 from rules.evaluate import Policy
-from rules.model.policies import policy_selects_pod
+from rules.model.api import Pod
+from rules.model.policies import AnyPolicy, policy_selects_pod
 from rules.policy.validation import is_invalid_policy
 from rules.rule_parts.installation import Installation
 from rules.rule_parts.mutation import ApiMode
 
 _CHART_CONDITION: Final = "declares-responders"
 """It matches every new pod that a rule can deny."""
+ONLY_RULES: Final = Policy(installation=Installation())
+"""Stands for unknown settings. By default, no guard denies a pod."""
 UNKNOWN_SETTINGS: Final = (
     f"the annotation {ADMISSION_SETTINGS} of Usher's webhook configuration is missing, invalid, "
     "or differs from the webhook's flags"
@@ -46,23 +49,40 @@ def find_candidates(
     context: PreflightContext,
 ) -> Iterator[Candidate]:
     """Yield the replacements that one of the pod ``webhooks`` would see, and might deny."""
-    policies = SelectorIndex(
+    policies = valid_policies(context)
+    for pod in pods:
+        replacement = templates.replacement_of(pod)
+        new = with_lookups(replacement.pod, pod.metadata.namespace, policies, context)
+        if called := webhooks_that_may_deny(new, webhooks, context):
+            yield Candidate(pod, new, _doubt(replacement, called))
+
+
+def valid_policies(context: PreflightContext) -> SelectorIndex[AnyPolicy]:
+    return SelectorIndex(
         (each.metadata.namespace, each.spec.pod_selector, each)
         for each in context.policies or ()
         if not is_invalid_policy(each)
     )
-    for pod in pods:
-        replacement, namespace = templates.replacement_of(pod), pod.metadata.namespace
-        labels = replacement.pod.metadata.labels
-        called = [each for each in webhooks if each.selects(labels, context.labels_of(namespace))]
-        new = NewPod(
-            replacement.pod,
-            policies.candidates(namespace, labels),
-            context.labels_of(namespace),
-            is_native=context.mode is ApiMode.NATIVE,
-        )
-        if called and predict_denial(new, STRICTEST, context.now):
-            yield Candidate(pod, new, _doubt(replacement, called))
+
+
+def with_lookups(
+    pod: Pod, namespace: str, policies: SelectorIndex[AnyPolicy], context: PreflightContext
+) -> NewPod:
+    return NewPod(
+        pod,
+        policies.candidates(namespace, pod.metadata.labels),
+        context.labels_of(namespace),
+        is_native=context.mode is ApiMode.NATIVE,
+    )
+
+
+def webhooks_that_may_deny(
+    new: NewPod, webhooks: Iterable[Webhook], context: PreflightContext
+) -> list[Webhook]:
+    """Return those that select the pod, unless every installation admits it."""
+    labels = new.pod.metadata.labels
+    called = [each for each in webhooks if each.selects(labels, new.namespace_labels)]
+    return called if called and predict_denial(new, STRICTEST, context.now) else []
 
 
 def _doubt(replacement: Replacement, called: Iterable[Webhook]) -> str:
@@ -79,7 +99,7 @@ def find_denials(
     candidates: Iterable[Candidate], admission: Policy | None, context: PreflightContext
 ) -> dict[Key, DeniedReplacement]:
     """Without the webhook's settings, find only the violations of rules, which are not guards."""
-    found, settings = {}, admission or Policy(installation=Installation())
+    found, settings = {}, admission or ONLY_RULES
     for each in candidates:
         if denial := predict_denial(each.new, settings, context.now):
             doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
@@ -92,10 +112,10 @@ def find_denials(
 
 def find_unchecked(candidates: Iterable[Candidate]) -> frozenset[Key]:
     """Return the pods to report if the settings are unknown. A policy's ``wait`` is not enough."""
-    return frozenset(each.evicted.key for each in candidates if _has_responders(each.new))
+    return frozenset(each.evicted.key for each in candidates if has_responders(each.new))
 
 
-def _has_responders(new: NewPod) -> bool:
+def has_responders(new: NewPod) -> bool:
     labels = new.pod.metadata.labels
     policies = (p for p in new.policies if policy_selects_pod(p, labels, new.namespace_labels))
     return bool(responders_of(new.pod)) or any(each.spec.responders for each in policies)

@@ -24,6 +24,7 @@ from cli.forecast.prediction.replicas import (
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.results import responders_that_reported
+from cli.forecast.reading.cron_jobs import with_cron_jobs
 from cli.forecast.reading.lost_surges import with_lost_surges
 from cli.forecast.reading.preflight import (
     holds_by_pod_uid,
@@ -139,6 +140,7 @@ class CheckClient(RegistrationClient):
         state = await with_quotas(self, state, denials)
         state = await self._with_releases(state, denials)
         state = await self._with_replacements(state, denials)
+        state = await with_cron_jobs(self, state, denials)
         if any(map(deadline_failure_time, evictions)):
             read = list_readable(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())

@@ -65,7 +65,8 @@ def test_audit_reports_invalid_stored_objects(
     usher: Usher, cluster: Cluster, namespace: str
 ) -> None:
     clean = run_audit(usher, cluster, "-n", namespace)
-    assert (clean.exit_code, clean.stderr) == (0, "")
+    (note,) = clean.stderr.splitlines()
+    assert (clean.exit_code, "Usher's webhook is not registered" in note) == (0, True)
     assert (
         clean.stdout
         == f"1 kind, 1 object in namespace {namespace}: 0 errors, 0 warnings, 0 skipped\n"
@@ -153,13 +154,15 @@ def test_documented_permissions_are_necessary_and_sufficient(
     kept: list[Any] = []
     for rule in role["rules"]:
         if not {*rule["apiGroups"]} <= {*reports.split("/")} | SERVED:
-            continue  # of the other API for reports
+            continue  # of the other API for reports, or for the settings
         run = run_audit(usher, cluster, "--report", identity=stranger)
         assert run.exit_code == 3
         assert re.search(rf"to list ({'|'.join(rule['resources'])}) of API group", run.stderr)
         kept.append(rule)
         rbac.grant_everywhere(cluster, stranger, *kept)
-    assert run_audit(usher, cluster, "--report", identity=stranger).exit_code == 0
+    run = run_audit(usher, cluster, "--report", identity=stranger)
+    assert run.exit_code == 0
+    assert "warning: cannot read the cluster's settings (no permission to list valid" in run.stderr
 
 
 SERVED: Final = {group for group, _, _ in KIND_SCHEMAS}

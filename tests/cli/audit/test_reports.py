@@ -10,7 +10,14 @@ import pytest
 
 from cli.audit.policy_reports import APIS, MAX_RESULTS, policy_reports
 from cli.manifests.object_name import ObjectName
-from cli.validation.report.findings import DocumentReport, FileReport, Finding, Report, Severity
+from cli.validation.report.findings import (
+    DocumentReport,
+    FileReport,
+    Finding,
+    Notice,
+    Report,
+    Severity,
+)
 from tests.builders.policy_report_crds import KINDS, report_definitions
 from tests.cli.conftest import NOW, Usher
 from tests.e2e.objects import eviction
@@ -58,6 +65,16 @@ def test_summary_counts_passes_failures_and_warnings() -> None:
     assert [result["result"] for result in made["db"]["results"]] == ["fail", "warn"]
     assert made["web"]["summary"]["pass"] == 1
     assert made["web"]["results"] == []
+
+
+def test_every_report_repeats_a_warning_about_the_whole_audit() -> None:
+    notices = [Notice("cannot read the settings", is_warning=True), Notice("only a note")]
+    files = [FileReport("it", (document("db"), document("web")))]
+    report = Report(datetime(2026, 7, 1, tzinfo=UTC), files, notices)
+    found = [write.document for write in policy_reports(report, APIS[0])]
+    assert [each["summary"]["error"] for each in found] == [1, 1]
+    for (result,) in (each["results"] for each in found):
+        assert (result["result"], result["message"]) == ("error", "cannot read the settings")
 
 
 def test_a_report_fits_into_etcd() -> None:

@@ -700,6 +700,7 @@ def test_pods_of_an_excluded_namespace_are_protected_in_another(bed, tmp_path):
 
 def test_every_problem_that_check_can_report_has_a_test_of_its_remedy():
     elsewhere = {"gate-not-answering", "gate-wrong-secret", "paused", "missing-permission"}
+    elsewhere |= {"cronjob-denied"}  # tests/chart/test_e2e_admission_settings.py
     elsewhere |= {"replacement-denied"}  # test_e2e_check.py
     elsewhere |= {"broken-registration", "admission-policy-missing"}  # in tests/chart
     elsewhere |= {"namespace-opted-out", "outage-policy-missing"}  # in tests/chart
