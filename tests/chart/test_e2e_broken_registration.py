@@ -33,7 +33,7 @@ _TARGETS = (
     ConfigurationRef(MUTATING_CONFIGURATIONS, "usher-gate"),
     ConfigurationRef(VALIDATING_CONFIGURATIONS, "usher"),
 )
-_PREFIXES = ("gate", "broken", "outage", "namespace", "no-leader")
+_PREFIXES = ("gate", "broken", "outage", "namespace")
 _VALUES = {"registration.gate.namespaceSelector": {"matchLabels": {"drains": "gated"}}}
 
 
@@ -218,6 +218,7 @@ def test_leftover_binding_and_forgotten_label_end_with_their_remedies(drain):
     kubectl(*_patch(binding, "/spec/validationActions", ["Deny"]), check=True)
     assert list(_problems(cluster)) == ["outage-policy-left-over"]
     assert _monitor(cluster)[0] == [Cause.POLICY_LEFT_OVER]
+    kubectl("delete", binding, check=True)
     helm_4(cluster, uncovered)
     assert _problems(cluster) == {}
     helm_4(cluster, _VALUES | {"registration.gate.coverNamespaces": True})
@@ -282,6 +283,7 @@ def test_unknown_crd_fails_evictions_only_while_usher_is_down(drain):
     drain.pods.create("plain")
     # The API server looks for the new kind at once, but would remember one that was deleted.
     kubectl(*_patch("validatingadmissionpolicy/usher-gate", "/spec/paramKind/kind", "New"))
+    cluster.await_rollout()
     assert _usher(cluster, "probe", "-n", NAMESPACE).returncode == 0
     assert (_problems(cluster), _monitor(cluster)) == ({}, ([], []))
 

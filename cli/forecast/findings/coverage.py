@@ -40,8 +40,9 @@ def _missing_policies(forecast: Forecast) -> Iterator[Occurrence]:
 def _leftover_policies(forecast: Forecast) -> Iterator[Occurrence]:
     """An admission policy can deny evictions, although the gate does not hold pods.
 
-    Remedy: Apply Usher's manifests again. If you have removed the gate for good, delete the policy
-    and its binding.
+    Or the chart has turned the policy off, and its binding still denies.
+
+    Remedy: Delete the policy's binding, and then apply Usher's manifests again.
     See docs/outages.md#if-usher-is-healthy.
     """
     return _policy_faults(forecast, Cause.POLICY_LEFT_OVER)

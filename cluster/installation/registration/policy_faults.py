@@ -22,8 +22,10 @@ _AKS_LABELS: Final = {"control-plane": "true", "kubernetes.azure.com/managedby":
 _UNPROTECTED: Final = "so this admission policy protects no pod while Usher is down"
 _LEFT_OVER: Final = Fault(
     Cause.POLICY_LEFT_OVER,
-    "is a leftover admission policy, which can deny evictions although the gate does not hold pods",
-    f"{APPLY}. If you have removed the gate for good, delete the policy and its binding",
+    "is a leftover admission policy. It can deny evictions, although the gate does not hold pods "
+    "or the chart has turned this policy off",
+    # An apply does not remove an action that someone else has added.
+    f"delete the ValidatingAdmissionPolicyBinding of the same name, and then {APPLY}",
 )
 _ALIGN: Final = (
     "undo the edit of the gate's MutatingWebhookConfigurations, and remove any patch that repeats "
