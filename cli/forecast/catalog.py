@@ -13,6 +13,7 @@ from cli.forecast.findings import (
     coverage,
     cron_jobs,
     expired_requests,
+    grants,
     incomplete,
     installation,
     limits,
@@ -53,6 +54,7 @@ FINDINGS: Final[dict[str, Finding]] = {
         *stops.FINDINGS,
         *lost_holds.FINDINGS,
         *expired_requests.FINDINGS,
+        *grants.FINDINGS,
         *limits.FINDINGS,
     )
 }

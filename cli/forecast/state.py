@@ -32,6 +32,7 @@ from controller.add_ons.surge.deployments import AutoscalerObject, DeploymentObj
 from drain.node import Node
 from rules.admission.prediction import PodDenial
 from rules.field import Path
+from rules.guards.allowed_responders import EndingGrant
 from rules.model.api import EvictionRequest, ObjectMeta
 from rules.model.policies import selector_matches
 from rules.policy.coverage import is_lifted
@@ -102,6 +103,8 @@ class ClusterState:
     """Why Usher would deny a CronJob's pods, by its subject."""
     unchecked_cron_jobs: Sequence[str] = ()
     """Those for which that depends on settings that are unknown."""
+    ending_grants: Mapping[str, Sequence[EndingGrant]] = field(default_factory=dict)
+    """The webhook's warnings about the grants that a workload needs, by its subject."""
     outage_policies: Sequence[OutagePolicy] | None = None
     policy_faults: Mapping[str, Fault] = field(default_factory=dict)
     """Of ``outage_policies``, by subject."""

@@ -115,5 +115,10 @@ class Grants:
             for grants in by_label.values():
                 yield from grants
 
+    def ending_namespaces(self, now: datetime) -> set[str]:
+        """Return the namespaces of the grants that expire soon, or have expired."""
+        ending = (each for each in self.by_name.values() if each.state(now) is not GrantState.VALID)
+        return {namespace for grant in ending for namespace in grant.namespaces}
+
     def _entries(self, name: str, namespace: str) -> list[_GrantsByLabel]:
         return [found for key in _keys_for(name) if (found := self._index.get((namespace, key)))]

@@ -7,8 +7,9 @@ import pytest
 
 from rules.pod.responder_lists import OWN_RESPONDERS
 from rules.text.times import format_time
-from tests.builders.grants import FLUSH, with_owner
+from tests.builders.grants import FLUSH, LEDGER, with_owner
 from tests.builders.policy_manifests import FAILOVER, workload
+from tests.builders.rollouts import template_of
 from tests.chart.shared_release import SMALL, cluster, release
 from tests.docs.answer import Answer, Terminal
 from tests.e2e.waiting import eventually
@@ -21,7 +22,7 @@ pytestmark = pytest.mark.e2e
 
 AHEAD = FAILOVER | {"priority": 90000}
 MESH = ("mesh.acme.io/drain", 95000)
-GRANT_LIVES = (timedelta(seconds=40), timedelta(minutes=2), timedelta(minutes=10))
+GRANT_LIVES = (timedelta(seconds=70), timedelta(minutes=4))
 """The first grant that outlasts the installation is used."""
 TEAM = ("--as=lead", "--as-group=shop-team")
 
@@ -152,10 +153,14 @@ def test_onboarded_tenant_sees_evictions_and_runs_its_own_responder(cluster, rel
 
 
 def install_grants(release, folder, until):
+    """Install the guide's grants among a thousand others."""
     (text,) = (each for each in blocks(page("guards.md"), "yaml") if "responderGrants" in each)
     values = folder / "grants.yaml"
     values.write_text(text.replace("2027-03-01", format_time(until)))
-    release.install(SMALL | {"enforce.allowed-responders": "deny"}, f"--values={values}")
+    others = {f"other-{n}": LEDGER | {"namespaces": [f"other-{n}"]} for n in range(1000)}
+    more = folder / "others.json"
+    more.write_text(json.dumps({"webhook": {"responderGrants": others}}))
+    release.install(SMALL | {"enforce.allowed-responders": "deny"}, f"--values={values},{more}")
     release.await_verdicts()
 
 
@@ -170,13 +175,18 @@ def test_guides_grant_expires_without_a_rollout_and_takes_no_workload_down(
         spec = {"replicas": 0, "selector": {"matchLabels": labels}} if kind == "Deployment" else {}
         return workload(kind, name=name, namespace="payments", labels=labels, own=[AHEAD], **spec)
 
+    nightly = ledger("CronJob", "nightly")
+    nightly["spec"]["schedule"] = "@yearly"
+    template_of(nightly)["spec"]["restartPolicy"] = "Never"
+    workloads = [ledger("Deployment", "ledger"), nightly]
     for name in ("payments", "team-a"):
         create_namespace(cluster, name)
     for life in GRANT_LIVES:
         install_grants(release, tmp_path, datetime.now(UTC) + life)
-        created = create(cluster, ledger("Deployment", "ledger"))
+        created = create(cluster, {"apiVersion": "v1", "kind": "List", "items": workloads})
         if "which expired at" not in created.stderr:
             break
+        kubectl("delete", "deployments,cronjobs", "--all")
         release.clear()
     assert (created.returncode, "which expires at" in created.stderr) == (0, True), created.stderr
     assert response(cluster, pod("team-a", FLUSH)) == "nothing"
@@ -194,5 +204,11 @@ def test_guides_grant_expires_without_a_rollout_and_takes_no_workload_down(
     replacement = with_owner(ledger("Pod", "replacement"))
     assert response(cluster, replacement) == "a warning"
 
-    run_step(Terminal(cluster, tmp_path), "When a grant ends")
-    eventually(lambda: response(cluster, replacement) == "a denial", "the grant is removed")
+    terminal = Terminal(cluster, tmp_path)
+    assert "ledger-migration" in terminal.run("usher audit -n payments", exit_code=1)
+    assert "expiring-grant" in terminal.run("usher check -n payments || true")
+    kubectl("create", "job", "tonight", "--from=cronjob/nightly", "--dry-run=server")
+
+    run_step(terminal, "When a grant ends")
+    another = with_owner(ledger("Pod", "another"))
+    eventually(lambda: response(cluster, another) == "a denial", "the grant is removed")

@@ -249,6 +249,12 @@ def test_warning_about_a_grant_does_not_hide_a_forged_addition():
     assert modes(pod, now=EXPIRING, facts=facts_of()) == ["warn", "deny"]
 
 
+def test_only_the_namespaces_of_ending_grants_need_a_search():
+    ending = settings().responder_grants.ending_namespaces
+    assert ending(VALID) == set()
+    assert ending(EXPIRING) == ending(EXPIRED) == {"payments"}
+
+
 def test_settings_are_equal_if_their_grants_are():
     same, other = settings(dict(reversed(GRANTS.items()))), settings({"team-a": TEAM})
     assert settings() == same != other

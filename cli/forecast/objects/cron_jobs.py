@@ -1,6 +1,11 @@
 """A CronJob, with the part of its pod template that admission judges."""
 
+from typing import Final
+
+from cluster.resources import Resource
 from rules.model.api import ApiType, ObjectMeta, OwnerReference, Pod
+
+CRON_JOBS: Final = Resource("batch", "v1", "cronjobs")
 
 
 class _JobSpec(ApiType):

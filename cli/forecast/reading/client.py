@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Iterable, Sequence
 from dataclasses import replace
-from itertools import chain
 
 import click
 
@@ -25,6 +24,7 @@ from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.results import responders_that_reported
 from cli.forecast.reading.cron_jobs import with_cron_jobs
+from cli.forecast.reading.grants import with_ending_grants
 from cli.forecast.reading.lost_surges import with_lost_surges
 from cli.forecast.reading.preflight import (
     holds_by_pod_uid,
@@ -58,7 +58,7 @@ from rules.model.api import ApiType, Eviction, EvictionRequest
 from rules.model.decode import decode
 from rules.rule_parts.mutation import ApiMode
 
-_Configurations = dict[ConfigurationKey, Sequence[Webhook]]
+_Configurations = dict[ConfigurationKey, WebhookConfiguration]
 
 
 class CheckClient(RegistrationClient):
@@ -110,7 +110,7 @@ class CheckClient(RegistrationClient):
             policies.add_to(context),
             pods=pods or (),
             room_doubt=other_pods[0].permission if other_pods else "",
-            webhooks=None if configurations is None else list(chain(*configurations.values())),
+            webhooks=None if configurations is None else _active_webhooks(configurations),
             leadership=leadership,
             held_leases=found_leases.held_leases if found_leases else (),
             is_api_served=is_served,
@@ -134,13 +134,16 @@ class CheckClient(RegistrationClient):
     ) -> ClusterState:
         """Add what only refines the report, so that a missing permission is only a note."""
         if configurations is not None:
-            state = await with_registration(self, state, configurations, denials)
+            webhooks = {key: each.active_webhooks for key, each in configurations.items()}
+            state = await with_registration(self, state, webhooks, denials)
         state = await with_surroundings(self, state, denials)
         state = await with_lost_surges(self, state, denials)
         state = await with_quotas(self, state, denials)
         state = await self._with_releases(state, denials)
         state = await self._with_replacements(state, denials)
         state = await with_cron_jobs(self, state, denials)
+        if configurations is not None:
+            state = await with_ending_grants(self, state, configurations.values(), denials)
         if any(map(deadline_failure_time, evictions)):
             read = list_readable(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
             state = replace(state, requests=await if_permitted(read, denials) or ())
@@ -190,10 +193,14 @@ class CheckClient(RegistrationClient):
 
     async def _list_configurations(self) -> _Configurations:
         return {
-            ConfigurationKey(resource, each.metadata.name): each.active_webhooks
+            ConfigurationKey(resource, each.metadata.name): each
             for resource in KINDS
             for each in await list_readable(self, resource, WebhookConfiguration)
         }
+
+
+def _active_webhooks(configurations: _Configurations) -> list[Webhook]:
+    return [webhook for each in configurations.values() for webhook in each.active_webhooks]
 
 
 def _choose_leadership(found: FoundLeases) -> Leadership:

@@ -1,11 +1,10 @@
 """Find the CronJobs whose pods Usher would deny. Between two runs, no pod shows that."""
 
 from dataclasses import replace
-from typing import Final
 
 from cli.connection.published_settings import published_settings
 from cli.connection.unreadable import list_readable
-from cli.forecast.objects.cron_jobs import CronJob
+from cli.forecast.objects.cron_jobs import CRON_JOBS, CronJob
 from cli.forecast.preflight.denials import (
     ONLY_RULES,
     has_responders,
@@ -18,10 +17,8 @@ from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.installation.registration.webhooks import POD_WEBHOOK, WebhookConfiguration
 from cluster.reads import if_permitted
-from cluster.resources import VALIDATING_CONFIGURATIONS, Resource
+from cluster.resources import VALIDATING_CONFIGURATIONS
 from rules.admission.prediction import NewPod, predict_denial
-
-_CRON_JOBS: Final = Resource("batch", "v1", "cronjobs")
 
 
 async def with_cron_jobs(
@@ -50,7 +47,7 @@ async def _list_candidates(
     webhooks = [each for each in state.webhooks or () if each.name == POD_WEBHOOK]
     if not webhooks:
         return {}
-    read = list_readable(cluster, _CRON_JOBS, CronJob, state.namespace)
+    read = list_readable(cluster, CRON_JOBS, CronJob, state.namespace)
     policies, found = valid_policies(state.context), {}
     for each in await if_permitted(read, denials) or ():
         new = with_lookups(each.next_pod(), each.metadata.namespace, policies, state.context)
