@@ -48,8 +48,9 @@ def pod_settings_digest(policy: Policy) -> str:
         (policy.enforcement_for(each), policy.namespace_enforcement.get(each.name, {}))
         for each in _GUARDS
     ]
-    tables = (policy.allowed_responders, policy.responder_grants.by_name)
-    settings = (modes, policy.audit_only, policy.response_budget, tables)
+    settings = [modes, policy.audit_only, policy.response_budget, policy.allowed_responders]
+    if grants := policy.responder_grants.by_name:  # without any, the digest equals that of 0.16
+        settings.append(grants)
     return sha256(json.encode(settings, order="sorted")).hexdigest()[:12]
 
 

@@ -184,7 +184,8 @@ def test_policies_without_workloads_get_no_note(usher):
 
 
 def test_example_policies_get_no_note(usher):
-    run = usher("validate", *STRICTEST, ROOT / "examples/policies")
+    features = ("--wait-probes", "--wait-limit=7d")
+    run = usher("validate", *STRICTEST, *features, ROOT / "examples/policies")
     assert (run.exit_code, UNUSED in run.stdout) == (0, False), run.stdout
 
 
