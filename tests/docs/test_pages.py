@@ -176,6 +176,7 @@ _FOREIGN: Final = {
     "admission webhook",
     "denied the request",
     "ValidatingAdmissionPolicy",
+    "failed to find resource referenced by paramKind",
     "exceeded quota",
     # OpenSSL and aiohttp
     "certificate verify failed: unable to get local issuer certificate",

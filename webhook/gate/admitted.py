@@ -1,8 +1,8 @@
 """Label the eviction calls that the gate admits.
 
-The chart's admission policies deny a call without this label if its pod is held or a policy covers
-its namespace, so a failed call to the gate releases no such pod. A label, unlike an annotation,
-lets an object selector skip them before the API server collects their parameters.
+The chart's admission policies deny a call without this label if its pod is held or its namespace is
+covered, so a failed call to the gate releases no such pod. A label, unlike an annotation, lets an
+object selector skip them before the API server collects their parameters.
 """
 
 from base64 import b64encode
