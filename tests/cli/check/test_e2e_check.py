@@ -11,6 +11,7 @@ import pytest
 
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
+from rules.text.times import format_time
 from tests.cli.check.bed import SECRET, Workload, installed, ranked, serving, without_usher
 from tests.cli.check.users import run
 from tests.controller.program import reasons
@@ -20,6 +21,7 @@ from tests.e2e.api import MERGE_PATCH
 from tests.e2e.waiting import eventually
 from tests.gate.scene import FIRST, SECOND
 from tests.gate.tools import KubectlDrain
+from tests.patience import PATIENCE
 from tools.generate.rendering import render
 from webhook.gate import messages
 
@@ -458,6 +460,41 @@ def test_forced_drain_evicts_a_bare_pod_and_keeps_those_with_a_denied_replacemen
 
         result = usher(*drain, "--evict-without-replacement", "--timeout=60s")
         assert (result.exit_code, workload.list("pods")) == (0, [])
+
+
+def test_grant_expires_without_a_restart_and_its_workload_still_gets_pods(bed, check, tmp_path):
+    workload = Workload(bed.cluster).deploy(FIRST)
+    annotations = {RESPONDERS_ANNOTATION: json.dumps(ranked(FIRST))}
+    spec = {"containers": [{"name": "c", "image": "c"}]}
+    bare = {"metadata": {"name": "bare", "annotations": annotations}, "spec": spec}
+
+    def answer_about_grant():
+        answer = bed.cluster.api("POST", f"{workload.path('pods')}?dryRun=All", bare)
+        text = " ".join(answer.warnings) if answer.ok else answer.message
+        return answer if 'the grant "migration"' in text else None
+
+    for seconds in (10, 60, 300):  # until a grant outlasts the webhook's start
+        until = format_time(datetime.now(UTC) + timedelta(seconds=seconds))
+        grant = {"namespaces": [workload.namespace], "responders": {FIRST: "0-100000"}}
+        flags = (
+            "--enforce=allowed-responders=deny",
+            "--allowed-responders=other.acme.io/*=1000-2000",
+            f"--responder-grants=migration={json.dumps(grant | {'until': until})}",
+        )
+        with _denying_budget(bed, check, tmp_path, *flags):
+            if not eventually(answer_about_grant, "the new settings are in effect").ok:
+                continue
+            eventually(lambda: not answer_about_grant().ok, "it expires", seconds + PATIENCE)
+            for command in (("set", "image", "*=new"), ("scale", "--replicas=2")):
+                target = ("deployment/web", "-n", workload.namespace)
+                bed.cluster.plane.kubectl(*command[:-1], *target, command[-1], check=True)
+            eventually(lambda: _has_image(workload, "new"), "a new ReplicaSet creates a pod")
+            return
+    pytest.fail("every grant has expired before the webhook answered")
+
+
+def _has_image(workload, image):
+    return any(pod["spec"]["containers"][0]["image"] == image for pod in workload.list("pods"))
 
 
 @contextmanager
