@@ -151,7 +151,7 @@ def _error(
         # If an update could drop a grant's labels, its rollout would get no new pods.
         lost = grant_for(old)
         return _table_error(entry, context, lost) if lost else None
-    similar = next(context.grants.naming(entry.responder.name, context.namespace), None)
+    similar = context.grants.first_naming(entry.responder.name, context.namespace)
     return _table_error(entry, context, similar)
 
 

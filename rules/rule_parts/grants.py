@@ -1,6 +1,6 @@
 """The table of the guard ``allowed-responders``, and the grants that allow more than it does."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from enum import Enum, auto
 from operator import attrgetter
@@ -109,11 +109,10 @@ class Grants:
         ]
         return max(grants, key=attrgetter("until"), default=None)
 
-    def naming(self, name: str, namespace: str) -> Iterator[Grant]:
-        """Yield the namespace's grants with a key for the name, whatever else they require."""
-        for by_label in self._entries(name, namespace):
-            for grants in by_label.values():
-                yield from grants
+    def first_naming(self, name: str, namespace: str) -> Grant | None:
+        """Return a grant of the namespace with a key for the name, whatever else it requires."""
+        entries = self._entries(name, namespace)
+        return next((grants[0] for by_label in entries for grants in by_label.values()), None)
 
     def ending_namespaces(self, now: datetime) -> set[str]:
         """Return the namespaces of the grants that expire soon, or have expired."""
