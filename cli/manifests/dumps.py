@@ -10,8 +10,8 @@ import click
 from cli.manifests.objects import Manifest, nested_value, unpack_lists
 from cli.terminal.exits import InputError
 from cli.terminal.log_lines import echo_inert
-from cluster.files.content import decode_text
-from cluster.files.documents import Document, UnreadableDocument, read_documents
+from cluster.files.content import as_utf8, decode_text
+from cluster.files.documents import CUT_OFF, Document, UnreadableDocument, read_documents
 from cluster.files.lists import NeedsWholeText, read_item_by_item
 from rules.text.texts import printable
 
@@ -19,6 +19,11 @@ _DUMP_KINDS: Final = ("Node", "Pod", "PodDisruptionBudget", "Eviction", "Evictio
 _begins_an_object = re.compile(
     r'\s*(\{\s*"(apiVersion|kind|items|metadata|spec|status)"|[^{\[\s])'
 ).match
+_MAX_REPARSED_BYTES: Final = 2**20
+"""Parsing a whole text finds all of its errors, but takes up to 16 times its size in memory."""
+_YAML_START: Final = b"apiVersion: v1"
+_SERVER_ERROR: Final = b"Error from server"
+_has_text_before_json = re.compile(rb'(?:[^\s{#%-][^\n]*+\n){1,1000}+\{\s*"').match
 
 
 def is_dump(beginning: bytes) -> bool:
@@ -28,15 +33,35 @@ def is_dump(beginning: bytes) -> bool:
 
 def read_dump(name: str, data: bytes) -> Iterator[Manifest | UnreadableDocument]:
     """Yield a dump's objects and parse errors in order."""
+    if flaw := _flaw_of_capture(as_utf8(data)):
+        yield flaw
+        return
     last = (0, 0)
     try:
         for part in unpack_lists(read_item_by_item(data)):
             last = _place_in_file(part)
             yield part
-    except NeedsWholeText:
+    except NeedsWholeText as error:
+        if error.flaw and len(data) > _MAX_REPARSED_BYTES:
+            yield error.flaw
+            return
         for part in unpack_lists(read_documents(name, data, is_dump=True)):
             if isinstance(part, UnreadableDocument) or part.problems or _place_in_file(part) > last:
                 yield part
+
+
+def _flaw_of_capture(data: bytes) -> UnreadableDocument | None:
+    """Find what a failed kubectl or ``2>&1`` leaves in a dump, although it may be valid YAML."""
+    if _YAML_START.startswith(data):
+        return UnreadableDocument(1, f"holds no Kubernetes object; {CUT_OFF}")
+    start = data.find(b"\n" + _SERVER_ERROR) + 1
+    if data.startswith(_SERVER_ERROR, start):
+        message = "has an error message of kubectl, so objects may be missing; create it again"
+        return UnreadableDocument(1, message, data.count(b"\n", 0, start) + 1)
+    if _has_text_before_json(data):
+        message = "has text before its JSON, such as a warning of kubectl; create it without 2>&1"
+        return UnreadableDocument(1, message)
+    return None
 
 
 def _place_in_file(part: Manifest | UnreadableDocument) -> tuple[int, int]:

@@ -15,6 +15,7 @@ from cluster.files.content import (
     is_utf8,
     read_stream,
 )
+from cluster.files.documents import CUT_OFF
 from cluster.files.yaml_values import DEPTH_LIMIT
 from rules.model.decode import DecodeError, load
 
@@ -50,6 +51,8 @@ class JsonLine:
         except DecodeError as error:
             if "recursion limit" in error.detail:
                 raise DecodeError(DEPTH_LIMIT) from None
+            if "EOF while parsing" in error.detail:
+                raise DecodeError(f"{error.detail}; {CUT_OFF}") from None
             raise
 
     def __str__(self) -> str:

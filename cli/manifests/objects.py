@@ -9,7 +9,8 @@ from typing import Any
 from cli.manifests.object_name import ObjectName
 from cli.manifests.sources import STANDARD_INPUT, Source
 from cluster.files.content import MAX_BYTES
-from cluster.files.documents import Document, UnreadableDocument, read_documents
+from cluster.files.documents import CUT_OFF, Document, UnreadableDocument, read_documents
+from cluster.files.lists import is_cut_list
 from cluster.files.positions import SourcePosition, locate_field_path
 from cluster.files.yaml_values import DocumentError
 from rules.model.decode import KIND_SCHEMAS, KindSchema
@@ -91,19 +92,32 @@ def unpack_lists(
     for document in documents:
         if isinstance(document, UnreadableDocument):
             yield document
+        elif is_cut_list(document.value):
+            message = f"must end with 'kind: List'; {CUT_OFF}"
+            yield UnreadableDocument(document.number, message, document.position.line)
         else:
             yield from _unpack_list_items(document)
 
 
+def list_items(value: Any) -> list[Any] | None:
+    """Return the items of a List or a typed list, such as a PodList. None for any other value."""
+    if not _string_field(value, "kind").endswith("List"):
+        return None
+    items = value.get("items")
+    if items is None and value.keys() <= {"apiVersion", "kind", "metadata", "items"}:
+        # Go writes an empty list as null. A named object only has a kind that ends like a list's.
+        return None if nested_value(value, "metadata", "name") else []
+    return items if isinstance(items, list) else None
+
+
 def _unpack_list_items(document: Document) -> Iterator[Manifest]:
-    list_kind = _string_field(document.value, "kind")
-    items = document.value.get("items") if list_kind.endswith("List") else None
-    if not isinstance(items, list):
+    items = list_items(document.value)
+    if items is None:
         yield Manifest(document, document.value, document.problems)
         return
     problems = _errors_by_list_item(document.problems)
     api_version = _string_field(document.value, "apiVersion")
-    kind = list_kind.removesuffix("List")
+    kind = _string_field(document.value, "kind").removesuffix("List")
     for position, item in enumerate(items, document.first_item):
         value = item
         if kind and isinstance(item, dict):

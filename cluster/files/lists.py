@@ -5,6 +5,7 @@ This module only cuts the text. Each piece must be valid by itself, which also p
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
@@ -13,19 +14,25 @@ import msgspec
 import yaml
 
 from cluster.files.content import as_utf8
-from cluster.files.documents import Document, load_json
+from cluster.files.documents import CUT_OFF, Document, UnreadableDocument, load_json, read_documents
 from cluster.files.positions import SourcePosition, json_positions
-from cluster.files.yaml_values import read_yaml
+from cluster.files.yaml_values import UNKNOWN_ALIAS, read_yaml
 from rules.model.decode import DecodeError
 
 _starts_with_brace: Final = re.compile(rb"\s*\{").match
 _is_blank: Final = re.compile(rb"(---)?(\s|#[^\n]*+)*+").fullmatch
 _YAML_SEPARATOR: Final = re.compile(rb"\n(?=---\s)")
 _YAML_ITEMS: Final = re.compile(rb"^items:[ \t]*\r?\n(?=( *)- )", re.MULTILINE)
+_json_offset: Final = re.compile(r" \(byte (\d+)\)\Z").search
 
 
 class NeedsWholeText(Exception):  # noqa: N818 - a signal, not an error
     """The text has an error, or a feature such as an alias that reaches beyond one piece."""
+
+    def __init__(self, flaw: UnreadableDocument | None = None) -> None:
+        super().__init__()
+        self.flaw = flaw
+        """The error, as far as one piece shows it."""
 
 
 class _Pieces(NamedTuple):
@@ -35,11 +42,16 @@ class _Pieces(NamedTuple):
     head: bytes
     """Its text, with an empty list in place of ``items``."""
     items: Sequence[slice] = ()
+    gap: slice = slice(0, 0)
+    """The part of the file that ``head`` lacks."""
 
 
 class _Parsed(NamedTuple):
     value: Any
     places: Callable[[], SourcePosition]
+
+
+type _Parser = Callable[[bytes, _Cursor], _Parsed]
 
 
 class _JsonList(msgspec.Struct):
@@ -65,9 +77,20 @@ class _Cursor:
 def read_item_by_item(data: bytes) -> Iterator[Document]:
     """Yield each document, and a List once for each item. Raises NeedsWholeText at any point."""
     try:
-        yield from _read_pieces(as_utf8(data, "strict"))
-    except UnicodeError, RecursionError, DecodeError, msgspec.DecodeError, yaml.YAMLError:
+        data = as_utf8(data, "strict")
+        yield from _read_pieces(data)
+    except msgspec.DecodeError as error:
+        raise NeedsWholeText(_json_flaw(data, str(error))) from None
+    except UnicodeError, RecursionError:
         raise NeedsWholeText from None
+
+
+def is_cut_list(value: Any) -> bool:
+    """Whether a document is the start of a List in kubectl's YAML, which has the kind last."""
+    if not isinstance(value, dict) or value.get("apiVersion") != "v1":
+        return False
+    has_items = isinstance(value.get("items"), list)
+    return len(value) == 1 or (has_items and value.get("kind") in (None, "L", "Li", "Lis"))
 
 
 def _read_pieces(data: bytes) -> Iterator[Document]:
@@ -76,16 +99,56 @@ def _read_pieces(data: bytes) -> Iterator[Document]:
     cursor = _Cursor(data)
     documents = (each for each in cut(data) if not _is_blank(each.head))
     for number, pieces in enumerate(documents, 1):
-        head = parse(pieces.head, cursor.move_to(pieces.start))
-        if not pieces.items:
+        head = _parse_head(parse, data, pieces, cursor.move_to(pieces.start), number)
+        if not pieces.items or is_cut_list(head.value):
             yield Document(number, head.value, head.places)
-        elif not _is_empty_list(head.value):
+            continue
+        if not _is_empty_list(head.value):
             raise NeedsWholeText
         for index, span in enumerate(pieces.items):
             text = data[span] if is_json else data[span].replace(b"-", b" ", 1)
-            item = parse(text, cursor.move_to(span.start))
+            item = _parse_piece(parse, text, cursor.move_to(span.start), number)
             places = partial(_places_in_list, item.places)
             yield Document(number, head.value | {"items": [item.value]}, places, first_item=index)
+
+
+def _parse_head(
+    parse: _Parser, data: bytes, pieces: _Pieces, start: _Cursor, number: int
+) -> _Parsed:
+    try:
+        return _parse_piece(parse, pieces.head, start, number)
+    except NeedsWholeText as error:
+        flaw, gap = error.flaw, pieces.gap
+        if flaw and flaw.line > data.count(b"\n", 0, gap.start):
+            error.flaw = replace(flaw, line=flaw.line + data.count(b"\n", gap.start, gap.stop))
+        raise
+
+
+def _parse_piece(parse: _Parser, piece: bytes, start: _Cursor, number: int) -> _Parsed:
+    try:
+        return parse(piece, start)
+    except NeedsWholeText, UnicodeError, DecodeError, yaml.YAMLError:
+        raise NeedsWholeText(_first_flaw(piece, start.line - 1, number)) from None
+
+
+def _first_flaw(piece: bytes, lines_before: int, number: int) -> UnreadableDocument | None:
+    """Return the first error in a piece. Another piece may have the anchor of its aliases."""
+    for part in read_documents("piece", piece, is_dump=True):
+        for each in [part] if isinstance(part, UnreadableDocument) else part.problems:
+            if each.message != UNKNOWN_ALIAS:
+                line = lines_before + each.line
+                return UnreadableDocument(number, each.message, line, each.column)
+    return None
+
+
+def _json_flaw(data: bytes, error: str) -> UnreadableDocument:
+    """Describe an error of msgspec, which names no offset if it has reached the end."""
+    found = _json_offset(error)
+    offset = int(found[1]) if found else len(data)
+    problem = error[: found.start() if found else None].removeprefix("JSON is malformed: ")
+    if "truncated" in problem or (found and offset >= len(data) - 1):
+        problem = CUT_OFF
+    return UnreadableDocument(1, f"must be valid JSON: {problem}", data.count(b"\n", 0, offset) + 1)
 
 
 def _is_empty_list(value: Any) -> bool:
@@ -110,7 +173,7 @@ def _cut_json(data: bytes) -> Iterator[_Pieces]:
         (array,) = _find_spans(data, [items], whole.start)
         head = data[whole.start : array.start] + b"[]" + data[array.stop : whole.stop]
         spans = _find_spans(data, msgspec.json.decode(items, type=list[msgspec.Raw]), array.start)
-        yield _Pieces(whole.start, head, list(spans))
+        yield _Pieces(whole.start, head, list(spans), array)
 
 
 def _find_spans(data: bytes, parts: Sequence[msgspec.Raw], offset: int) -> Iterator[slice]:
@@ -139,7 +202,8 @@ def _cut_yaml(data: bytes) -> Iterator[_Pieces]:
             continue
         bounds = list(_item_bounds(data, key, end))
         head = data[start : key.start()] + b"items: []\n" + data[bounds[-1] : end]
-        yield _Pieces(start, head, [slice(*each) for each in pairwise(bounds)])
+        items = [slice(*each) for each in pairwise(bounds)]
+        yield _Pieces(start, head, items, slice(key.end(), bounds[-1]))
 
 
 def _item_bounds(data: bytes, key: re.Match[bytes], end: int) -> Iterator[int]:

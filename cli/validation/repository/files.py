@@ -68,6 +68,11 @@ def parsable_manifests(name: str, text: str) -> Iterator[Manifest]:
     return (part for part in read_manifests(name, text.encode()) if isinstance(part, Manifest))
 
 
+def has_only_objects(file: Path) -> bool:
+    parts = read_manifests(file.name, (read_text(file) or "").encode())
+    return all(isinstance(part, Manifest) and part.name.kind and part.name.name for part in parts)
+
+
 def is_in_chart_templates(path: Path) -> bool:
     return any(
         folder.name == "templates" and (folder.parent / "Chart.yaml").is_file()

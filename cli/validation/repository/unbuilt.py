@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from cli.validation.objects.mentions import has_mention
 from cli.validation.objects.patch_targets import OWN_KINDS
 from cli.validation.report.findings import Notice
+from cli.validation.repository.files import parsable_manifests
 from cli.validation.repository.kustomizations import Kustomization, Patch
 from rules.text.texts import printable
 
@@ -36,6 +37,12 @@ class Unbuilt:
         if self._unreadable:
             paths = ", ".join(self._unreadable)
             yield Notice(f"not searched for overlays, because they could not be read: {paths}")
+
+
+def has_own_object(text: str) -> bool:
+    """Whether a resource file has an object of Usher's API."""
+    manifests = parsable_manifests("resource", text) if has_mention(text) else ()
+    return any(has_mention(each.name.api_version) for each in manifests)
 
 
 def patches_usher(found: Kustomization, texts: Iterable[str]) -> bool:

@@ -102,6 +102,7 @@ DEPLOY_ONLY_THE_OVERLAY = {
     "flux": {"c/a.yaml": flux("apps/web/prod")},
     "flux-variable": {"c/a.yaml": flux("apps/${APP}/prod")},
     "flux-of-another-repository": {"c/a.yaml": flux("kustomize", **OCI)},
+    "flux-root-of-an-artifact": {"c/a.yaml": flux("", targetNamespace="tenant", **OCI)},
     "git-generator": {"a.yaml": directories({"path": "apps/*/prod"})},
     "git-generator-with-exclusion": {
         "a.yaml": directories({"path": "apps/*/*"}, {"path": "apps/*/base", "exclude": True})

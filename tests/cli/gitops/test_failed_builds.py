@@ -1,6 +1,7 @@
 """A failed build gives no false error, and its message shows no Secret."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -158,3 +159,65 @@ def test_finding_in_a_secrets_value_names_its_rule_but_quotes_nothing(usher):
     code, found, report = validate(usher, "secret.json")
     assert (code, len(found)) == (1, 1)
     assert PASSWORD not in json.dumps(report)
+
+
+@pytest.mark.parametrize(
+    "kustomization",
+    [
+        "resources: [db.yaml, copy.yaml]",
+        "resources: [db.yaml, gone.yaml]",
+        "resources: [db.yaml]\npatches: [{patch: '{apiVersion: v1, kind: Pod, metadata: {name: a}}'}]",
+    ],
+    ids=["duplicate", "missing-file", "patch-without-target"],
+)
+def test_failed_build_is_unchecked_only_if_it_has_one_of_ushers_objects(usher, kustomization):
+    write({"app/kustomization.yaml": kustomization, "app/db.yaml": POLICY, "app/copy.yaml": POLICY})
+    expected = (1, ["app/kustomization.yaml:1 note checked-mentions"])
+    assert validate(usher, FLAG, ".")[:2] == expected
+    assert validate(usher, FLAG, "--allow-unchecked", "app/kustomization.yaml", ".")[0] == 0
+    write({"app/db.yaml": SECRET, "app/copy.yaml": SECRET, "elsewhere.yaml": POLICY})
+    assert validate(usher, FLAG, ".")[:2] == (0, [])
+
+
+def all_outputs(usher):
+    formats = ["json", "sarif", "junit", "github"]
+    run = usher("validate", "-o", "text", *(f"-o{each}={each}.out" for each in formats), ".")
+    reports = [Path(f"{each}.out").read_text(encoding="utf-8") for each in formats]
+    return "\n".join([run.stdout, run.stderr, *reports])
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        f"components: ['https://ci:{PASSWORD}@git.example.com/a//b']",
+        f"components: ['https://{PASSWORD}@git.example.com/a']",
+        f"components: ['git::ssh://ci:a@b/{PASSWORD}@git.example.com/a']",
+        f"components: ['ci:{PASSWORD}@git.example.com:a/b']",
+        f"crds: ['https://git.example.com/a.json?ref=1&private_token={PASSWORD}']",
+        f"crds: ['${{SCHEME}}://ci:{PASSWORD}@git.example.com/a.json']",
+        f"configMapGenerator: [{{name: a, literals: [password={PASSWORD}, verbose]}}]",
+        f"configMapGenerator: [{{name: a, files: [password={PASSWORD}]}}]",
+        f"configMapGenerator: [{{name: a, files: ['url=https://db/{PASSWORD}']}}]",
+        f"configMapGenerator: [{{name: a, envs: [password=/{PASSWORD}]}}]",
+    ],
+)
+def test_no_report_repeats_a_password_or_a_literal(usher, more):
+    write({"kustomization.yaml": f"{OVERLAY}\n{more}", "db.yaml": POLICY, "secret.yaml": ""})
+    output = all_outputs(usher)
+    assert ("its patches were not applied" in output, PASSWORD in output) == (True, False)
+
+
+@pytest.mark.parametrize("generator", ["configMapGenerator", "secretGenerator"])
+def test_finding_in_a_literal_quotes_nothing(usher, generator):
+    responders = json.dumps([{"name": PASSWORD, "priority": 5000}])
+    values = json.dumps({"podAnnotations": {"usher.dev/eviction-responders": responders}})
+    literals = [f"values.yaml={values}", f"more=\npassword: {PASSWORD}\nvalues: {values}"]
+    write({"kustomization.yaml": json.dumps({generator: [{"name": "a", "literals": literals}]})})
+    output = all_outputs(usher)
+    assert ("kustomization.yaml:1" in output, PASSWORD in output) == (True, False), output
+
+
+def test_finding_repeats_no_password_of_a_url(usher):
+    write({"db.yaml": POLICY.replace("10m", f"https://ci:{PASSWORD}@db/a")})
+    output = all_outputs(usher)
+    assert ("https://***@db/a" in output, PASSWORD in output) == (True, False)

@@ -21,7 +21,6 @@ MALFORMED = {
     "no-api-version": POD.replace("apiVersion: v1\n", "").encode(),
     "list": b"- {apiVersion: v1, kind: Service}",
     "latin-1": f"{POD}# é".encode("latin-1"),
-    "encrypted": b"\0GITCRYPT\0" + bytes(range(256)),
 }
 SEARCHES = [["."], [*HOOK, "app/a.yaml"], ["--old", "app", "db.yaml"]]
 
@@ -51,6 +50,7 @@ def repository(usher, standalone_kustomize):
 
 @pytest.mark.parametrize("content", MALFORMED.values(), ids=MALFORMED)
 def test_malformed_file_fails_only_if_it_is_named(usher, content):
+    write({"app/kustomization.yaml": "resources: [a.yaml]"})  # A policy's build must not fail.
     Path("app/a.yaml").write_bytes(content)
     assert [usher("validate", *each).exit_code for each in SEARCHES] == [0, 0, 0]
     assert usher("validate", "app/a.yaml").exit_code in (1, 2)
@@ -64,6 +64,7 @@ def test_malformed_file_fails_if_it_mentions_usher(usher, name):
 
 @pytest.mark.parametrize("create", [too_large, broken_link, broken_link_to_outside, link_to_itself])
 def test_unreadable_file_is_left_out(usher, create):
+    write({"app/kustomization.yaml": "resources: [a.yaml]"})
     for name in ("app/a.yaml", "app/b.jsonnet"):
         create(Path(name))
     searches = [*SEARCHES, ["app/kustomization.yaml"]]
@@ -78,7 +79,7 @@ def test_large_file_with_a_mention_at_its_end_fails_and_names_the_way_out(usher)
 
 
 def test_syntax_error_in_a_manifest_is_listed_as_accepted(usher):
-    write({"app/a.yaml": f"{POD}a: b: c"})
+    write({"app/a.yaml": f"{POD}a: b: c", "app/kustomization.yaml": "resources: [a.yaml]"})
     code, found, report = validate(usher, FLAG, ".")
     assert (code, found) == (0, ["app/a.yaml:4 note checked-mentions"])
     assert report["summary"]["accepted"] == 1

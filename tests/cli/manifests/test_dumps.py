@@ -10,6 +10,7 @@ from textwrap import indent
 import pytest
 import yaml
 
+from cli.manifests import dumps
 from cli.manifests.dumps import read_dump
 from cli.manifests.objects import Manifest, read_manifests
 from cluster.files import documents
@@ -127,6 +128,82 @@ def test_one_finding_needs_neither_the_whole_list_nor_its_positions(form):
         tracemalloc.stop()
     assert position.members.keys() == {"containers"}
     assert peak < 3 * len(data)  # Parsed objects take about ten times as much.
+
+
+@pytest.fixture(params=["small", "large"])
+def any_size(request, monkeypatch):
+    if request.param == "large":
+        monkeypatch.setattr(dumps, "_MAX_REPARSED_BYTES", 0)
+
+
+def errors_of(data):
+    return [each for each in read_dump("dump", data) if not isinstance(each, Manifest)]
+
+
+@pytest.mark.usefixtures("any_size")
+@pytest.mark.parametrize("form", ["JSON", "JSON in UTF-16", "YAML"])
+def test_dump_that_is_cut_at_any_byte_says_so(form):
+    values = {"a": [True, None, -1.5, "1", "é\n\u0001", "two\nlines\n"]}
+    value = as_list([NODE, NODE | {"spec": values}])
+    text = as_yaml(value) if form == "YAML" else json.dumps(value, indent=1, ensure_ascii=False)
+    data = text.strip().encode("utf-16" if "16" in form else "utf-8")
+    assert errors_of(data) == []
+    for end in (0, *range(2, len(data))):  # Half of a BOM is no text at all.
+        assert ["was cut off" in each.message for each in errors_of(data[:end])] == [True], end
+
+
+@pytest.mark.parametrize("command", [*COMMANDS, "validate --stored"])
+@pytest.mark.parametrize(
+    "text", [JSON[:5], JSON[:-200], YAML[: YAML.rindex("\n- ") + 1]], ids=["start", "JSON", "YAML"]
+)
+def test_command_exits_with_2_for_a_dump_that_was_cut_off(usher, command, text):
+    run = usher(*command.split(), "-", stdin=text)
+    assert (run.exit_code, "was cut off" in run.stdout + run.stderr) == (2, True)
+
+
+WARNING = "Warning: v1 Endpoints is deprecated\n"
+SERVER_ERROR = "Error from server (Forbidden): evictions is forbidden\n"
+
+
+@pytest.mark.usefixtures("any_size")
+@pytest.mark.parametrize(
+    ("text", "line", "words"),
+    [
+        (WARNING + JSON, 1, "2>&1"),
+        (SERVER_ERROR + YAML, 1, "objects may be missing"),
+        (YAML + SERVER_ERROR, YAML.count("\n") + 1, "objects may be missing"),
+        (f"{JSON}\n{SERVER_ERROR}", JSON.count("\n") + 2, "objects may be missing"),
+        (YAML + "a: b: c\n", YAML.count("\n") + 1, "must be valid YAML"),
+        (YAML.replace("name: node-é", "name: a: b"), 6, "must be valid YAML"),
+        (JSON.replace('"Node"', '"Node" 1'), 6, "must be valid"),
+    ],
+    ids=["warning", "error first", "YAML error", "JSON error", "end", "YAML item", "JSON item"],
+)
+def test_flaw_is_reported_at_its_line(text, line, words):
+    assert [(each.line, words in each.message) for each in errors_of(text.encode())] == [
+        (line, True)
+    ]
+
+
+@pytest.mark.usefixtures("any_size")
+@pytest.mark.parametrize("data", [*WHOLE.values(), (WARNING + YAML).encode()], ids=[*WHOLE, "key"])
+def test_valid_dump_has_the_same_objects_at_any_size(data):
+    assert [each.value for each in read_dump("dump", data)] == ITEMS
+
+
+@pytest.mark.parametrize("form", [json.dumps, as_yaml])
+def test_flawed_dump_needs_no_more_memory_than_a_whole_one(form, monkeypatch):
+    monkeypatch.setattr(dumps, "_MAX_REPARSED_BYTES", 0)
+    text = form(as_list(json.loads(dump(0, pods=300))["items"]))
+    flawed = [text[:-99], f"Warning: a: b\n{text}", f"{text}\n{SERVER_ERROR}", f"{text}\na: b: c"]
+    for data in map(str.encode, flawed):
+        tracemalloc.start()
+        try:
+            errors = errors_of(data)
+            _, peak = tracemalloc.get_traced_memory()
+        finally:
+            tracemalloc.stop()
+        assert (len(errors), peak < 3 * len(data)) == (1, True)
 
 
 @pytest.mark.parametrize("command", [*COMMANDS, "replay", "restore", "validate"])
