@@ -53,7 +53,8 @@ def read_dump(name: str, data: bytes) -> Iterator[Manifest | UnreadableDocument]
 def _flaw_of_capture(data: bytes) -> UnreadableDocument | None:
     """Find what a failed kubectl or ``2>&1`` leaves in a dump, although it may be valid YAML."""
     if _YAML_START.startswith(data):
-        return UnreadableDocument(1, f"holds no Kubernetes object; {CUT_OFF}")
+        problem = "holds no Kubernetes object; did the command that wrote it fail?"
+        return UnreadableDocument(1, f"{problem} Otherwise, {CUT_OFF}")
     start = data.find(b"\n" + _SERVER_ERROR) + 1
     if data.startswith(_SERVER_ERROR, start):
         message = "has an error message of kubectl, so objects may be missing; create it again"

@@ -1,6 +1,7 @@
 """An encrypted manifest is unchecked, but only in a repository that mentions Usher."""
 
 import gzip
+import random
 from pathlib import Path
 
 import pytest
@@ -9,9 +10,10 @@ from tests.cli.gitops.runs import FLAG, HOOK, POLICY, printed_flags, validate, w
 
 VALUE = "ENC[AES256_GCM,data:YQ==,iv:YQ==,tag:YQ==,type:str]"
 SOPS = f"apiVersion: {VALUE}\nkind: {VALUE}\nmetadata: {{name: a}}\nsops: {{mac: a}}\n"
-GIT_CRYPT = b"\0GITCRYPT\0" + bytes(range(256))
+GIT_CRYPT = b"\0GITCRYPT\0" + random.Random(1).randbytes(400)
 OPAQUE = {
     "git-crypt": GIT_CRYPT,
+    "git-crypt-that-is-valid-utf-16": b"\0GITCRYPT\0" + b"\x91\x92" * 20,
     "no-null": bytes(range(1, 256)),
     "gzip": gzip.compress(POLICY.encode() * 9, mtime=0),
     "ansible-vault": b"$ANSIBLE_VAULT;1.1;AES256\n6162\n",

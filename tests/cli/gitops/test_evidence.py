@@ -292,7 +292,8 @@ def test_file_outside_the_repository_is_not_read(usher, monkeypatch):
     write({"repo/a/kustomization.yaml": "resources: [db.yaml, ../../outside/bad.yaml]"})
     monkeypatch.chdir("repo")
     code, found, report = validate(usher, ".")
-    assert (code, found, report["summary"]["warnings"]) == (0, [], 1)
+    unchecked = ["a/kustomization.yaml:1 note checked-mentions"]
+    assert (code, found, report["summary"]["warnings"]) == (0, unchecked, 1)
     assert "../../outside/bad.yaml is outside the repository" in report["notices"][0]
 
 

@@ -166,7 +166,7 @@ def test_finding_in_a_secrets_value_names_its_rule_but_quotes_nothing(usher):
     [
         "resources: [db.yaml, copy.yaml]",
         "resources: [db.yaml, gone.yaml]",
-        "resources: [db.yaml]\npatches: [{patch: '{apiVersion: v1, kind: Pod, metadata: {name: a}}'}]",
+        "resources: [db.yaml]\npatches: [{patch: '{kind: Pod, metadata: {name: a}}'}]",
     ],
     ids=["duplicate", "missing-file", "patch-without-target"],
 )

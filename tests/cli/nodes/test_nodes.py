@@ -232,7 +232,7 @@ def test_nodes_and_pods_can_come_from_separate_files(usher: Usher) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "the input must contain nodes"),
+        ("", "holds no Kubernetes object"),
         (
             dump([]),
             "the input must contain nodes; create a dump with 'kubectl get nodes,pods -A -o json'",
