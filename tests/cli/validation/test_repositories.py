@@ -224,7 +224,9 @@ def test_remote_files_are_not_fetched(usher, kustomize, tmp_path, reference):
         code, _, report = validate(usher, ".")
         server.shutdown()
     assert (code, requests) == (0, [])
-    assert f"it needs {url} from the network" in report["notices"][0]
+    may_be_literal = "key=" in reference
+    reason = "file needs the network" if may_be_literal else f"it needs {url} from the network"
+    assert reason in report["notices"][0]
 
 
 def test_kustomize_plugins_are_not_run(usher, kustomize):
