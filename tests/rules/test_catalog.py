@@ -16,7 +16,7 @@ NOT_RULES = {
     "rules.pod.responder_lists",
     *(
         f"rules.policy.{name}"
-        for name in ("conditions", "reading", "selector_text", "stored", "validation")
+        for name in ("conditions", "coverage", "reading", "selector_text", "stored", "validation")
     ),
 }
 PACKAGES = ("eviction", "guards", "meta", "pod", "policy")

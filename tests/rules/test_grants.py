@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from cli.command_line.policy_options import PolicyOptions
-from rules.admission.prediction import NewPod
+from rules.admission.prediction import NewPod, pod_settings_digest
 from rules.admission.rollouts import rollout_warnings
 from rules.evaluate import Validation, evaluate
 from rules.model.decode import decode_object, has_controller
@@ -253,6 +253,12 @@ def test_only_the_namespaces_of_ending_grants_need_a_search():
     ending = settings().responder_grants.ending_namespaces
     assert ending(VALID) == set()
     assert ending(EXPIRING) == ending(EXPIRED) == {"payments"}
+
+
+def test_digest_of_the_pods_settings_changes_with_each_grant():
+    later = GRANTS | {"ledger-migration": LEDGER | {"until": "2027-03-02"}}
+    choices = ({}, {"team-a": TEAM}, GRANTS, later)
+    assert len({pod_settings_digest(settings(each)) for each in choices}) == len(choices)
 
 
 def test_settings_are_equal_if_their_grants_are():
