@@ -7,6 +7,7 @@ from drain.disruption.surge import (
     ObstacleReason,
     Shortfall,
     SurgeFacts,
+    find_opt_out,
     find_surge_obstacle,
 )
 from rules.model.api import ObjectMeta, OwnerReference
@@ -24,6 +25,7 @@ def autoscaler_of(api_version, kind, *, controller=True):
     [
         (SurgeFacts(), None),
         (SurgeFacts(is_paused=True), "PAUSED"),
+        (SurgeFacts(opt_out="its labels", must_try=True, is_paused=True), "OPT_OUT"),
         (SurgeFacts(strategy="Recreate"), "STRATEGY"),
         (SurgeFacts(max_surge="0%"), "STRATEGY"),
         (SurgeFacts(stalled_rollout=""), "ROLLOUT"),
@@ -54,3 +56,12 @@ def test_definite_obstacle_to_a_surge_is_reported_before_possible_ones():
         quota=Shortfall("tight", is_certain=False), placement=Shortfall("no node", is_certain=True)
     )
     assert find_surge_obstacle(facts) == (ObstacleReason.PLACEMENT, "no node", True)
+
+
+def test_opt_out_counts_in_three_places_and_wins_over_true():
+    off, on = {"usher.dev/surge": "false"}, {"usher.dev/surge": "true"}
+    opted_in = ObjectMeta(labels=on, annotations=on)
+    assert find_opt_out(ObjectMeta(labels=off, annotations=on), opted_in) == "its labels"
+    assert find_opt_out(ObjectMeta(labels=on, annotations=off), opted_in) == "its annotations"
+    assert find_opt_out(opted_in, ObjectMeta(annotations=off)) == "its pod template's annotations"
+    assert find_opt_out(opted_in, opted_in) == ""

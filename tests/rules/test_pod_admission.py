@@ -17,7 +17,7 @@ from rules.model.api import Pod
 from rules.model.decode import decode_model
 from rules.model.policies import ResponderPolicy
 from rules.rule import Enforcement
-from rules.rule_parts.grants import PriorityRange
+from rules.rule_parts.grants import Grant, Grants, PriorityRange
 from rules.rule_parts.installation import Installation
 from tests.builders.responder_pods import ADDED, FIRST, SECOND, annotated, with_field
 from tests.cases import load_cases
@@ -51,6 +51,7 @@ def test_digest_differs_for_each_setting_that_decides_about_pods():
         Policy({"response-budget": Enforcement.DENY}),
         Policy(audit_only=True),
         Policy(response_budget=0),
+        Policy(responder_grants=Grants([Grant("a", ("shop",), {"*": PriorityRange(1000, 2000)})])),
         Policy(allowed_responders={"*": PriorityRange(1000, 2000)}),
         Policy(allowed_responders={"*": PriorityRange(1000, 2001)}),
         Policy(namespace_enforcement={"response-budget": {"team-a": Enforcement.DENY}}),
