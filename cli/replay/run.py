@@ -33,6 +33,7 @@ from cluster import clock
 from rules.evaluate import ADMITTED, Policy, Validation, Verdict
 from rules.model.decode import DecodeError
 from rules.model.facts import Facts
+from rules.rule_parts.installation import WITHOUT_CHART
 from rules.text.texts import pluralize, printable
 from webhook.policy_warnings import with_effectiveness
 from webhook.response import respond
@@ -55,6 +56,13 @@ class ReplayOptions(RbacOptions, GuardOptions, InstallationOptions):
         ),
     ] = None
     fail_on_deny: Annotated[bool, Option("Exit with 1 if a request is denied.")] = False
+    pod_policies: Annotated[
+        bool,
+        Option(
+            "Whether policies add responders to pods. The default is that of 'usher serve', so "
+            "that its recording replays without flags."
+        ),
+    ] = WITHOUT_CHART.pod_policies
 
     def flag_conflicts(self) -> Iterator[str]:
         yield from super().flag_conflicts()

@@ -103,7 +103,7 @@ def test_replay_denies_what_the_settings_deny(usher):
     call = json.dumps(review("CREATE", policy(WEB, FAILOVER), kind=kind))
     replay = ("replay", "--fail-on-deny", "-")
     assert usher(*replay, *CONFIG, stdin=call).exit_code == 1
-    assert usher(*replay, "--pod-policies", stdin=call).exit_code == 0
+    assert usher(*replay, stdin=call).exit_code == 0
 
 
 def test_unchanged_responders_that_no_pod_gets_are_only_a_warning(usher):

@@ -29,7 +29,7 @@ from rules.policy.coverage import (
 from rules.policy.reading import read_policies
 from rules.policy.validation import is_invalid_policy
 from rules.rule_parts.installation import Installation
-from rules.warnings.policies import admission_warnings
+from rules.warnings.policies import admission_warnings, policy_warnings
 
 NAME = coverage_policy_name("usher-controller")
 SHOP = {"kubernetes.io/metadata.name": "shop"}
@@ -52,6 +52,7 @@ def test_coverage_policy_is_valid_and_selects_no_pod(labels: dict[str, str]) -> 
     assert NAME == "usher-controller-coverage"
     assert is_coverage_policy(policy)
     assert not is_invalid_policy(policy)
+    assert not any(policy_warnings(policy, Installation()))
     assert not policy_selects_pod(policy, labels, SHOP)
 
 
