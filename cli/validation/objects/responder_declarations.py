@@ -48,6 +48,7 @@ _ANNOTATIONS: Final = (
     f"{ANNOTATION_PREFIX}surge-failures",  # on the surge responder's ConfigMap
     f"{ANNOTATION_PREFIX}inject-gate-secret",  # on the gate's webhook configuration
     f"{ANNOTATION_PREFIX}admission-settings",  # on the main validating webhook configuration
+    f"{ANNOTATION_PREFIX}denies",  # on the admission policies on evictions
 )
 """Usher's annotations, except those on its Lease."""
 _SWITCHES: Final = (
