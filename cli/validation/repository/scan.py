@@ -3,7 +3,6 @@
 import os
 import stat
 from collections.abc import Container, Iterable, Iterator, Sequence
-from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 from typing import IO, Final
@@ -11,7 +10,13 @@ from typing import IO, Final
 from cli.manifests.boundary import is_link_to_outside, real_path
 from cli.manifests.searched import MANIFEST_SUFFIXES, is_covered_by_glob, matches_any_glob
 from cli.manifests.sources import STANDARD_INPUT, Source, is_directory
-from cli.validation.objects.mentions import Line, concerns_usher, lines_with_mentions, unchecked
+from cli.validation.objects.mentions import (
+    Line,
+    concerns_usher,
+    lines_with_mentions,
+    names_usher,
+    unchecked,
+)
 from cli.validation.report.findings import Finding
 from cli.validation.repository.files import is_missing, read_text
 from cli.validation.repository.tree import KUSTOMIZATION_NAMES, is_tool_folder
@@ -98,38 +103,28 @@ def is_unrelated(source: Source) -> bool:
 
 def may_concern_usher(folder: str, known: Container[str]) -> bool:
     """Whether a file below a directory concerns Usher or cannot be read, except ``known`` ones."""
+    folders = [folder]
     try:
-        return any(
-            _uses_packages(entry) or (entry.path not in known and _concerns_usher(entry))
-            for entry in _entries_below(folder, skips_errors=False)
-        )
+        while folders:
+            for entry in list(os.scandir(folders.pop())):
+                if entry.is_dir(follow_symlinks=False) and not is_tool_folder(entry.path):
+                    folders.append(entry.path)
+                elif _uses_packages(entry) or (entry.path not in known and _concerns_usher(entry)):
+                    return True
     except OSError:
         return True
-
-
-def mentions_usher(folder: str, known: Container[str]) -> bool:
-    """Like :func:`may_concern_usher`, but a file that cannot be read does not count."""
-    for entry in _entries_below(folder, skips_errors=True):
-        with suppress(OSError):
-            if entry.path not in known and _concerns_usher(entry, if_unreadable=False):
-                return True
     return False
 
 
-def _entries_below(folder: str, *, skips_errors: bool) -> Iterator[os.DirEntry[str]]:
-    folders = [folder]
-    while folders:
-        try:
-            entries = list(os.scandir(folders.pop()))
-        except OSError:
-            if skips_errors:
-                continue
-            raise
-        for entry in entries:
-            if entry.is_dir(follow_symlinks=False) and not is_tool_folder(entry.path):
-                folders.append(entry.path)
-            else:
-                yield entry
+def mentions_usher(folder: str, known: Container[str]) -> bool:
+    """Whether a file below a directory certainly names Usher, except ``known`` ones."""
+    for parent, folders, names in os.walk(folder):
+        folders[:] = [each for each in folders if not is_tool_folder(f"{parent}/{each}")]
+        for path in (f"{parent}{os.sep}{name}" for name in names):
+            text = read_text(path) if path not in known and is_scanned(path) else None
+            if text and "\0" not in text and names_usher(text):
+                return True
+    return False
 
 
 def _uses_packages(entry: os.DirEntry[str]) -> bool:
@@ -137,15 +132,14 @@ def _uses_packages(entry: os.DirEntry[str]) -> bool:
     return entry.name in KUSTOMIZATION_NAMES and "node_modules" in (read_text(entry.path) or "")
 
 
-def _concerns_usher(entry: os.DirEntry[str], *, if_unreadable: bool = True) -> bool:
-    """``if_unreadable`` is the answer for a manifest that is binary, or is no file."""
-    is_suspect = if_unreadable and entry.name.endswith(MANIFEST_SUFFIXES)
+def _concerns_usher(entry: os.DirEntry[str]) -> bool:
+    is_manifest = entry.name.endswith(MANIFEST_SUFFIXES)
     if not entry.is_file(follow_symlinks=False):  # A link's target is searched in its own place.
-        return is_suspect and not entry.is_file()
+        return is_manifest and not entry.is_file()
     if entry.name.lower().endswith(_MARKDOWN):
         return False
     with open(entry, "rb", buffering=0) as file, open_text(file) as text:  # noqa: PTH123 - faster
-        return _is_text_with_mention(text, if_binary=is_suspect)
+        return _is_text_with_mention(text, if_binary=is_manifest)
 
 
 def notes_at(lines: Iterable[int], reason: str) -> list[Finding]:

@@ -46,7 +46,8 @@ def test_named_manifest_that_is_not_text_is_an_error(usher):
     assert usher("validate", "app/a.yaml").exit_code == 2
 
 
-def test_encrypted_file_outside_the_selection_is_no_mention(usher):
+def test_encrypted_file_or_kubernetes_eviction_is_no_mention(usher):
+    write({"app/eviction.yaml": "apiVersion: policy/v1\nkind: Eviction\nmetadata: {name: a}"})
     for name in ("app/a.yaml", ".hidden/a.yaml"):
         Path(name).write_bytes(GIT_CRYPT)
     assert validate(usher, FLAG, "app")[:2] == (0, [])
