@@ -85,6 +85,14 @@ def test_syntax_error_in_a_manifest_is_listed_as_accepted(usher):
     assert report["summary"]["accepted"] == 1
 
 
+def test_eviction_of_the_policy_group_starts_no_build(usher, monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    write({"app/a.yaml": POD, "db.yaml": "apiVersion: policy/v1\nkind: Eviction\n"})
+    assert "not built" not in usher("validate", ".").stderr
+    write({"db.yaml": POLICY})
+    assert "not built" in usher("validate", ".").stderr
+
+
 def test_escaped_mention_is_a_mention(usher):
     escaped = "".join(f"\\u{ord(each):04x}" for each in ANNOTATION)
     write({"app/a.yaml": POD.replace("{app: web}", f'1, annotations: {{"{escaped}": "[]"}}')})
