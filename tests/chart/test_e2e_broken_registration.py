@@ -199,6 +199,7 @@ def test_narrowed_gate_fails_the_check_the_probe_and_the_agents_test(drain):
     probe = _usher(cluster, "probe", "-n", NAMESPACE)
     assert (probe.returncode, "in the namespace shop." in probe.stderr) == (1, True)
 
+    cluster.plane.kubectl("delete", _GATE, f"{_GATE}-retry", check=True)
     helm_4(cluster, _VALUES)
     eventually(lambda: _problems(cluster) == {}, "the edit is undone")
 

@@ -15,7 +15,8 @@ _CAUSE: Final = "EvictionResponder"
 """The counterpart of ``DisruptionBudget`` in ``status.details.causes``."""
 _FIXED_DENIAL: Final = (
     "the pod may not be evicted yet; the call to start.gate.usher.dev failed, timed out or had a "
-    "wrong secret, and a call without the gate's secret gets no details and starts nothing"
+    "wrong secret, or was not made. A call without the gate's secret gets no details and starts "
+    "nothing. If this repeats, run 'usher check'"
 )
 """The API server's last try has no secret. It decides a call that the others have not answered."""
 

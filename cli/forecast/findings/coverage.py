@@ -10,6 +10,7 @@ from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.platforms import TALOS
 from cluster.installation.registration.faults import Cause
 from cluster.installation.registration.probe import Probe
+from cluster.installation.registration.webhooks import CLOSED_WEBHOOKS
 from rules.policy.coverage import FAIL_CLOSED_LABEL, is_lifted
 
 _OPTED_OUT: Final = "namespace-opted-out"
@@ -74,6 +75,8 @@ def _opted_out_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
     state = forecast.state
     if not (state.gate.probe is Probe.ANSWERED and state.does_gate_hold):
         return
+    may_have_failed_closed = state.is_registered(CLOSED_WEBHOOKS)
+    or_restore = ", or set the label to true if it was" if may_have_failed_closed else ""
     for name, labels in state.context.namespace_labels.items():
         if is_lifted(labels) and state.is_reported(name) and is_covered_without_label(name, state):
             subject = f"Namespace/{name}"
@@ -81,8 +84,8 @@ def _opted_out_namespaces(forecast: Forecast) -> Iterator[Occurrence]:
                 subject,
                 f"has the label {FAIL_CLOSED_LABEL}=false, so its pods go without their policies "
                 "and responders while Usher is down",
-                f"run 'kubectl label namespace {name} {FAIL_CLOSED_LABEL}-'. If the label is meant "
-                f"to stay, pass --ignore {_OPTED_OUT}={subject} "
+                f"run 'kubectl label namespace {name} {FAIL_CLOSED_LABEL}-'{or_restore}. "
+                f"If the label is meant to stay, pass --ignore {_OPTED_OUT}={subject} "
                 "(docs/outages.md#a-label-that-stays)",
             )
 

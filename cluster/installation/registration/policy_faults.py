@@ -28,10 +28,11 @@ _LEFT_OVER: Final = Fault(
     f"delete the ValidatingAdmissionPolicyBinding of the same name, and then {APPLY}",
 )
 _ALIGN: Final = (
-    "undo the edit of the gate's MutatingWebhookConfigurations, and remove any patch that repeats "
-    "it. To exclude evictions from both the gate and the policy, set the chart value "
-    "registration.gate.namespaceSelector or registration.gate.matchConditions instead "
-    "(docs/outages.md#if-usher-is-healthy)"
+    # An apply does not remove a match condition that someone else has added.
+    "remove any patch of the gate's MutatingWebhookConfigurations from your manifests, delete "
+    f"those two configurations, and then {APPLY}. To exclude evictions from both the gate and the "
+    "policy, set the chart value registration.gate.namespaceSelector or "
+    "registration.gate.matchConditions instead (docs/outages.md#if-usher-is-healthy)"
 )
 
 

@@ -301,6 +301,13 @@ def test_forgotten_label_is_a_problem_once_usher_answers():
     assert names(Installation(UNCOVERED).state(labels=labels)) == []
 
 
+@pytest.mark.parametrize("fails_closed", [True, False])
+def test_undo_of_the_label_keeps_a_namespace_failing_closed(fails_closed):
+    values = f"registration: {{gate: {{failClosed: {fails_closed}}}}}"
+    (problem,) = build_report(Installation(values).state(labels=OPTED_OUT)).problems
+    assert ("set the label to true if it was" in problem.remedy) == fails_closed
+
+
 def test_talos_node_with_a_pod_of_a_covered_namespace_gets_a_note():
     def notes(values, os_image):
         state = Installation(values).state(node(os_image=os_image), node("spare"))
