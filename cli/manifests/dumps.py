@@ -21,7 +21,6 @@ _begins_an_object = re.compile(
 ).match
 _MAX_REPARSED_BYTES: Final = 2**20
 """Parsing a whole text finds all of its errors, but takes up to 16 times its size in memory."""
-_YAML_START: Final = b"apiVersion: v1"
 _SERVER_ERROR: Final = b"Error from server"
 _has_text_before_json = re.compile(rb'(?:[^\s{#%-][^\n]*+\n){1,1000}+\{\s*"').match
 
@@ -36,6 +35,17 @@ def read_dump(name: str, data: bytes) -> Iterator[Manifest | UnreadableDocument]
     if flaw := _flaw_of_capture(as_utf8(data)):
         yield flaw
         return
+    has_error = False
+    for part in _read_parts(name, data):
+        has_error |= isinstance(part, UnreadableDocument)
+        yield part
+    # Most errors of kubectl, such as "error: You must be logged in", are valid YAML.
+    if not has_error and b"kind" not in as_utf8(data):
+        problem = "holds no Kubernetes object; did the command that wrote it fail?"
+        yield UnreadableDocument(1, f"{problem} Otherwise, {CUT_OFF}")
+
+
+def _read_parts(name: str, data: bytes) -> Iterator[Manifest | UnreadableDocument]:
     last = (0, 0)
     try:
         for part in unpack_lists(read_item_by_item(data)):
@@ -52,9 +62,6 @@ def read_dump(name: str, data: bytes) -> Iterator[Manifest | UnreadableDocument]
 
 def _flaw_of_capture(data: bytes) -> UnreadableDocument | None:
     """Find what a failed kubectl or ``2>&1`` leaves in a dump, although it may be valid YAML."""
-    if _YAML_START.startswith(data):
-        problem = "holds no Kubernetes object; did the command that wrote it fail?"
-        return UnreadableDocument(1, f"{problem} Otherwise, {CUT_OFF}")
     start = data.find(b"\n" + _SERVER_ERROR) + 1
     if data.startswith(_SERVER_ERROR, start):
         message = "has an error message of kubectl, so objects may be missing; create it again"

@@ -287,7 +287,6 @@ metadata:
       - trim-requesters
       - register-responders
       pod-policies: false
-      responder-grants: []
       response-budget: 5
       surge: false
       wait-limit: 86400

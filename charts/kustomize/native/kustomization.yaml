@@ -148,7 +148,6 @@ patches:
           - trim-requesters
           - register-responders
           pod-policies: false
-          responder-grants: []
           response-budget: 5
           surge: false
           wait-limit: 86400

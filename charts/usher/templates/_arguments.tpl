@@ -138,6 +138,7 @@
 {{- $_ := set $settings $flag $value -}}
 {{- end -}}
 {{- end -}}
+{{- if not (get $settings "responder-grants") }}{{ $_ := unset $settings "responder-grants" }}{{ end -}}
 {{- $file := toYaml $settings -}}
 {{- /* All annotations of an object may have 256 KiB. */ -}}
 {{- if gt (len $file) (mul 250 1024) -}}

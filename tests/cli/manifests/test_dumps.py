@@ -170,6 +170,7 @@ SERVER_ERROR = "Error from server (Forbidden): evictions is forbidden\n"
     ("text", "line", "words"),
     [
         (WARNING + JSON, 1, "2>&1"),
+        ("error: You must be logged in to the server\n", 1, "holds no Kubernetes object"),
         (SERVER_ERROR + YAML, 1, "objects may be missing"),
         (YAML + SERVER_ERROR, YAML.count("\n") + 1, "objects may be missing"),
         (f"{JSON}\n{SERVER_ERROR}", JSON.count("\n") + 2, "objects may be missing"),
@@ -177,7 +178,10 @@ SERVER_ERROR = "Error from server (Forbidden): evictions is forbidden\n"
         (YAML.replace("name: node-é", "name: a: b"), 6, "must be valid YAML"),
         (JSON.replace('"Node"', '"Node" 1'), 6, "must be valid"),
     ],
-    ids=["warning", "error first", "YAML error", "JSON error", "end", "YAML item", "JSON item"],
+    ids=[
+        *("warning", "only an error", "error first", "YAML error", "JSON error"),
+        *("end", "YAML item", "JSON item"),
+    ],
 )
 def test_flaw_is_reported_at_its_line(text, line, words):
     assert [(each.line, words in each.message) for each in errors_of(text.encode())] == [
