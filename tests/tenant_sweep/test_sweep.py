@@ -21,6 +21,8 @@ _CLUSTER_SCOPED = {
     "nodepools",
     "nodes",
     "persistentvolumes",
+    "validatingadmissionpolicies",
+    "validatingadmissionpolicybindings",
     "validatingwebhookconfigurations",
 }
 """No tenant can write these."""

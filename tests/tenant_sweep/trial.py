@@ -228,8 +228,10 @@ def installation():
         spec = {"unschedulable": name == NODE}
         yield new_object("v1", "Node", "", name, metadata, spec=spec, status=state)
     config = {"service": {"namespace": LEASE.namespace, "name": "usher"}}
+    rules = [{"operations": ["CREATE"], "apiGroups": [""], "resources": ["pods", "pods/eviction"]}]
+    shared = {"clientConfig": config, "rules": rules}
     for kind, names in (("Validating", ("validate", "gate")), ("Mutating", ("pods.mutate",))):
-        webhooks = [{"name": f"{name}.usher.dev", "clientConfig": config} for name in names]
+        webhooks = [{"name": f"{name}.usher.dev", **shared} for name in names]
         version = "admissionregistration.k8s.io/v1"
         yield new_object(version, f"{kind}WebhookConfiguration", "", "usher", webhooks=webhooks)
     yield new_object("v1", "Service", LEASE.namespace, "usher", spec={"ports": [{"port": 443}]})
