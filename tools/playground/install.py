@@ -25,6 +25,7 @@ _ACCOUNT: Final = "usher-controller"
 _USER: Final = f"system:serviceaccount:{_NAMESPACE}:{_ACCOUNT}"
 _PYTHONPATH: Final = f"{ROOT}:{ROOT / 'sdk'}"
 _USHER: Final = "from cli.main import main; main(prog_name='usher')"
+_CHECKED_POLICIES: Final = ("usher-only-bundles", "usher-gate")
 _KINDS: Final = (
     "CustomResourceDefinition",
     "ClusterRole",
@@ -62,10 +63,10 @@ def install(plane: ControlPlane, stack: ExitStack) -> None:
     for configuration in configurations:
         for hook in configuration["webhooks"]:
             hook["clientConfig"]["caBundle"] = base64.b64encode(plane.ca_file.read_bytes()).decode()
-    # usher check fails for a permission without the admission policy that limits it.
+    # usher check fails without the admission policies that limit a permission or cover an outage.
     policies = [each for each in objects if each["kind"].startswith("ValidatingAdmissionPolicy")]
-    limits = [each for each in policies if each["metadata"]["name"] == "usher-only-bundles"]
-    _create(plane, configurations + limits)
+    checked = [each for each in policies if each["metadata"]["name"].startswith(_CHECKED_POLICIES)]
+    _create(plane, configurations + checked)
 
 
 def start_module(
