@@ -481,7 +481,7 @@ def test_grant_expires_without_a_restart_and_its_workload_still_gets_pods(bed, c
             "--allowed-responders=other.acme.io/*=1000-2000",
             f"--responder-grants=migration={json.dumps(grant | {'until': until})}",
         )
-        with _denying_budget(bed, check, tmp_path, *flags):
+        with _denying_budget(bed, check, tmp_path / str(seconds), *flags):
             if not eventually(answer_about_grant, "the new settings are in effect").ok:
                 continue
             eventually(lambda: not answer_about_grant().ok, "it expires", seconds + PATIENCE)
