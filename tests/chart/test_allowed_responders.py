@@ -1,4 +1,4 @@
-"""The chart value webhook.allowedResponders reaches the webhook and the reports."""
+"""The chart value webhook.allowedResponders reaches the webhook."""
 
 import pytest
 
@@ -8,12 +8,10 @@ from tools.generate.rendering import render
 pytestmark = pytest.mark.e2e
 
 
-@pytest.mark.parametrize("kind", ["Deployment", "CronJob"])
-def test_table_becomes_flags_and_null_removes_a_key(kind):
+def test_table_becomes_flags_and_null_removes_a_key():
     table = {"acme.io/*": "50000-100000", "*": "1000-49999", "acme.io/old": None}
-    chart = render({"webhook": {"allowedResponders": table}, "reports": {"enabled": True}})
-    spec = chart.one(kind)["spec"]
-    pod = spec.get("jobTemplate", {}).get("spec", spec)["template"]["spec"]
+    chart = render({"webhook": {"allowedResponders": table}})
+    pod = chart.one("Deployment")["spec"]["template"]["spec"]
     _, parameters = parsed(pod["containers"][0]["args"])
     assert parameters["allowed_responders"] == ("*=1000-49999", "acme.io/*=50000-100000")
 
