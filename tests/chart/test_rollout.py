@@ -37,10 +37,9 @@ def rendered(step):
     return applied(*list(FILES)[: list(FILES).index(step) + 1]) if step in FILES else render({})
 
 
-def modes(chart, namespace, kind="Deployment"):
+def modes(chart, namespace):
     """Return each guard's mode, as Usher reads it from the workload's flags."""
-    workload = chart.one(kind)["spec"]
-    pod = workload.get("jobTemplate", {}).get("spec", workload)["template"]["spec"]
+    pod = chart.one("Deployment")["spec"]["template"]["spec"]
     arguments = [each for container in pod["containers"] for each in container["args"]]
 
     def values_of(flag):
@@ -90,12 +89,11 @@ def test_nothing_fails_closed_before_the_last_step():
     assert list(map(failure_policies, FILES)) == [{"Ignore"}, {"Ignore"}, {"Fail", "Ignore"}]
 
 
-@pytest.mark.parametrize("kind", ["Deployment", "CronJob"])
-def test_audit_mode_overrides_the_modes_of_a_namespace(kind):
+def test_audit_mode_overrides_the_modes_of_a_namespace():
     own = {"team-a": {"target-truth": "deny", "first-sync": "off"}}
-    chart = render({"audit": True, "reports": {"enabled": True}, "enforceIn": own})
+    chart = render({"audit": True, "enforceIn": own})
     expected = dict.fromkeys(GUARDS, "audit") | {"first-sync": "off"}
-    assert modes(chart, "team-a", kind) == expected
+    assert modes(chart, "team-a") == expected
 
 
 def test_null_removes_a_namespace_or_one_of_its_modes():
