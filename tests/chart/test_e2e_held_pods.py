@@ -378,6 +378,7 @@ def test_upgrade_keeps_hold_time_limits_and_rollback_shortens_none(
             runner.wait_until_gone()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("chart", RELEASED[-1:], ids=lambda chart: chart.stem)
 def test_listed_responders_cover_their_namespace_from_the_upgrade_to_the_uninstallation(
     cluster, release, values, chart, released_source
