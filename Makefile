@@ -23,14 +23,17 @@ endif
 .PHONY: test-kubernetes-1-38 test-database test-extended-chart test-extended-drains test-extended-api
 .PHONY: test-offline test-prebuilt test-extended-e2e test-extended-nodes unit-tests rule-tests
 .PHONY: slow-tests test-models test-sweep test-tenant-sweep hold-models test-lowest
-.PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench \
-	bench-webhook bench-gate bench-drain bench-controller bench-wait bench-nodes bench-cli \
-	bench-kyverno bench-check bench-crowded-pod bench-grants bench-footprint bench-outage \
-	controlplane rule docs chart kustomize \
-	site image krew sbom release lock clean
+.PHONY: help setup run demo test check format lint types layers fast-tests e2e fix fuzz chaos soak bench
+.PHONY: controlplane rule docs chart kustomize site image krew sbom release lock clean
+
+EVERYDAY := setup demo playground check test fix docs chart kustomize bench
+DESCRIBE = awk -F ':.*\#\# ' '/^[a-z0-9-]+:.*\#\# / {printf "  make %-20s %s\n", $$1, $$2}' Makefile
 
 help: ## Show this help
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo "Everyday targets:"
+	@for name in $(EVERYDAY); do $(DESCRIBE) | grep "^  make $$name "; done
+	@printf '\nOther targets:\n'
+	@$(DESCRIBE) | grep -v $(foreach name,$(EVERYDAY),-e '^  make $(name) ')
 
 setup: $(READY) ## Create the virtual environment from the hash-locked requirements
 
@@ -54,10 +57,10 @@ $(VENV)/.runtime $(VENV)/.playground: $(VENV)/.%: requirements/%.txt | $(BIN)/pi
 	@$(BIN)/$(INSTALL) --no-compile --require-hashes -r $<
 	@touch $@
 
-run: $(VENV)/.runtime ## Start the webhook on localhost, send it sample reviews, keep serving
+run: $(VENV)/.runtime ## Like demo, but keep serving
 	@$(BIN)/python -m examples.demo --keep
 
-demo: $(VENV)/.runtime ## The same, then stop
+demo: $(VENV)/.runtime ## Start the webhook on localhost, send it sample reviews, and stop
 	@$(BIN)/python -m examples.demo
 
 playground: ## Watch a real drain on a local control plane; needs Linux on x86-64
@@ -72,7 +75,7 @@ test: setup ## Lint, types, unit tests and core end-to-end tests; needs no Go
 	@$(BIN)/python -m tests.plugins.skip_summary $(SKIPS)
 
 test-all: export USHER_TEST_OLD_UPGRADES = 1
-test-all: test test-lowest test-models test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
+test-all: test test-models test-offline test-prebuilt test-nodes test-extended ## All tests; needs Go and root
 
 check: setup format lint types layers fast-tests ## Format, lint, types, layers and fast tests
 
@@ -107,9 +110,8 @@ rule-tests: setup ## Those of rules/, drain/ and cli/crd/, which must cover ever
 
 LOWEST := build/lowest
 INSTALL_LOWEST := $(BIN)/uv pip install --quiet --python $(LOWEST) --resolution lowest-direct
-test-lowest: setup ## The quick tests on the oldest Python, with the lowest versions in pyproject.toml
-	$(BIN)/python -m tools.pythons oldest build/python/oldest
-	$(BIN)/uv venv --quiet --clear --python build/python/oldest/bin/python3 $(LOWEST)
+test-lowest: setup ## The quick tests with the lowest versions in pyproject.toml
+	$(BIN)/uv venv --quiet --clear --python $(BIN)/python $(LOWEST)
 	$(INSTALL_LOWEST) --editable '.[dev]'
 	$(LOWEST)/bin/pytest -n auto --dist worksteal
 
@@ -157,7 +159,7 @@ slow-tests: setup ## The slow tests that need no cluster
 	$(DEFAULT_RUN) PYTHONHASHSEED=0 $(BIN)/pytest -n 2 --dist loadfile --ignore $(HOLD_MODELS) \
 		--ignore $(SWEEP) --ignore $(TENANT_SWEEP) -m "slow and not (e2e or needs_go or real_nodes)"
 
-test-extended: test-extended-e2e test-extended-nodes ## The extended stages of .ci/run; needs Go and root
+test-extended: test-lowest test-extended-e2e test-extended-nodes ## The extended stages of .ci/run; needs Go and root
 
 test-extended-e2e: test-extended-chart test-extended-drains test-extended-api ## The next three
 
@@ -237,55 +239,8 @@ soak: setup ## Random schedules of failures and holds, and GitOps repositories (
 	PYTHONHASHSEED=0 USHER_SWEEP=all $(BIN)/pytest -n auto $(SOAK_TIMEOUT) $(SWEEP)
 	USHER_REPOSITORIES=$(REPOSITORIES) $(BIN)/pytest -n auto $(SOAK_TIMEOUT) tests/cli/gitops/test_generated_repositories.py
 
-bench: bench-webhook bench-gate bench-drain bench-outage bench-controller bench-wait bench-autoscaler bench-nodes bench-cli bench-kyverno bench-check bench-crowded-pod bench-grants ## Run all benchmarks
-
-bench-webhook: setup ## The webhook compared with one in Go (needs wrk); writes build/bench.json
-	$(BIN)/python -m tools.bench
-
-bench-gate: setup ## What the gate costs in a drain and in a burst (BASELINE=another checkout)
-	$(BIN)/python -m tests.bench.gate
-	$(BIN)/python -m tests.bench.first_calls $(BASELINE)
-
-bench-drain: setup ## usher drain compared with kubectl drain under a PDB
-	$(BIN)/python -m tests.bench.drain
-
-bench-outage: setup ## Downtime, drain time and API load with no protection, with PDBs, and with keepAvailable
-	$(BIN)/python -m tests.bench.outage
-	$(BIN)/python -m tests.bench.node_bound
-	$(BIN)/python -m tests.bench.full_node
-
-SIZES ?= 250 1000 4000
-bench-controller: setup ## The controller compared with upstream (SIZES=…); writes build/bench-controller.json
-	$(BIN)/python -m tests.bench.controller $(SIZES)
-
-bench-wait: setup ## Memory and writes while a policy holds 5,000 pods
-	$(BIN)/python -m tests.bench.wait
-
-bench-autoscaler: setup ## Memory and delay of controller.annotateHeldNodes with 5,000 nodes
-	$(BIN)/python -m tests.bench.autoscaler
-
-NODES ?= 5000
-PODS ?= 150000
-bench-nodes: setup ## The planning of node health for large clusters (NODES=…, PODS=…)
-	$(BIN)/python -m tools.bench.nodes --nodes $(NODES) --pods $(PODS)
-
-bench-cli: setup ## The run time of CLI commands
-	$(BIN)/python -m tools.bench.cli
-
-bench-kyverno: setup ## usher validate compared with kyverno apply
-	$(BIN)/python -m tools.bench.kyverno
-
-bench-check: setup ## The time and API calls of usher check for ten times the pods
-	$(BIN)/python -m tests.bench.check
-
-bench-crowded-pod: setup ## The CPU time for ten times the requests, Evictions or policies of one pod
-	$(BIN)/python -m tests.bench.crowded_pod
-
-bench-grants: setup ## The CPU time of an allowed review with 1,000 grants and with none
-	$(BIN)/python -m tests.bench.grants
-
-bench-footprint: setup ## Idle memory and CPU per pod on real kubelets; not part of bench
-	$(ON_NODES) $(BIN)/python -m tests.bench.footprint
+bench: setup ## Run the benchmarks, or one of tools/benchmarks.mk (NAME=…)
+	@$(MAKE) --no-print-directory --file tools/benchmarks.mk BIN=$(BIN) ON_NODES='$(ON_NODES)' $(NAME)
 
 controlplane: setup ## Run a real API server (MODE=native|crd|crd-1.30|crd-1.34)
 	$(BIN)/python -m tools.controlplane up --mode $(or $(MODE),native)

@@ -21,7 +21,6 @@ jobs:
         stage:
           - test
           - models
-          - lowest
           - offline
           - prebuilt
     runs-on: ubuntu-24.04
@@ -33,7 +32,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.15" # only starts .ci/run, which installs each stage's Python
+          python-version: "3.15" # only starts .ci/run, which installs the image's Python
       - uses: actions/cache@v5
         with:
           path: ~/.cache/usher-tests

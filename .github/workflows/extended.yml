@@ -26,6 +26,7 @@ jobs:
       fail-fast: false
       matrix:
         stage:
+          - lowest
           - extended-chart
           - extended-drains
           - extended-api
@@ -40,7 +41,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.15" # only starts .ci/run, which installs each stage's Python
+          python-version: "3.15" # only starts .ci/run, which installs the image's Python
       - uses: actions/setup-go@v6
         with:
           go-version-file: tools/binaries/drain-tools/go.mod

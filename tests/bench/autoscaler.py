@@ -1,4 +1,4 @@
-"""``make bench-autoscaler``: what ``--annotate-held-nodes`` costs, and how soon it reacts.
+"""``make bench NAME=autoscaler``: what ``--annotate-held-nodes`` costs, and how soon it reacts.
 
 The baseline is a controller without the flag in the same cluster. Each node lists 50 images, as a
 kubelet does at most.

@@ -1,4 +1,4 @@
-"""``make bench-controller``: compare Usher's controller with the upstream one, in one run.
+"""``make bench NAME=controller``: compare Usher's controller with the upstream one, in one run.
 
 The running pods and one EvictionRequest for each are created before a controller starts. The time
 is measured from its start to the last TargetEvicted condition. The controllers run one after the

@@ -1,4 +1,4 @@
-"""``make bench-gate``, second part: first calls for protected pods, paced and in a burst.
+"""``make bench NAME=gate``, second part: first calls for protected pods, paced and in a burst.
 
 A pod's first call has no EvictionHold yet, so the pod is evicted if that call times out. Each
 checkout's chart supplies the gate's registration and the webhook's arguments. One replica takes all

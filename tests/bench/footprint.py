@@ -1,4 +1,4 @@
-"""Idle memory and CPU of the chart's pods, as the kubelet measures them: make bench-footprint"""
+"""``make bench NAME=footprint``: the kubelet's figures for the chart's idle pods."""
 
 import argparse
 import json

@@ -1,4 +1,4 @@
-"""``make bench-gate``: what the gate costs while nodes are drained.
+"""``make bench NAME=gate``: what the gate costs while nodes are drained.
 
 The benchmark calls ``pods/eviction`` for every pod every 5 seconds, as kubectl drain does, on a
 real API server. It first sends dry runs for pods without responders, alternately with and without

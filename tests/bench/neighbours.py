@@ -2,7 +2,7 @@
 
 Each scenario evicts a few pods in a separate namespace. It prints the longest time from a request
 to the creation of its Eviction, and to the removal of its pod. The first scenario is the baseline,
-with no other load. This is part of ``make bench-controller``.
+with no other load. This is part of ``make bench NAME=controller``.
 """
 
 import tempfile

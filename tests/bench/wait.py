@@ -1,4 +1,4 @@
-"""``make bench-wait``: memory and writes while a policy holds many pods.
+"""``make bench NAME=wait``: memory and writes while a policy holds many pods.
 
 Half of the pods are held by explicit requests, and half by the gate, unless ``--called`` says
 otherwise. The baseline is the same processes with the same pods, before any eviction.

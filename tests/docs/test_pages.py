@@ -57,6 +57,13 @@ def test_documented_make_targets_exist(path: Path) -> None:
     assert set(re.findall(r"\bmake ([a-z][a-z0-9-]*)", lines)) <= targets
 
 
+def test_documented_benchmarks_exist() -> None:
+    names = re.findall(r"^([a-z-]+): ## ", _text(ROOT / "tools/benchmarks.mk"), re.MULTILINE)
+    documented = re.findall(r"make bench NAME=([a-z-]+)", "\n".join(map(_text, PAGES)))
+    assert documented
+    assert set(documented) <= set(names)
+
+
 def test_make_help_lists_every_target() -> None:
     without_help = re.findall(r"^([a-z][a-z0-9-]*):(?!.*(?:## |= ))", MAKEFILE, re.MULTILINE)
     assert without_help == [], "describe these targets after '## ' in the Makefile"

@@ -1,7 +1,7 @@
 """Counts Usher's API requests during a drain under ``keepAvailable``, in virtual time.
 
 The simulated API server has no autoscalers, field managers or validating webhook, so a real one
-gets about five more requests for each pod. ``make bench-outage`` counts those.
+gets about five more requests for each pod. ``make bench NAME=outage`` counts those.
 """
 
 from collections import Counter

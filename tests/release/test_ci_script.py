@@ -14,7 +14,7 @@ from tests.chart.released import RELEASED
 from tools import ROOT
 
 EXTENDED_E2E = ("test-extended-chart", "test-extended-drains", "test-extended-api")
-IMAGE_PYTHON = "build/python/image"
+IMAGE_PYTHON = "build/python"
 SET_UP = (
     "VENV=build/installer build/installer/.playground",
     f"setup PYTHON={IMAGE_PYTHON}/bin/python3",
@@ -57,14 +57,14 @@ def make_targets(folder):
 
 def test_default_run_calls_make_test_and_no_extended_tests(ci, tmp_path):
     assert ci().returncode == 0
-    wanted = [*SET_UP, "test-lowest", "test-models", "test-nodes", "test-offline", "test-prebuilt"]
+    wanted = [*SET_UP, "test-models", "test-nodes", "test-offline", "test-prebuilt"]
     assert sorted(make_targets(tmp_path)) == wanted
-    assert calls("as-newcomer", tmp_path) == ["newest make demo test"]
+    assert calls("as-newcomer", tmp_path) == ["make demo test"]
 
 
 def test_stages_run_on_the_python_of_the_image(ci, tmp_path):
     assert ci("prebuilt").returncode == 0
-    assert f"-m tools.pythons image {IMAGE_PYTHON}" in calls("python", tmp_path)
+    assert f"-m tools.conda_python {IMAGE_PYTHON}" in calls("python", tmp_path)
     assert make_targets(tmp_path) == [*SET_UP, "test-prebuilt"]
     assert (tmp_path / ".venv").exists()
 
@@ -97,9 +97,10 @@ def test_run_prints_its_seed(ci):
     assert "USHER_TEST_SEED=42\n" in ci("extended-api", USHER_TEST_SEED="42").stdout
 
 
-def test_extended_names_four_stages_that_all_run_after_a_failure(ci, tmp_path):
+def test_extended_names_five_stages_that_all_run_after_a_failure(ci, tmp_path):
     done = ci("extended", failing="test-extended-chart")
-    assert make_targets(tmp_path) == [*SET_UP, "binaries", *EXTENDED_E2E, "test-extended-nodes"]
+    stages = ["test-lowest", *EXTENDED_E2E, "test-extended-nodes"]
+    assert make_targets(tmp_path) == [*SET_UP, "binaries", *stages]
     assert (done.returncode, results(done)["extended-chart"]) == (1, "FAILED")
 
 
@@ -112,7 +113,6 @@ def test_extended_stage_runs_alone(ci, tmp_path):
     ("target", "stage"),
     [
         ("test", "test"),
-        ("test-lowest", "lowest"),
         ("test-models", "models"),
         ("test-offline", "offline"),
     ],
@@ -126,8 +126,8 @@ def test_failed_stage_fails_the_run_after_the_other_stages(ci, target, stage):
 
 def test_end_of_the_log_repeats_an_early_failure(ci):
     last_stage = "prebuilt        passed"
-    ending = ci("lowest", "prebuilt", failing="test-lowest").stdout.partition(last_stage)[2]
-    assert "[lowest] FAILED test_of_test-lowest" in ending
+    ending = ci("models", "prebuilt", failing="test-models").stdout.partition(last_stage)[2]
+    assert "[models] FAILED test_of_test-models" in ending
 
 
 def test_arguments_choose_stages(ci):

@@ -1,4 +1,4 @@
-"""``make bench-webhook``: Usher beside a webhook in Go, in one run.
+"""``make bench NAME=webhook``: Usher beside a webhook in Go, in one run.
 
 They serve TLS on one core and answer the same 4.5 kB status-update review, one after the other,
 several times; the load comes from another core. A third one ("bare") only decodes and admits. The

@@ -1,7 +1,7 @@
 """How long the command line takes: medians of five runs beside what they should be.
 
-``make bench-cli``. Nothing fails here: a busy machine is no fault. What is left of that are the
-time of its processors, and the first line: no program of Python's is faster. An installed wheel
+``make bench NAME=cli``. Nothing fails here: a busy machine is no fault. What is left of that are
+the time of its processors, and the first line: no program of Python's is faster. An installed wheel
 takes 3 to 5 ms less than this folder, for which Python looks at more ``.pth`` files.
 """
 

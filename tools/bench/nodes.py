@@ -1,4 +1,4 @@
-"""``make bench-nodes``: what it takes to plan the node-health evictions of a large cluster.
+"""``make bench NAME=nodes``: what it takes to plan the node-health evictions of a large cluster.
 
 Nodes and pods are made as an API server would serve them, cut down as the controller keeps them,
 and planned with again and again, turn by turn. Prints a table, writes build/bench-nodes.json.

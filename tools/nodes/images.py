@@ -15,8 +15,8 @@ from typing import Final
 from cluster.release import VERSION
 from tools import ROOT
 from tools.binaries.cache import say
+from tools.conda_python import image_version
 from tools.nodes._stand_ins import WORK, buildah, commit, debian_archive, export, extract, prepare
-from tools.pythons import image_version
 
 USHER: Final = f"registry.example.com/usher:{VERSION}"
 RESPONDER: Final = "db-responder:1"
@@ -62,7 +62,7 @@ def _build_base(archive: Path) -> Path:
     The libraries that come with conda-forge's Python are left out, so that it loads Debian's.
     """
     root, version = extract(archive, "build"), image_version()
-    name, source, local = f"python{version}", _conda_python(version), root / "usr/local"
+    name, source, local = f"python{version}", _conda_python(), root / "usr/local"
     for folder in ("bin", "lib"):
         (local / folder).mkdir(parents=True, exist_ok=True)
     shutil.copy(source / "bin" / name, local / "bin")
@@ -79,9 +79,9 @@ def _build_base(archive: Path) -> Path:
     return root
 
 
-def _conda_python(version: str) -> Path:
+def _conda_python() -> Path:
     prefix = WORK / "python"
-    subprocess.run([sys.executable, "-m", "tools.pythons", version, prefix], check=True)
+    subprocess.run([sys.executable, "-m", "tools.conda_python", prefix], check=True)
     return prefix
 
 

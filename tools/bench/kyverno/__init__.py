@@ -1,1 +1,1 @@
-"""``usher validate`` compared with ``kyverno apply``: ``make bench-kyverno``."""
+"""``usher validate`` compared with ``kyverno apply``: ``make bench NAME=kyverno``."""
