@@ -24,7 +24,7 @@ from rules.rule_parts.patch import render
 from rules.text.texts import ELLIPSIS, printable, truncate, truncate_middle
 from webhook.review import KIND, Review, resource_plural
 from webhook.trail import request_change
-from webhook.unjudged import unjudged_warnings
+from webhook.unjudged import skipped_guard_warnings, unjudged_warnings
 
 MAX_CAUSES: Final = 100
 """Causes per response. An object within the API's size limits cannot have more."""
@@ -56,7 +56,8 @@ def decision(verdict: Verdict) -> str:
 
 def encode(review: Review, verdict: Verdict, other_warnings: Sequence[str] = ()) -> bytes:
     """Encode the response of /validate."""
-    return _to_json(respond(review, verdict, other_warnings))
+    unjudged = [*unjudged_warnings(review, verdict), *skipped_guard_warnings(review, verdict)]
+    return _to_json(respond(review, verdict, [*unjudged, *other_warnings]))
 
 
 def respond(review: Review, verdict: Verdict, other_warnings: Sequence[str] = ()) -> dict[str, Any]:
@@ -65,7 +66,7 @@ def respond(review: Review, verdict: Verdict, other_warnings: Sequence[str] = ()
     ``other_warnings`` come from no rule, and do not change the verdict.
     """
     response: dict[str, Any] = {"uid": review.uid, "allowed": True}
-    warnings = [*unjudged_warnings(review, verdict), *other_warnings]
+    warnings = list(other_warnings)
     if verdict.violations:
         warned = verdict.violations_by_enforcement(Enforcement.WARN)
         warnings += [f"{each.error} (rule {each.rule})" for each in warned]

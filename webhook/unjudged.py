@@ -41,10 +41,14 @@ def unjudged_warnings(review: Review, verdict: Verdict) -> list[str]:
         texts = map(_describe, not_among(verdict.violations, unchanged))
         listed = set(warnings)
         warnings += [f"{_UNCHANGED}: {text}" for text in texts if text not in listed]
-    if review.is_hand_written and verdict.unanswered and verdict.allowed:
-        guards = ", ".join(verdict.unanswered)
-        warnings.append(f"these guards need a cluster, and were not judged: {guards}")
     return warnings
+
+
+def skipped_guard_warnings(review: Review, verdict: Verdict) -> list[str]:
+    """Name the guards that could have denied a hand-written review in a cluster."""
+    if not (review.is_hand_written and verdict.unanswered and verdict.allowed):
+        return []
+    return [f"these guards need a cluster, and were not judged: {', '.join(verdict.unanswered)}"]
 
 
 def _envelope_problem(review: Review) -> str | None:

@@ -30,7 +30,7 @@ from cli.validation.objects.rbac.options import RbacOptions
 from cli.validation.objects.rbac.reading import RbacManifests
 from cli.validation.report.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock
-from rules.evaluate import ADMITTED, Policy, Validation, Verdict
+from rules.evaluate import ADMITTED, Policy, Validation
 from rules.model.decode import DecodeError
 from rules.model.facts import Facts
 from rules.rule_parts.installation import WITHOUT_CHART
@@ -39,7 +39,7 @@ from webhook.policy_warnings import with_effectiveness
 from webhook.response import respond
 from webhook.review import decode
 from webhook.type_errors import type_error_verdict
-from webhook.unjudged import unjudged_warnings
+from webhook.unjudged import skipped_guard_warnings, unjudged_warnings
 
 
 class ReplayOptions(RbacOptions, GuardOptions, InstallationOptions):
@@ -164,13 +164,15 @@ def _replay_line(
             found = authorizer.check_permissions(review.user, validation.needed_lookups())
             facts = Facts({**facts.answers, **found.answers})
         verdict = with_effectiveness(validation.verdict(facts), review, policy)
-    # The summary names the skipped guards.
-    for warning in unjudged_warnings(review, Verdict(verdict.violations)):
+    unjudged = unjudged_warnings(review, verdict)
+    for warning in unjudged:
         echo_inert(f"{line}: warning: {printable(warning)}", err=True)
     counts.answered += 1
     counts.denied += not verdict.allowed
     counts.unanswered.update(verdict.unanswered)
-    return _ReplayedLine(line, respond(review, verdict))
+    # Only the response and the summary name the skipped guards.
+    warnings = [*unjudged, *skipped_guard_warnings(review, verdict)]
+    return _ReplayedLine(line, respond(review, verdict, warnings))
 
 
 def _report_bad_line(line: JsonLine, error: DecodeError, counts: _ReplayCounts) -> None:

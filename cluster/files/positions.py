@@ -6,18 +6,19 @@ its first character.
 
 import json
 import re
-from bisect import bisect_right
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, Final
+from functools import cached_property
+from typing import Any, Final, NamedTuple
 
 Step = str | int
 """A mapping key or a list index."""
 
 _PATH_SEGMENT: Final = re.compile(r"\[([^\]]*)\]|([^.\[]+)")
 """The next step of a field path: a key or index in brackets, or a field name."""
-_JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[{}\[\]]|[^\s{}\[\],:"]+', re.DOTALL)
-"""A JSON token other than a comma or colon, which the order of the other tokens implies."""
+_find_token: Final = re.compile(r"[^\s,:]").search
+_read_json_value: Final = json.JSONDecoder(parse_int=str, parse_float=str).raw_decode
+"""Returns a value and its end. Numbers stay text, because Python rejects very long ones."""
 
 
 @dataclass(slots=True)
@@ -100,33 +101,53 @@ def _embedded_json_positions(
 
 
 def json_positions(text: str, first_line: int = 1, first_column: int = 1) -> SourcePosition:
-    """Compute the line and column of every field in ``text``, which must be valid JSON."""
-    breaks = [found.start() for found in re.finditer("\n", text)]
-    root = SourcePosition(first_line, 1)
-    parents: list[SourcePosition] = []
-    key: SourcePosition | None = None
-    name = ""
-    for found in _JSON_TOKEN.finditer(text):
-        word, offset = found.group(), found.start()
-        if word in "}]":
-            parents.pop()
-            continue
-        line = bisect_right(breaks, offset - 1)
-        position = SourcePosition(
-            first_line + line, offset - (breaks[line - 1] if line else -first_column)
-        )
-        parent = parents[-1].members if parents else None
-        if isinstance(parent, dict) and key is None:
-            name, key = json.loads(word), position
-            continue
-        if isinstance(parent, dict) and key is not None:
-            position, key = key, None
-            parent[name] = position
-        elif isinstance(parent, list):
-            parent.append(position)
-        else:
-            root = position
-        if word in "{[":
-            position.members = {} if word == "{" else []
-            parents.append(position)
-    return root
+    """Return the positions of the fields in ``text``, which must be valid JSON."""
+    start = _next_token(text, 0)
+    return _JsonPosition(text, _Mark(0, first_line, first_column).moved(text, start), start)
+
+
+class _Mark(NamedTuple):
+    """An offset in a text, with its line and column."""
+
+    offset: int
+    line: int
+    column: int
+
+    def moved(self, text: str, offset: int) -> _Mark:
+        if breaks := text.count("\n", self.offset, offset):
+            return _Mark(offset, self.line + breaks, offset - text.rindex("\n", 0, offset))
+        return _Mark(offset, self.line, self.column + offset - self.offset)
+
+
+class _JsonPosition(SourcePosition):
+    """Locates its members on first use, because a finding needs only those on its path."""
+
+    def __init__(self, source: str, mark: _Mark, value_start: int) -> None:
+        self.line, self.column, self.text, self.text_line = mark.line, mark.column, None, 0
+        self._source, self._mark, self._value_start = source, mark, value_start
+
+    @cached_property
+    def members(self) -> dict[str, SourcePosition] | list[SourcePosition] | None:  # type: ignore[override]
+        match self._source[self._value_start]:
+            case "{":
+                return dict(self._locate_members(has_keys=True))
+            case "[":
+                return [position for _, position in self._locate_members(has_keys=False)]
+        return None
+
+    def _locate_members(self, *, has_keys: bool) -> Iterator[tuple[str, SourcePosition]]:
+        source, mark, key = self._source, self._mark, ""
+        offset = _next_token(source, self._value_start + 1)
+        while source[offset] not in "}]":
+            mark = mark.moved(source, offset)
+            if has_keys:
+                key, end = _read_json_value(source, offset)
+                offset = _next_token(source, end)
+            yield key, _JsonPosition(source, mark, offset)
+            _, end = _read_json_value(source, offset)
+            offset = _next_token(source, end)
+
+
+def _next_token(text: str, offset: int) -> int:
+    found = _find_token(text, offset)
+    return found.start() if found else len(text)

@@ -1,8 +1,10 @@
 """Predict which replacements Usher's pod webhook would deny."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
+
+import msgspec
 
 from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import DeniedReplacement, PreflightContext
@@ -50,11 +52,27 @@ def find_candidates(
 ) -> Iterator[Candidate]:
     """Yield the replacements that one of the pod ``webhooks`` would see, and might deny."""
     policies = valid_policies(context)
+    may_deny = _once_for_replicas(lambda new: webhooks_that_may_deny(new, webhooks, context))
     for pod in pods:
         replacement = templates.replacement_of(pod)
         new = with_lookups(replacement.pod, pod.metadata.namespace, policies, context)
-        if called := webhooks_that_may_deny(new, webhooks, context):
+        if called := may_deny(new):
             yield Candidate(pod, new, _doubt(replacement, called))
+
+
+def _once_for_replicas[ResultT](judge: Callable[[NewPod], ResultT]) -> Callable[[NewPod], ResultT]:
+    """Share a result among the pods that differ only in their identity, which no rule reads."""
+    results: dict[bytes, ResultT] = {}
+
+    def judge_once(new: NewPod) -> ResultT:
+        meta = new.pod.metadata
+        judged = meta.namespace, meta.labels, meta.annotations, meta.owner_references, new.pod.spec
+        key = msgspec.json.encode(judged)
+        if key not in results:
+            results[key] = judge(new)
+        return results[key]
+
+    return judge_once
 
 
 def valid_policies(context: PreflightContext) -> SelectorIndex[AnyPolicy]:
@@ -100,8 +118,9 @@ def find_denials(
 ) -> dict[Key, DeniedReplacement]:
     """Without the webhook's settings, find only the violations of rules, which are not guards."""
     found, settings = {}, admission or ONLY_RULES
+    predict = _once_for_replicas(lambda new: predict_denial(new, settings, context.now))
     for each in candidates:
-        if denial := predict_denial(each.new, settings, context.now):
+        if denial := predict(each.new):
             doubt = each.doubt if admission else "unless its webhook runs with --audit-only"
             is_job = each.evicted.workload.startswith("Job/")
             problem = _describe(denial, doubt)
@@ -133,9 +152,8 @@ def find_gate_denials(
     """Return why the gate holds pods. It reads no template, and judges ``copies`` of the pods."""
     if admission is None:
         return {}
-    denials = {
-        each.evicted.key: predict_denial(each.new, admission, context.now) for each in copies
-    }
+    predict = _once_for_replicas(lambda new: predict_denial(new, admission, context.now))
+    denials = {each.evicted.key: predict(each.new) for each in copies}
     return {key: denial.cause for key, denial in denials.items() if denial}
 
 
