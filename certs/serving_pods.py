@@ -11,6 +11,7 @@ from cluster.client import Cluster, Document
 from cluster.installation.registration.webhooks import WebhookConfiguration
 from cluster.key import Key
 from cluster.resources import Resource
+from cluster.responses.listing import as_document
 from rules.model.decode import decode
 
 _ENDPOINT_SLICES: Final = Resource("discovery.k8s.io", "v1", "endpointslices")
@@ -35,8 +36,7 @@ async def may_be_served(cluster: Cluster, configurations: Iterable[Document]) ->
 
 async def _may_have_serving_pod(cluster: Cluster, service: Key) -> bool:
     selector = f"kubernetes.io/service-name={service.name}"
-    pages = cluster.pages(_ENDPOINT_SLICES, service.namespace, selector)
-    slices = [each async for page in pages for each in page.items]
+    slices = await cluster.list(_ENDPOINT_SLICES, as_document, service.namespace, selector)
     if not slices:
         # A Service without pods has an empty slice. This one is missing, new or an ExternalName.
         return True

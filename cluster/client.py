@@ -1,10 +1,10 @@
 """The Kubernetes API verbs that Usher uses, on plain JSON objects."""
 
 import re
-from collections.abc import AsyncGenerator, Callable, Mapping
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 from contextlib import aclosing, suppress
 from http import HTTPStatus
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import aiohttp
 from msgspec import Raw, field
@@ -15,6 +15,7 @@ from cluster.failures import NotFound, Rejected, ServerFailure, TooManyRequests,
 from cluster.key import Key
 from cluster.resources import NODES, PODS, Resource
 from cluster.responses.decoding import RequestAttributes, decode, describe_error
+from cluster.responses.listing import Listing, ListQuery, Model, OnUnreadable, Page, fail_list
 from cluster.responses.paging import PageTooLarge, next_limit, smaller_limit
 from cluster.responses.watch import WATCH_SECONDS, WatchEvent, read_events
 from rules.model.api import ApiType
@@ -31,12 +32,6 @@ _PROTOBUF: Final = "application/vnd.kubernetes.protobuf"
 _VERSION: Final = Resource("", "", "version")
 PROBE: Final = "usher-probe"
 """The object name that :meth:`Cluster.is_built_in` requests, and the pod of the gate's probe."""
-
-
-class Page[ItemT](NamedTuple):
-    items: list[ItemT]
-    version: str
-    """The resource version of the whole list, from which a watch can start."""
 
 
 class _ListMeta(ApiType):
@@ -59,39 +54,33 @@ class Cluster(Transport):
 
     # --- reading --------------------------------------------------------------------------------
 
-    async def pages(
+    def list[T](
         self,
         resource: Resource,
-        namespace: str = "",
-        selector: str = "",
-        *,
-        is_metadata_enough: bool = False,
-    ) -> AsyncGenerator[Page[Document]]:
-        """List objects page by page, in one namespace or all. Raises Gone if the list expires.
-
-        ``selector`` is a label selector. ``is_metadata_enough`` requests only metadata.
-        """
-        accept = _METADATA if is_metadata_enough else JSON
-        pages = self.encoded_pages(resource, namespace, selector, accept=accept)
-        async with aclosing(pages):
-            async for page in pages:
-                yield Page([decode(dict, item) for item in page.items], page.version)
-
-    async def encoded_pages(
-        self,
-        resource: Resource,
+        model: Model[T],
         namespace: str = "",
         selector: str = "",
         *,
         fields: str = "",
-        accept: str = JSON,
+        is_metadata_enough: bool = False,
         is_cache_enough: bool = False,
-    ) -> AsyncGenerator[Page[Raw]]:
-        """List objects without decoding them, so that the caller can keep only what it needs.
+        on_unreadable: OnUnreadable = fail_list,
+    ) -> Listing[T]:
+        """List objects as ``model``, in one namespace or all. Raises Gone if the list expires.
 
-        ``fields`` is a field selector. ``is_cache_enough`` lets the API server respond from its
-        watch cache, in a single page, unless that page is too large.
+        ``selector`` and ``fields`` are label and field selectors. ``is_metadata_enough`` requests
+        only metadata. ``is_cache_enough`` lets the API server respond from its watch cache, in a
+        single page, unless that page is too large. By default, an unreadable object raises
+        DecodeError.
         """
+        query = ListQuery(
+            resource, namespace, selector, fields, is_metadata_enough, is_cache_enough
+        )
+        return Listing(resource, self._list_pages(query), model, on_unreadable)
+
+    async def _list_pages(self, listed: ListQuery) -> AsyncGenerator[Page]:
+        resource, namespace, selector, fields, is_metadata_enough, is_cache_enough = listed
+        accept = _METADATA if is_metadata_enough else JSON
         call = RequestAttributes("list", resource, namespace)
         max_limit = _NODE_PAGE_SIZE if resource == NODES else PAGE_SIZE
         token, limit = "", max_limit
@@ -296,7 +285,7 @@ class Cluster(Transport):
         }
         await self._request_json("POST", call, pod.name, _dry_run_params(dry_run), body)
 
-    async def eviction_warnings(self, namespace: str) -> list[str]:
+    async def eviction_warnings(self, namespace: str) -> Sequence[str]:
         """Return the warnings for a dry-run eviction of :data:`PROBE`, which does not exist."""
         request = self.eviction_probe(namespace)
         async with await self.send_with_reauth(request) as response:

@@ -8,7 +8,6 @@ from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.key import Key
 from cluster.resources import Resource
 from rules.model.api import ApiType
-from rules.model.decode import decode
 
 
 async def get_or_none(
@@ -35,6 +34,4 @@ async def if_permitted[T](read: Awaitable[T], denials: list[Forbidden]) -> T | N
 async def list_decoded[ModelT: ApiType](
     cluster: Cluster, resource: Resource, model: type[ModelT], namespace: str = "", **options: Any
 ) -> tuple[ModelT, ...]:
-    """Decode all that :meth:`Cluster.encoded_pages` lists with these ``options``."""
-    pages = cluster.encoded_pages(resource, namespace, **options)
-    return tuple([decode(model, item) async for page in pages for item in page.items])
+    return await cluster.list(resource, model, namespace, **options)

@@ -10,6 +10,7 @@ from cluster.client import Cluster, Document
 from cluster.failures import Conflict, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import Resource
+from cluster.responses.listing import as_document
 
 _SELECTOR: Final = ",".join(f"{name}={value}" for name, value in LABELS.items())
 
@@ -57,8 +58,9 @@ async def _find_report_api(cluster: Cluster, namespace: str) -> tuple[ReportApi,
         return api, {
             (resource, _object_key(item["metadata"])): item["metadata"]["uid"]
             for resource in resources
-            async for page in cluster.pages(resource, namespace, _SELECTOR, is_metadata_enough=True)
-            for item in page.items
+            async for item in cluster.list(
+                resource, as_document, namespace, _SELECTOR, is_metadata_enough=True
+            )
         }
     groups = " nor ".join(f"{a.namespaced.group}/{a.namespaced.version}" for a in APIS)
     raise ClusterError(

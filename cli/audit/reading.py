@@ -20,6 +20,7 @@ from cluster.files.documents import Document
 from cluster.files.positions import NOWHERE
 from cluster.key import Key, PodId
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
+from cluster.responses.listing import as_json
 from rules.model.api import GROUP, TERMINAL_PHASES, ApiType, Pod
 from rules.model.decode import KIND_SCHEMAS, KindSchema, load, read
 from rules.model.facts import LivePod, NamedPod
@@ -87,10 +88,9 @@ class ClusterAudit:
             if self._namespace and kind.resource == CLUSTER_POLICIES:
                 continue
             try:
-                async for page in self._cluster.encoded_pages(kind.resource, self._namespace):
-                    for item in page.items:
-                        await self._audit_item(kind, schema, item)
-                    self._count(advance=len(page.items))
+                async for item in self._cluster.list(kind.resource, as_json, self._namespace):
+                    await self._audit_item(kind, schema, item)
+                    self._count(advance=1)
             except NotFound:
                 if kind.group == GROUP:
                     raise  # the other kinds are optional

@@ -18,6 +18,7 @@ from cli.terminal.progress import Count, progress_counter
 from cluster.connection.kubeconfig import Kubeconfig
 from cluster.installation.upstream import PROBE_REQUESTER
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS
+from cluster.responses.listing import as_document
 from rules.model.api import API_VERSION
 from rules.text.texts import pluralize, printable
 
@@ -44,12 +45,11 @@ async def _export(
     counts = dict.fromkeys(_KINDS.values(), 0)
     async with connect(kubeconfig, "usher-export") as cluster:
         for resource, kind in _KINDS.items():
-            async for page in cluster.pages(resource, namespace):
-                documents = [each for each in page.items if not _is_upstream_probe(each)]
-                for document in documents:
+            async for document in cluster.list(resource, as_document, namespace):
+                if not _is_upstream_probe(document):
                     output.write(msgspec.json.encode(_prepare_for_export(kind, document)) + b"\n")
-                counts[kind] += len(documents)
-                count(advance=len(page.items))
+                    counts[kind] += 1
+                count(advance=1)
         if not any(counts.values()):
             await confirm_namespace(cluster, namespace)
     return counts

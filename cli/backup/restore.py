@@ -3,7 +3,7 @@
 import json
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import aclosing, suppress
+from contextlib import suppress
 from enum import StrEnum
 from io import BytesIO
 from typing import Any, Final, NamedTuple
@@ -24,6 +24,7 @@ from cluster.files.content import MAX_DUMP_BYTES
 from cluster.files.documents import MAX_UNREADABLE
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
+from cluster.responses.listing import as_json
 from controller.eviction.planning.restoration import (
     RestoreDecision,
     decode_backup_object,
@@ -102,8 +103,7 @@ async def _restore(
 ) -> None:
     async with connect(kubeconfig, "usher-restore") as cluster:
         # Fail once if the API is not served, instead of once per line.
-        async with aclosing(cluster.pages(EVICTION_REQUESTS)) as pages:
-            await anext(pages)
+        await cluster.list(EVICTION_REQUESTS, as_json).first_page()
         for item in progress_bar_if_piped(items, "Restoring"):
             kind, key, document, reason = item.restoration
             if document is None:

@@ -17,6 +17,7 @@ from cluster.client import Cluster
 from cluster.failures import Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
+from cluster.responses.listing import as_document
 from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.deadline import enforce_deadline
@@ -69,8 +70,8 @@ class SimulatedController:
         self, pod: PodReference, namespace: str, *, waits: bool = False
     ) -> Key:
         """Create and start an Eviction. With ``waits``, a simulated responder goes first."""
-        pages = self._cluster.pages(EVICTIONS, namespace, is_metadata_enough=True)
-        names = frozenset([each["metadata"]["name"] async for page in pages for each in page.items])
+        evictions = self._cluster.list(EVICTIONS, as_document, namespace, is_metadata_enough=True)
+        names = frozenset([each["metadata"]["name"] async for each in evictions])
         key = Key(namespace, new_eviction_name(pod.name, names))
         responders = (FIRST, self._responder) if waits else (self._responder,)
         creation = asyncio.create_task(self._create_eviction(key, pod, responders))

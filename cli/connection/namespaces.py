@@ -1,18 +1,17 @@
 """Tell a mistyped namespace from an empty one. A list in a missing namespace is merely empty."""
 
-from collections.abc import AsyncGenerator
-from contextlib import aclosing
 from typing import Any
 
 import click
 
 from cli.command_line.namespace_names import describe_missing_namespace
 from cli.terminal.exits import InputError
-from cluster.client import Cluster, Page
+from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.reads import get_or_none, if_permitted
 from cluster.resources import NAMESPACES, PODS
+from cluster.responses.listing import Listing, as_json
 
 
 async def reject_missing_namespace(cluster: Cluster, namespace: str) -> None:
@@ -31,7 +30,7 @@ async def confirm_namespace(cluster: Cluster, namespace: str, *, quiet: bool = F
         raise InputError(describe_missing_namespace(namespace))
     if exists or quiet:
         return
-    pods = cluster.pages(PODS, namespace, is_metadata_enough=True)
+    pods = cluster.list(PODS, as_json, namespace, is_metadata_enough=True)
     if not await if_permitted(_has_items(pods), denials):
         doubt = f"cannot tell whether the namespace '{namespace}' exists"
         click.echo(f"Warning: {doubt} without the permission to {denials[0].permission}", err=True)
@@ -47,13 +46,11 @@ async def _find_namespace(
 
     if (exists := await if_permitted(can_get(), denials)) is not None:
         return exists
-    pages = cluster.encoded_pages(NAMESPACES, fields=f"metadata.name={namespace}")
-    return await if_permitted(_has_items(pages), denials)
+    found = cluster.list(NAMESPACES, as_json, fields=f"metadata.name={namespace}")
+    return await if_permitted(_has_items(found), denials)
 
 
-async def _has_items(pages: AsyncGenerator[Page[Any]]) -> bool:
-    async with aclosing(pages):
-        async for page in pages:
-            if page.items:
-                return True
+async def _has_items(listing: Listing[Any]) -> bool:
+    async for _ in listing:
+        return True
     return False

@@ -40,8 +40,12 @@ def try_read[T](
     try:
         return read(document)
     except DecodeError as error:
-        found = decode_metadata(document)
-        return UnreadableObject(resource, found.namespace, found.name, found.uid, str(error))
+        return _describe(resource, document, error)
+
+
+def _describe(resource: Resource, document: Encoded, error: DecodeError) -> UnreadableObject:
+    found = decode_metadata(document)
+    return UnreadableObject(resource, found.namespace, found.name, found.uid, str(error))
 
 
 def _warn(unreadable: UnreadableObject) -> None:
@@ -62,6 +66,11 @@ def collect_unreadable() -> Iterator[list[UnreadableObject]]:
         _report.reset(token)
 
 
+def report_unreadable(resource: Resource, document: Encoded, error: DecodeError) -> None:
+    """Let a list go on without this object, and name it: see :func:`collect_unreadable`."""
+    _report.get()(_describe(resource, document, error))
+
+
 async def read_each[T](
     cluster: Cluster,
     resource: Resource,
@@ -70,18 +79,14 @@ async def read_each[T](
     **options: Any,
 ) -> AsyncIterator[T]:
     """Yield what ``read`` returns for each listed object, unless it raises DecodeError."""
-    async for page in cluster.encoded_pages(resource, namespace, **options):
-        for item in page.items:
-            value = try_read(resource, read, item)
-            if isinstance(value, UnreadableObject):
-                _report.get()(value)
-            else:
-                yield value
+    listing = cluster.list(resource, read, namespace, on_unreadable=report_unreadable, **options)
+    async for each in listing:
+        yield each
 
 
 async def list_readable[ModelT: ApiType](
     cluster: Cluster, resource: Resource, model: type[ModelT], namespace: str = "", **options: Any
 ) -> tuple[ModelT, ...]:
-    """Decode what :meth:`Cluster.encoded_pages` lists with these ``options``."""
+    """Decode what :meth:`Cluster.list` lists with these ``options``."""
     listed = read_each(cluster, resource, partial(decode, model), namespace, **options)
     return tuple([each async for each in listed])

@@ -22,8 +22,7 @@ from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_e
 
 async def list_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:
     """List the PDBs of ``namespace``, or of all namespaces if it is empty."""
-    pages = cluster.pages(DISRUPTION_BUDGETS, namespace)
-    return tuple([decode_model(DisruptionBudget, i) async for page in pages for i in page.items])
+    return await cluster.list(DISRUPTION_BUDGETS, DisruptionBudget, namespace)
 
 
 class PdbLimiter:

@@ -24,7 +24,6 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from cluster.responses.missing_permissions import is_permission_missing
 from rules.model.api import EvictionRequest
-from rules.model.decode import decode_model
 from rules.model.hold_record import EvictionHold
 from rules.model.lifecycle.old_hold_format import is_in_wait_phase
 from rules.model.lifecycle.request_metadata import (
@@ -159,13 +158,12 @@ async def _list_unfinished_requests(
 ) -> list[tuple[DrainedPod, EvictionRequest]]:
     """List the waiting, queued and active EvictionRequests for the drain's pods."""
     found = []
-    async for page in cluster.pages(EVICTION_REQUESTS, namespace):
-        for request in (decode_model(EvictionRequest, item) for item in page.items):
-            target = request.spec.target.pod
-            pod = pods.get((request.metadata.namespace, target.uid)) if target else None
-            is_active = wants_eviction(request) and not is_done(request)
-            if pod and (is_active or is_queued(request) or is_in_wait_phase(request)):
-                found.append((pod, request))
+    async for request in cluster.list(EVICTION_REQUESTS, EvictionRequest, namespace):
+        target = request.spec.target.pod
+        pod = pods.get((request.metadata.namespace, target.uid)) if target else None
+        is_active = wants_eviction(request) and not is_done(request)
+        if pod and (is_active or is_queued(request) or is_in_wait_phase(request)):
+            found.append((pod, request))
     return found
 
 

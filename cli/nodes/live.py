@@ -17,6 +17,7 @@ from cluster.failures import Forbidden, NotFound
 from cluster.key import Key
 from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, read_pause_state
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, NODES, PODS, Resource
+from cluster.responses.listing import as_document
 from controller.add_ons.node_health.planning.token_bucket import StoredBuckets
 from rules.model.api import API_VERSION
 from rules.model.decode import DecodeError, decode_model, load
@@ -75,14 +76,13 @@ async def _for_each_object(
 ) -> None:
     """List ``resource`` page by page to limit memory use, and call ``add`` on each object."""
     with progress_counter(f"reading {resource.name}") as count:
-        async for page in cluster.pages(resource):
-            for item in page.items:
-                try:
-                    add(item)
-                except DecodeError as error:
-                    name = item.get("metadata", {}).get("name")
-                    raise ClusterError(printable(f"{resource.name} '{name}': {error}")) from None
-            count(advance=len(page.items))
+        async for item in cluster.list(resource, as_document):
+            try:
+                add(item)
+            except DecodeError as error:
+                name = item.get("metadata", {}).get("name")
+                raise ClusterError(printable(f"{resource.name} '{name}': {error}")) from None
+            count(advance=1)
 
 
 async def _read_lease(cluster: Cluster, leases: Sequence[Key]) -> Document | None:

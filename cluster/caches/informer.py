@@ -218,16 +218,15 @@ class Informer[ValueT]:
     async def _list(self) -> None:
         # A list is at least as new as every response that arrived before it began.
         seen = max((entry.version for entry in self.store), default=-1)
-        entries: list[Entry[ValueT]] = []
-        version = ""
-        pages = self._cluster.encoded_pages(
-            self.resource, self._namespace, self._selector, fields=self._fields
+        listing = self._cluster.list(
+            self.resource,
+            self._reuse_or_decode_entry,
+            self._namespace,
+            self._selector,
+            fields=self._fields,
         )
-        async with aclosing(pages):
-            async for page in pages:
-                version = page.version
-                # Decode page by page, so that only one raw page is in memory.
-                entries += filter(None, map(self._reuse_or_decode_entry, page.items))
+        entries = [entry async for entry in listing if entry]
+        version = listing.version
         listed_version = parse_resource_version(version)
         is_restored = listed_version < seen or self.store.is_restored(entries, listed_version)
         if is_restored and not isinstance(self.failure, WatchOutdated):

@@ -9,6 +9,7 @@ from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import EVICTION_REQUESTS, PODS
+from cluster.responses.listing import as_document
 from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.planning.assumptions import (
     Assumption,
@@ -99,11 +100,10 @@ class AssumptionVerifier:
         )
 
     async def _has_no_active_request(self, namespace: str, pod: PodReference) -> bool:
-        async for page in self._cluster.pages(EVICTION_REQUESTS, namespace):
-            for document in page.items:
-                if _is_active_request(document, pod):
-                    self._update_cache[EVICTION_REQUESTS.name](document)
-                    return False
+        async for document in self._cluster.list(EVICTION_REQUESTS, as_document, namespace):
+            if _is_active_request(document, pod):
+                self._update_cache[EVICTION_REQUESTS.name](document)
+                return False
         return True
 
 

@@ -12,7 +12,6 @@ from concurrent.futures import ProcessPoolExecutor
 import msgspec
 import yaml
 
-from cluster.client import Page
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS
@@ -20,6 +19,7 @@ from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from tests.controller import memory
+from tests.fakes.lists import Listed
 from tests.patience import PATIENCE
 from tools import ROOT
 
@@ -45,12 +45,10 @@ class Cluster(memory.Cluster):
         }
         self.statuses = asyncio.Queue()
 
-    async def encoded_pages(self, resource, *arguments, **options):
-        if resource in self._objects:
-            yield Page(self._objects[resource], _VERSION)
-            return
-        async for page in super().encoded_pages(resource, *arguments, **options):
-            yield page
+    async def answer_list(self, query):
+        if query.resource in self._objects:
+            return Listed(self._objects[query.resource], _VERSION)
+        return await super().answer_list(query)
 
     async def version(self, _resource):
         return _VERSION

@@ -1,7 +1,5 @@
 """Pods with a responder, and a PDB that leaves ``usher drain`` one slot for them."""
 
-from types import SimpleNamespace
-
 from cli.forecast.objects.pods import DrainedPod
 from rules.model.decode import decode_model
 
@@ -15,10 +13,10 @@ def pod(name, **metadata):
     return decode_model(DrainedPod, document)
 
 
-async def budget_pages(*_):
+def budgets(_query):
     budget = {
         "metadata": {"name": "db", "namespace": "db"},
         "spec": {"selector": {}},
         "status": {"disruptionsAllowed": 1},
     }
-    yield SimpleNamespace(items=[budget])
+    return [budget]

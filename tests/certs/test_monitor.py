@@ -9,11 +9,11 @@ from structlog.testing import capture_logs
 
 from certs.injection import CaBundleClient, ConfigurationRef
 from certs.monitor import RegistrationMonitor
-from cluster.client import Page
 from cluster.failures import ClusterFailure, Forbidden, NotFound, Unauthenticated
 from cluster.installation.registration.faults import NO_ANSWER
 from cluster.installation.registration.probe import GateAnswer, Probe
 from cluster.installation.registration.webhooks import KINDS, START_WEBHOOK
+from tests.fakes.lists import FakeLists, Listed
 
 TARGET = ConfigurationRef(next(iter(KINDS)), "usher-gate")
 
@@ -24,14 +24,14 @@ def new_monitor(client, metrics):
     return RegistrationMonitor(client, [TARGET], (), metrics=metrics, bundles=bundles)
 
 
-class UnreachableGate:
+class UnreachableGate(FakeLists):
     result = Probe.FAILED_OPEN
 
     async def get(self, *_):
         return {"webhooks": [{"name": START_WEBHOOK}]}
 
-    async def pages(self, *_, **__):
-        yield Page([{"metadata": {"name": "default"}}], "1")
+    async def answer_list(self, _query):
+        return Listed([{"metadata": {"name": "default"}}])
 
     async def probe_gate(self, _namespace):
         if isinstance(self.result, ClusterFailure):

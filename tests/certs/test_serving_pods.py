@@ -1,7 +1,6 @@
 """After a lost CA, the agent waits for API servers only if a pod may serve."""
 
 import asyncio
-from collections.abc import AsyncIterator
 from datetime import timedelta
 from types import SimpleNamespace
 from typing import Any
@@ -12,18 +11,21 @@ from certs.contents import decode
 from certs.renewal import WAIT
 from certs.serving_pods import may_be_served
 from cluster.failures import ServerFailure
+from cluster.responses.listing import ListQuery
 from tests.fakes.certificate_cluster import Bundles, Replica, World, settle
+from tests.fakes.lists import fake_list
 
 SERVICE = {"service": {"namespace": "usher-system", "name": "usher"}}
 URL = {"url": "https://usher.example"}
 
 
 def ask(clients: list[Any], slices: list[Any]) -> bool:
-    async def pages(_resource: object, namespace: str, selector: str) -> AsyncIterator[Any]:
-        assert (namespace, selector) == ("usher-system", "kubernetes.io/service-name=usher")
-        yield SimpleNamespace(items=slices)
+    def list_slices(query: ListQuery) -> list[Any]:
+        assert query.namespace == "usher-system"
+        assert query.selector == "kubernetes.io/service-name=usher"
+        return slices
 
-    cluster: Any = SimpleNamespace(pages=pages)
+    cluster: Any = SimpleNamespace(list=fake_list(list_slices))
     configurations = [{"webhooks": [{"clientConfig": client}]} for client in clients]
     return asyncio.run(may_be_served(cluster, configurations))
 

@@ -29,6 +29,7 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from cluster.responses import watch as watch_module
+from cluster.responses.listing import as_document
 from tests.cluster.authority import HOST, Signed, server_context, serving
 
 KEY: Final = Key("default", "pod-1-web")
@@ -102,8 +103,9 @@ async def test_continue_token_is_sent_back_unchanged(server: Server, cluster: Cl
         return web.json_response({"metadata": {"resourceVersion": "5", "continue": more}})
 
     server.handler = page
-    pages = [page async for page in cluster.pages(PODS)]
-    assert [page.version for page in pages] == ["5", "5"]
+    listing = cluster.list(PODS, as_document)
+    assert await listing == ()
+    assert (listing.version, len(server.requests)) == ("5", 2)
     assert server.requests[1].query["continue"] == token
 
 
@@ -385,9 +387,9 @@ async def test_watch_error_event_with_410_raises_gone(server: Server, cluster: C
 
 
 async def test_list_sends_label_and_field_selectors(server: Server, cluster: Cluster) -> None:
-    pages = cluster.encoded_pages(PODS, "db", "app=db", fields="spec.nodeName=node-1")
-    async with aclosing(pages):
-        assert [page.items async for page in pages] == [[]]
+    assert (
+        await cluster.list(PODS, as_document, "db", "app=db", fields="spec.nodeName=node-1") == ()
+    )
     query = dict(server.requests[0].query)
     assert query.pop("limit")
     assert query == {"labelSelector": "app=db", "fieldSelector": "spec.nodeName=node-1"}

@@ -1,6 +1,7 @@
 """An error stays with its object, loop or collector, and is logged once."""
 
 import asyncio
+from functools import partial
 
 import pytest
 from prometheus_client import Gauge
@@ -8,30 +9,32 @@ from structlog.testing import capture_logs
 
 from cluster.caches.informer import Informer
 from cluster.caches.store import Index, Store
-from cluster.client import Page
 from cluster.key import Key
 from cluster.process.containment import ContainedRegistry, restart_on_error
 from cluster.resources import PODS
 from cluster.responses.watch import WatchEvent
 from controller.metrics import Metrics
-from rules.model.decode import DecodeError
+from rules.model.decode import DecodeError, decode
 from tests.fakes import virtual_time
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
+
+DOCUMENT = partial(decode, dict)
 
 
 def pod(name, version, **fields):
     return {"metadata": {"name": name, "uid": name, "resourceVersion": str(version)}, **fields}
 
 
-class Pods(SteadyConnection):
+class Pods(SteadyConnection, FakeLists):
     """Lists ``listed``, and then sends ``events``. One that is an exception is raised."""
 
     def __init__(self, listed, events=()):
         self.listed, self._events = listed, list(events)
 
-    async def encoded_pages(self, *_, **__):
+    async def answer_list(self, _query):
         version = max(int(each["metadata"]["resourceVersion"]) for each in self.listed)
-        yield Page(self.listed, str(version))
+        return Listed(self.listed, str(version))
 
     async def watch(self, *_, **__):
         while self._events:
@@ -41,7 +44,7 @@ class Pods(SteadyConnection):
         await asyncio.Future()
 
 
-def informer_of(cluster, read=dict, changed=lambda _: None, saw=lambda _: None, index=None):
+def informer_of(cluster, read=DOCUMENT, changed=lambda _: None, saw=lambda _: None, index=None):
     store = Store(index=Index(index or (lambda _: "all")))
     return Informer(cluster, PODS, read, store, changed, Metrics().reading_failures, saw)
 
@@ -59,7 +62,8 @@ def run_for_a_minute(informer):
 
 
 def failing(error):
-    def read(document):
+    def read(encoded):
+        document = DOCUMENT(encoded)
         if "odd" in document:
             raise error
         return document

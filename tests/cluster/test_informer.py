@@ -1,7 +1,6 @@
 """When the informer lists again for a caller, and when it warns."""
 
 import asyncio
-from types import SimpleNamespace
 
 import pytest
 from structlog.testing import capture_logs
@@ -12,10 +11,11 @@ from cluster.failures import Forbidden, NotFound, TooManyRequests, Unreachable
 from cluster.resources import PODS
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 
-class SlowToClose(SteadyConnection):
+class SlowToClose(SteadyConnection, FakeLists):
     """A cluster whose watches send nothing and take a second to close."""
 
     current = "1"
@@ -23,8 +23,8 @@ class SlowToClose(SteadyConnection):
     async def version(self, _):
         return self.current
 
-    async def encoded_pages(self, *_, **__):
-        yield SimpleNamespace(items=[], version=self.current)
+    async def answer_list(self, _query):
+        return Listed([], self.current)
 
     async def watch(self, *_, **__):
         try:
@@ -57,10 +57,10 @@ class Refusing(SlowToClose):
 
     failure = None
 
-    async def encoded_pages(self, *_, **__):
+    async def answer_list(self, _query):
         if self.failure:
             raise self.failure
-        yield SimpleNamespace(items=[], version=self.current)
+        return Listed([], self.current)
 
 
 def warnings_during(failure, seconds):

@@ -19,6 +19,7 @@ from cluster.leases.leader_election import ElectionTimings, LeaderElector
 from cluster.resources import PODS
 from cluster.responses import paging, watch
 from cluster.responses.decoding import without_deep_values
+from cluster.responses.listing import ListQuery, as_document, as_json
 from rules.model.decode import load
 from tests.patience import PATIENCE
 
@@ -77,7 +78,7 @@ async def test_pages_shrink_for_large_objects_and_grow_again(connect, monkeypatc
     sizes = [0] * 600 + [10_000] * 50 + [3 * PAGE_BYTES] + [0] * 2000
     server = Pods(sizes)
     async with connect(server.handle) as cluster:
-        listing = cluster.encoded_pages(PODS, is_cache_enough=is_cache_enough)
+        listing = cluster._list_pages(ListQuery(PODS, is_cache_enough=is_cache_enough))
         pages = [page.items async for page in listing]
     names = [decode_metadata(item).name for page in pages for item in page]
     assert names == [str(number) for number in range(len(sizes))]
@@ -89,7 +90,7 @@ async def test_pages_shrink_for_large_objects_and_grow_again(connect, monkeypatc
 async def test_ordinary_objects_need_no_extra_request(connect):
     server = Pods([5000] * 2 * PAGE_SIZE)
     async with connect(server.handle) as cluster:
-        assert [len(page.items) async for page in cluster.encoded_pages(PODS)] == [PAGE_SIZE] * 2
+        assert len(await cluster.list(PODS, as_json)) == PAGE_SIZE * 2
     assert server.limits == [PAGE_SIZE] * 2
 
 
@@ -121,7 +122,7 @@ DEEP = b'{"f:a":' * 10_000 + b"{}" + b"}" * 10_000
 async def test_deeply_nested_object_fails_neither_its_page_nor_its_watch(connect):
     page = b'{"items":[{"metadata":{"name":"a"},"spec":%b},{"metadata":{"name":"b"}}]}' % DEEP
     async with connect(sending(page)) as cluster:
-        listed = [item async for page in cluster.pages(PODS) for item in page.items]
+        listed = await cluster.list(PODS, as_document)
     assert [each["metadata"]["name"] for each in listed] == ["a", "b"]
     async with connect(sending(event(DEEP))) as cluster:
         assert await watched_names(cluster) == ["a"]

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from cluster.client import Page, WatchEvent
+from cluster.client import WatchEvent
 from cluster.event import EventLevel
 from cluster.failures import NotFound
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, NODES, PODS, POLICIES
@@ -23,6 +23,7 @@ from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes import virtual_time
 from tests.fakes.api_store import START
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 _NOW = format_time(START)
@@ -78,7 +79,7 @@ def _encoded(document, version):
     return msgspec.Raw(msgspec.json.encode(document | {"metadata": metadata}))
 
 
-class CrowdedCluster(SteadyConnection):
+class CrowdedCluster(SteadyConnection, FakeLists):
     """A held pod with the given requests and Evictions. Patches change nothing."""
 
     clock_ahead = timedelta()
@@ -107,8 +108,8 @@ class CrowdedCluster(SteadyConnection):
     async def version(self, _resource):
         return "1"
 
-    async def encoded_pages(self, resource, *_, **__):
-        yield Page([_encoded(each, 1) for each in self._objects.get(resource, ())], "1")
+    async def answer_list(self, query):
+        return Listed([_encoded(each, 1) for each in self._objects.get(query.resource, ())])
 
     async def watch(self, resource, _version, opened=lambda: None, **_):
         """After a second, report a change of every request."""

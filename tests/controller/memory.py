@@ -9,24 +9,22 @@ import asyncio
 import gc
 import json
 import uuid
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncIterator
 from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final
 
-import msgspec
-from msgspec import Raw
-
-from cluster.client import PAGE_SIZE, Page
 from cluster.connection.server_time import ServerTime
 from cluster.key import Key
-from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS, Resource
+from cluster.resources import EVICTION_REQUESTS, EVICTIONS, PODS
+from cluster.responses.listing import ListQuery
 from controller.add_ons.coverage import CoverageSettings
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from rules.model.api import API_VERSION, EVICTOR, RESPONDERS_ANNOTATION
 from tests.builders.served_objects import Document
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 LISTS: Final = 3
@@ -160,7 +158,7 @@ def request(number: int) -> Document:
 _MAKE: Final = {PODS: pod, EVICTIONS: eviction, EVICTION_REQUESTS: request}
 
 
-class Cluster(SteadyConnection):
+class Cluster(SteadyConnection, FakeLists):
     """A cluster that generates the listed objects, and never changes."""
 
     def __init__(self, pods: int, pairs: int) -> None:
@@ -168,16 +166,9 @@ class Cluster(SteadyConnection):
         self.time = ServerTime()
         self.clock_ahead = timedelta()
 
-    async def encoded_pages(self, resource: Resource, *_: str, **__: str) -> AsyncGenerator[Page]:
-        number = self._numbers.get(resource, 0)
-        for first in range(0, number, PAGE_SIZE):
-            made = [_MAKE[resource](each) for each in range(first, min(first + PAGE_SIZE, number))]
-            items = [Raw(msgspec.json.encode(each)) for each in made]
-            del made
-            yield Page(items, str(10**9))
-            await asyncio.sleep(0)
-        if not number:
-            yield Page([], str(10**9))
+    async def answer_list(self, query: ListQuery) -> Listed:
+        numbers = range(self._numbers.get(query.resource, 0))
+        return Listed((_MAKE[query.resource](each) for each in numbers), str(10**9))
 
     async def watch(self, *_: Any, **__: str) -> AsyncIterator[Any]:
         await asyncio.get_running_loop().create_future()

@@ -1,28 +1,29 @@
 """Before a cancellation, the controller lists the requests if its cache may have missed one."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import Mapping
 from typing import Any, Final
 
 import pytest
 
 from cluster.caches.store import build_cache_entry
-from cluster.client import Page
 from cluster.failures import NotFound
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, PODS
+from cluster.responses.listing import ListQuery
 from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.assumptions import RequestIsInactive
 from controller.eviction.verification import AssumptionVerifier, StaleCacheError
 from rules.model.api import PodReference
 from tests.builders.served_objects import NAMESPACE, pod, request, target_of
 from tests.e2e.api import Object
+from tests.fakes.lists import FakeLists, Listed
 
 CREATED: Final = "2026-07-01T12:00:00Z"
 TARGET: Final = target_of(pod("db-0", 1))
 POD: Final = PodReference(**TARGET["pod"])
 
 
-class Server:
+class Server(FakeLists):
     """What is stored: requests by name."""
 
     def __init__(self, *stored: Object) -> None:
@@ -36,10 +37,10 @@ class Server:
         except KeyError:
             raise NotFound("not found") from None
 
-    async def pages(self, resource: Any, namespace: str) -> AsyncIterator[Page]:
-        assert (resource, namespace) == (EVICTION_REQUESTS, NAMESPACE)
+    async def answer_list(self, query: ListQuery) -> Listed:
+        assert query == ListQuery(EVICTION_REQUESTS, NAMESPACE)
         self.lists += 1
-        yield Page(list(self.stored.values()), "9")
+        return Listed(self.stored.values(), "9")
 
 
 def versioned_request(name: str, number: int, version: int, intent: str = "Eviction") -> Object:

@@ -11,7 +11,7 @@ from prometheus_client import CollectorRegistry, Counter
 from cluster.caches import informer as informer_module
 from cluster.caches.informer import Informer
 from cluster.caches.store import Change, Store
-from cluster.client import Page, WatchEvent
+from cluster.client import WatchEvent
 from cluster.failures import (
     ClusterFailure,
     Conflict,
@@ -29,6 +29,7 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.resources import EVICTIONS, PODS
 from cluster.responses.decoding import RequestAttributes, failure_from_status
+from cluster.responses.listing import ListQuery
 from controller.eviction.loop import (
     PERMISSION_SECONDS,
     REJECTED_RETRY_SECONDS,
@@ -40,8 +41,9 @@ from controller.eviction.routing import WorkItem
 from controller.eviction.verification import StaleCacheError
 from controller.metrics import Metrics
 from controller.work_queue import WorkQueue
-from rules.model.decode import DecodeError
+from rules.model.decode import DecodeError, decode
 from tests.builders.controller_parts import ignore
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 from tests.patience import PATIENCE
 
@@ -241,8 +243,10 @@ def thing(name: str, version: int, **more: Any) -> dict[str, Any]:
     return {"metadata": metadata, **more}
 
 
-class Script(SteadyConnection):
+class Script(SteadyConnection, FakeLists):
     """An API server that answers as told: each step is a list, a watch, or a failure."""
+
+    page_size = 1
 
     def __init__(self, *steps: Any) -> None:
         self._steps = list(steps)
@@ -259,9 +263,8 @@ class Script(SteadyConnection):
             raise step
         return step
 
-    async def encoded_pages(self, *_: Any, **__: str) -> AsyncGenerator[Page]:
-        for page in await self._next("list"):
-            yield page
+    async def answer_list(self, _query: ListQuery) -> Listed:
+        return await self._next("list")
 
     async def watch(
         self, _: Any, version: str, opened: Callable[[], None], **__: str
@@ -274,7 +277,8 @@ class Script(SteadyConnection):
             yield event
 
 
-def read(document: Any) -> str:
+def read(encoded: Any) -> str:
+    document = decode(dict, encoded)
     if "broken" in document:
         raise DecodeError("broken")
     return str(document["metadata"]["resourceVersion"])
@@ -317,7 +321,7 @@ async def test_informer_lists_then_resumes_watches_from_the_last_version(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     script = Script(
-        [Page([thing("a", 1)], "5"), Page([thing("b", 2)], "5")],
+        Listed([thing("a", 1), thing("b", 2)], "5"),
         [WatchEvent("MODIFIED", thing("a", 6)), WatchEvent("BOOKMARK", thing("", 9))],
         [WatchEvent("DELETED", thing("b", 10)), WatchEvent("ADDED", thing("c", 11))],
     )
@@ -329,9 +333,9 @@ async def test_informer_lists_then_resumes_watches_from_the_last_version(
 
 async def test_informer_relists_after_410_gone(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script(
-        [Page([thing("a", 1), thing("b", 2)], "5")],
+        Listed([thing("a", 1), thing("b", 2)], "5"),
         [Gone("too old")],
-        [Page([thing("a", 1), thing("c", 7)], "9")],
+        Listed([thing("a", 1), thing("c", 7)], "9"),
     )
     changes, _ = await run_informer(script, monkeypatch)
     assert changes == ["+a", "+b", "-b", "+c"]
@@ -342,7 +346,7 @@ async def test_cache_is_kept_while_the_resource_is_not_served(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     script = Script(
-        [Page([thing("a", 1)], "5")], [NotFound("no such resource")], NotFound("no such resource")
+        Listed([thing("a", 1)], "5"), [NotFound("no such resource")], NotFound("no such resource")
     )
     changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a"]
@@ -350,7 +354,7 @@ async def test_cache_is_kept_while_the_resource_is_not_served(
 
 
 async def test_watch_resumes_after_a_broken_connection(monkeypatch: pytest.MonkeyPatch) -> None:
-    script = Script([Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), Unreachable("gone")])
+    script = Script(Listed([], "5"), [WatchEvent("ADDED", thing("a", 6)), Unreachable("gone")])
     _, informer = await run_informer(script, monkeypatch)
     assert script.asked == ["list", "watch 5", "watch 6"]
     # The informer is healthy again once the watch reopens, even without an event.
@@ -364,7 +368,7 @@ async def test_informer_relists_after_a_watch_without_events(
     monkeypatch: pytest.MonkeyPatch, watch: list[Any]
 ) -> None:
     script = Script(
-        [Page([thing("a", 1)], "5")], watch, [Page([thing("b", 7)], "9")], watch, [Page([], "11")]
+        Listed([thing("a", 1)], "5"), watch, Listed([thing("b", 7)], "9"), watch, Listed([], "11")
     )
     changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a", "-a", "+b", "-b"]
@@ -374,7 +378,7 @@ async def test_informer_relists_after_a_watch_without_events(
 
 async def test_stall_after_an_event_is_logged_and_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     stalled = [WatchEvent("ADDED", thing("a", 6)), WatchStalled("past its timeout")]
-    script = Script([Page([], "5")], stalled, [Page([thing("a", 6), thing("b", 7)], "9")])
+    script = Script(Listed([], "5"), stalled, Listed([thing("a", 6), thing("b", 7)], "9"))
     with structlog.testing.capture_logs() as logs:
         changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a", "+b"]
@@ -397,7 +401,7 @@ async def pauses(script: Script, monkeypatch: pytest.MonkeyPatch) -> list[float]
 
 
 async def test_relists_back_off_while_watches_keep_ending(monkeypatch: pytest.MonkeyPatch) -> None:
-    lists_only: list[Any] = [step for _ in range(9) for step in ([Page([], "5")], [])]
+    lists_only: list[Any] = [step for _ in range(9) for step in (Listed([], "5"), [])]
     assert await pauses(Script(*lists_only), monkeypatch) == [
         *(0.5, 1, 2, 4, 8, 16, 30, 30, 30),
     ]
@@ -406,20 +410,20 @@ async def test_relists_back_off_while_watches_keep_ending(monkeypatch: pytest.Mo
 async def test_relists_back_off_on_repeated_410_gone(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    forgetful: list[Any] = [step for _ in range(5) for step in ([Page([], "5")], [Gone("too old")])]
+    forgetful: list[Any] = [step for _ in range(5) for step in (Listed([], "5"), [Gone("too old")])]
     assert await pauses(Script(*forgetful), monkeypatch) == [0.5, 1, 2, 4]
 
 
 async def test_successful_watch_resets_the_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
-    bad: list[Any] = [[Page([], "5")], [WatchStalled("")], [Page([], "5")], [WatchStalled("")]]
-    good: list[Any] = [[Page([], "5")], [WatchEvent("ADDED", thing("a", 6)), WatchStalled("")]]
+    bad: list[Any] = [Listed([], "5"), [WatchStalled("")], Listed([], "5"), [WatchStalled("")]]
+    good: list[Any] = [Listed([], "5"), [WatchEvent("ADDED", thing("a", 6)), WatchStalled("")]]
     assert await pauses(Script(*bad, *good), monkeypatch) == [0.5, 1, 0.5]
 
 
 async def test_undecodable_object_is_skipped(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    script = Script([Page([thing("a", 1, broken=True), thing("b", 2)], "5")])
+    script = Script(Listed([thing("a", 1, broken=True), thing("b", 2)], "5"))
     changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+b"]
     assert informer.synced.is_set()
@@ -429,8 +433,8 @@ async def test_object_without_a_valid_name_causes_a_relist(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     nameless = {"metadata": {"name": 5, "resourceVersion": "6"}}
-    lists = [Page([nameless], "5")], [Page([thing("a", 1)], "7")]
-    script = Script(*lists, [WatchEvent("ADDED", nameless)], [Page([thing("b", 8)], "9")])
+    lists = Listed([nameless], "5"), Listed([thing("a", 1)], "7")
+    script = Script(*lists, [WatchEvent("ADDED", nameless)], Listed([thing("b", 8)], "9"))
     changes, informer = await run_informer(script, monkeypatch)
     assert changes == ["+a", "-a", "+b"]
     assert informer.not_ready_reason is None

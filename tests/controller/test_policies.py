@@ -12,7 +12,6 @@ from structlog.testing import capture_logs
 
 from cluster.caches.policy_cache import PolicyCache
 from cluster.caches.store import Store, build_cache_entry
-from cluster.client import Page
 from cluster.failures import Forbidden, NotFound
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, POLICIES
 from controller.add_ons.policy_status import COUNT_SECONDS, PolicyReconciler
@@ -20,12 +19,13 @@ from controller.eviction.caches import read_pod
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.rule_parts.installation import WITHOUT_CHART
 from tests.fakes import virtual_time
+from tests.fakes.lists import FakeLists, Listed
 
 FAILOVER = [{"name": "db.acme.io/failover", "priority": 5000}]
 TEAM = {"matchLabels": {"team": "data"}}
 
 
-class FakeCluster:
+class FakeCluster(FakeLists):
     """Lists objects, and records the status writes."""
 
     time = SimpleNamespace(now=lambda: datetime(2026, 7, 1, tzinfo=UTC))
@@ -67,11 +67,11 @@ class FakeCluster:
             (name, each["matchedPods"], each["podsWithoutResponders"]) for name, each in self.writes
         ]
 
-    async def encoded_pages(self, resource, *_, **__):
+    async def answer_list(self, query):
         self.lists += 1
-        if failure := self.failures.get(resource):
+        if failure := self.failures.get(query.resource):
             raise failure
-        yield Page(list(self.objects[resource].values()), str(self._version))
+        return Listed(self.objects[query.resource].values(), str(self._version))
 
     async def apply(self, resource, key, document, *, subresource, manager):
         assert (subresource, manager) == ("status", "usher-controller")

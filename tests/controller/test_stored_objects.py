@@ -8,7 +8,6 @@ from datetime import timedelta
 import pytest
 from structlog.testing import capture_logs
 
-from cluster.client import Page
 from cluster.connection.server_time import ServerTime
 from cluster.failures import NotFound, Unreachable
 from cluster.key import Key
@@ -20,6 +19,7 @@ from controller.eviction.pod_labels import MAX_LABELS
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from tests.fakes import virtual_time
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 POD = Key("team", "db")
@@ -28,7 +28,7 @@ MANY_LABELS = {f"filler-{number}": "x" for number in range(5000)} | {LONG_KEY: "
 SELECTOR = {"matchLabels": {LONG_KEY: "yes"}}
 
 
-class Cluster(SteadyConnection):
+class Cluster(SteadyConnection, FakeLists):
     """Stores what a test adds. A write of the Lease takes ten iterations of the event loop."""
 
     clock_ahead = timedelta()
@@ -49,8 +49,8 @@ class Cluster(SteadyConnection):
     async def version(self, _):
         return "1"
 
-    async def encoded_pages(self, resource, *_, **__):
-        yield Page([*self._stored[resource].values()], str(self._version))
+    async def answer_list(self, query):
+        return Listed([*self._stored[query.resource].values()], str(self._version))
 
     async def watch(self, resource, *_, **__):
         while True:

@@ -9,7 +9,7 @@ import random
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import AsyncGenerator, Callable, Iterator, Mapping
-from contextlib import aclosing, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import timedelta
 from email.utils import format_datetime
@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from msgspec import Raw
 
-from cluster.client import Page, WatchEvent
+from cluster.client import WatchEvent
 from cluster.connection.server_time import ServerTime
 from cluster.failures import (
     Conflict,
@@ -33,10 +33,12 @@ from cluster.failures import (
 from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED
 from cluster.resources import LEASES, Resource
+from cluster.responses.listing import ListQuery
 from controller.eviction.ownership import EVICTOR_MANAGER
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from tests.builders.served_objects import NAMESPACE, Document
 from tests.fakes.api_store import START, Store
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 PODS: Final = "pods"
@@ -267,7 +269,7 @@ class World:
         return self.leases[key]
 
 
-class Link(SteadyConnection):
+class Link(SteadyConnection, FakeLists):
     """One process's link to the API server. It has the used part of ``cluster.client.Cluster``."""
 
     def __init__(self, world: World, loss: float) -> None:
@@ -325,22 +327,13 @@ class Link(SteadyConnection):
         del resource
         return await self._call(lambda: str(self._world.version))
 
-    async def encoded_pages(
-        self, resource: Resource, namespace: str = "", selector: str = "", **_: str
-    ) -> AsyncGenerator[Page[Raw]]:
-        assert selector == ""
-        async with aclosing(self.pages(resource, namespace)) as pages:
-            async for page in pages:
-                yield Page([Raw(msgspec.json.encode(each)) for each in page.items], page.version)
-
-    async def pages(
-        self, resource: Resource, namespace: str = ""
-    ) -> AsyncGenerator[Page[Document]]:
-        assert namespace in ("", NAMESPACE)
-        documents, version = await self._call(
-            lambda: (self._world.listed(resource.name), self._world.version)
+    async def answer_list(self, query: ListQuery) -> Listed:
+        assert query.namespace in ("", NAMESPACE)
+        assert query.selector == ""
+        world = self._world
+        return await self._call(
+            lambda: Listed(world.listed(query.resource.name), str(world.version))
         )
-        yield Page(documents, str(version))
 
     async def watch(
         self, resource: Resource, version: str, opened: Callable[[], None], **_: str

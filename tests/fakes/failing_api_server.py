@@ -2,22 +2,23 @@
 
 import asyncio
 import json
-from collections.abc import AsyncGenerator, Callable, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from cluster.client import Page
 from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import PODS as PODS_RESOURCE
 from cluster.resources import Resource
+from cluster.responses.listing import ListQuery
 from controller.eviction.planning.writes import Write
 from rules.model.api import EVICTOR
 from tests.builders.served_objects import Document
 from tests.fakes.api_store import Store
+from tests.fakes.lists import FakeLists, Listed
 
 
-class Model:
+class Model(FakeLists):
     """An API server on the model store; with ``fail`` a request fails before or after it works."""
 
     def __init__(self, store: Store, fail: Callable[[], ClusterFailure | None]) -> None:
@@ -79,12 +80,11 @@ class Model:
             raise NotFound("no such object")
         return self.document(resource.name, key.name)
 
-    async def pages(self, resource: Resource, _: str = "") -> AsyncGenerator[Page]:
+    async def answer_list(self, query: ListQuery) -> Listed:
         await self._work()
-        documents = [
-            self.document(resource.name, name) for name in self.store.stored[resource.name]
-        ]
-        yield Page(documents, str(self.store.version))
+        resource = query.resource.name
+        documents = [self.document(resource, name) for name in self.store.stored[resource]]
+        return Listed(documents, str(self.store.version))
 
     def document(self, resource: str, name: str) -> Document:
         stored = self.store.stored[resource][name]

@@ -12,7 +12,7 @@ from typing import Any, Final
 from msgspec import Raw
 
 from cluster.admission.lookups import LookupClient
-from cluster.client import Page, WatchEvent
+from cluster.client import WatchEvent
 from cluster.drain.hold.store import HOLDS
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected, Unreachable
 from cluster.key import Key
@@ -24,9 +24,11 @@ from cluster.resources import (
     POLICIES,
     Resource,
 )
+from cluster.responses.listing import ListQuery
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.lifecycle.request_metadata import GATE_LABEL, QUEUE_ANNOTATIONS
 from tests.builders.reviews import NOW, POD_UID, Json, eviction, review
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 from tests.webhook.running import Answer, Running, running
 from webhook.gate.decision import GateMode
@@ -61,7 +63,7 @@ class Time:
         return self.moment
 
 
-class World(SteadyConnection):
+class World(SteadyConnection, FakeLists):
     """Stores objects, sends watch events, and records the requests that it gets."""
 
     clock_ahead = timedelta()
@@ -210,19 +212,17 @@ class World(SteadyConnection):
         if self.failure is not None:
             raise self.failure
 
-    async def encoded_pages(
-        self, resource: Resource, namespace: str = "", selector: str = "", **options: Any
-    ) -> AsyncGenerator[Page[Raw]]:
+    async def answer_list(self, query: ListQuery) -> Listed:
+        resource, namespace, selector = query.resource, query.namespace, query.selector
         if resource is PODS and namespace:
             self.asked.append(f"list pods {selector}")
             labels = dict(term.split("=") for term in selector.split(",")).items()
             pods = (doc for (name, _), doc in self._objects.items() if name == PODS.name)
             found = [each for each in pods if labels <= each["metadata"].get("labels", {}).items()]
-            yield Page([Raw(json.dumps(each).encode()) for each in found], "")
-            return
+            return Listed(found, "")
         if resource is PODS:
             self.asked.append("list pods")
-            assert options == {"fields": "spec.nodeName=node-0", "is_cache_enough": True}
+            assert query == ListQuery(PODS, fields="spec.nodeName=node-0", is_cache_enough=True)
             if not self.lists_pods:
                 raise Forbidden("forbidden", "list pods")
         elif resource in self.forbidden:
@@ -235,11 +235,7 @@ class World(SteadyConnection):
         assert selector == (GATE_LABEL if resource is EVICTION_REQUESTS else "")
         version = str(len(self._events))
         found = [doc for (name, _), doc in self._objects.items() if name == resource.name]
-        yield Page([Raw(json.dumps(each).encode()) for each in found], version)
-
-    async def pages(self, resource: Resource, namespace: str = "") -> AsyncGenerator[Page]:
-        async for page in self.encoded_pages(resource, namespace):
-            yield Page([json.loads(bytes(each)) for each in page.items], page.version)
+        return Listed(found, version)
 
     async def watch(
         self, resource: Resource, version: str, opened: Callable[[], None], **_: str

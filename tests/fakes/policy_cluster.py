@@ -1,16 +1,18 @@
 """A client for what ``/mutate`` reads. Watches never get their first list, so reads are direct."""
 
 import asyncio
+from collections.abc import MutableSequence, Sequence
 from dataclasses import dataclass, field
 
-from cluster.client import Page
 from cluster.failures import NotFound
+from cluster.responses.listing import as_document
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 
 @dataclass
-class PolicyCluster(SteadyConnection):
-    policies: dict[str, list] = field(default_factory=dict)
+class PolicyCluster(SteadyConnection, FakeLists):
+    policies: dict[str, Sequence] = field(default_factory=dict)
     """By namespace; "" for those of the cluster."""
     labels: dict[str, str] = field(default_factory=dict)
     native: bool = False
@@ -18,8 +20,8 @@ class PolicyCluster(SteadyConnection):
     failure: Exception | None = None
     seconds: float = 0
     """How long each read takes."""
-    asked: list[str] = field(default_factory=list)
-    watched: list[str] = field(default_factory=list)
+    asked: MutableSequence[str] = field(default_factory=list)
+    watched: MutableSequence[str] = field(default_factory=list)
     first_list: asyncio.Event = field(default_factory=asyncio.Event)
     """Once it is set, the watches' lists get a 404."""
 
@@ -29,11 +31,16 @@ class PolicyCluster(SteadyConnection):
         if self.failure:
             raise self.failure
 
-    async def pages(self, _resource, namespace=""):
-        await self.ask(f"policies {namespace}".rstrip())
+    def list(self, resource, model, *arguments, **options):
+        """A direct read lists documents, and a watch lists cache entries."""
+        lists = super() if model is as_document else _WatchLists(self)
+        return lists.list(resource, model, *arguments, **options)
+
+    async def answer_list(self, query):
+        await self.ask(f"policies {query.namespace}".rstrip())
         if not self.is_served:
             raise NotFound("not found")
-        yield Page(self.policies.get(namespace, []), "1")
+        return Listed(self.policies.get(query.namespace, []))
 
     async def get(self, _resource, key, **_):
         await self.ask(f"labels {key.name}")
@@ -43,8 +50,12 @@ class PolicyCluster(SteadyConnection):
         await self.ask("native")
         return self.native
 
-    async def encoded_pages(self, resource, *_, **__):
-        self.watched.append(resource.name)
-        await self.first_list.wait()
+
+@dataclass
+class _WatchLists(FakeLists):
+    cluster: PolicyCluster
+
+    async def answer_list(self, query):
+        self.cluster.watched.append(query.resource.name)
+        await self.cluster.first_list.wait()
         raise NotFound("not found")
-        yield

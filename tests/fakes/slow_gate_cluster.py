@@ -17,6 +17,7 @@ from tests.builders.reviews import NOW, review
 from tests.builders.webhook import wire_webhook
 from tests.fakes import gate_cluster as instant
 from tests.fakes import virtual_time
+from tests.fakes.lists import Listed
 from webhook import handler
 from webhook.gate.decision import GateMode
 from webhook.settings import WebhookSettings
@@ -52,12 +53,11 @@ class SlowWorld(instant.World):
     async def _before_write(self):
         await asyncio.sleep(self.write_latency)
 
-    async def encoded_pages(self, resource, namespace="", selector="", **options):
-        await asyncio.sleep(self.pod_list_latency.get(selector, self.latency))
-        if resource is PODS and not namespace:
-            return  # the optional prefetch of a node's pods finds nothing
-        async for page in super().encoded_pages(resource, namespace, selector, **options):
-            yield page
+    async def answer_list(self, query):
+        await asyncio.sleep(self.pod_list_latency.get(query.selector, self.latency))
+        if query.resource is PODS and not query.namespace:
+            return Listed([])  # the optional prefetch of a node's pods finds nothing
+        return await super().answer_list(query)
 
 
 class _Request(dict):

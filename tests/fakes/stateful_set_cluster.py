@@ -7,10 +7,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from cluster.admission.lookups import LookupClient
-from cluster.client import Page
 from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.resources import EVENTS, LEASES
+from cluster.responses.listing import ListQuery
 from rules.evaluate import Policy
 from rules.text.times import format_time
 from tests.builders import served_objects
@@ -20,6 +20,7 @@ from tests.builders.webhook import wire_webhook
 from tests.fakes.api_server import Link, World
 from tests.fakes.gate_cluster import FAILOVER, merged
 from tests.fakes.lagging_watch import GATE, delayed
+from tests.fakes.lists import Listed
 from tests.fakes.pdb_arithmetic import budget_status, permits_eviction
 from webhook.gate.decision import GateMode
 from webhook.handler import GATE_PATH
@@ -182,7 +183,7 @@ async def _selected(events, text: bytes):
 
 def _has_labels(item, selector):
     wanted = dict(term.split("=") for term in selector.split(","))
-    return wanted.items() <= json.loads(bytes(item))["metadata"].get("labels", {}).items()
+    return wanted.items() <= item["metadata"].get("labels", {}).items()
 
 
 class GateLink(Link):
@@ -199,17 +200,15 @@ class GateLink(Link):
         wrong = self._world.wrong_date if self.process == GATE else None
         return wrong.error(self._world.seconds, self._responses) if wrong else 0
 
-    async def encoded_pages(self, resource, _namespace="", selector="", *, fields="", **_):
-        if resource == EVENTS:  # no kubelet or controller here reports a warning
-            yield await self._call(lambda: Page([], str(self._world.version)))
-            return
-        node = fields.partition("spec.nodeName=")[2]
-        wanted = f'"nodeName":"{node}"'.encode() if node else b""
-        async for page in super().encoded_pages(resource):
-            items = [each for each in page.items if wanted in bytes(each)]
-            if resource.name == "pods" and selector:
-                items = [each for each in items if _has_labels(each, selector)]
-            yield Page(items, page.version)
+    async def answer_list(self, query):
+        if query.resource == EVENTS:  # no kubelet or controller here reports a warning
+            return await self._call(lambda: Listed([], str(self._world.version)))
+        items, version = await super().answer_list(ListQuery(query.resource))
+        if node := query.fields.partition("spec.nodeName=")[2]:
+            items = [each for each in items if each["spec"].get("nodeName") == node]
+        if query.resource.name == "pods" and query.selector:
+            items = [each for each in items if _has_labels(each, query.selector)]
+        return Listed(items, version)
 
     def watch(self, resource, *arguments, selector="", **_):
         events, lag = super().watch(resource, *arguments), self._world.lag

@@ -1,14 +1,14 @@
 """Deployments in memory: an API server with their controllers, as far as replacements need them."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from copy import deepcopy
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any, Final
 from unittest.mock import Mock
 
-from cluster.client import Document, Page
+from cluster.client import Document
 from cluster.failures import ClusterFailure, Conflict, NotFound
 from cluster.key import Key
 from cluster.resources import (
@@ -21,6 +21,7 @@ from cluster.resources import (
     REPLICA_SETS,
     Resource,
 )
+from cluster.responses.listing import ListQuery
 from controller.add_ons.surge.deployments import DELETION_COST
 from controller.add_ons.surge.model import ReplacementProblem
 from controller.add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
@@ -28,6 +29,7 @@ from controller.eviction.caches import decode_pdb
 from controller.eviction.routing import WorkItem
 from controller.prompts.prompter import Prompts
 from tests.builders.controller_parts import add_on_context
+from tests.fakes.lists import FakeLists, Listed
 from tests.fakes.steady_connection import SteadyConnection
 
 NAMESPACE: Final = "shop"
@@ -42,7 +44,7 @@ class CrashError(Exception):
     """The process has ended."""
 
 
-class World(SteadyConnection):
+class World(SteadyConnection, FakeLists):
     """The API server. The test advances its time."""
 
     def __init__(self, **deployments: int) -> None:
@@ -143,16 +145,12 @@ class World(SteadyConnection):
             raise NotFound(f"{resource} {key.name}")
         return deepcopy(self.stored[resource, key])
 
-    async def pages(
-        self, resource: Resource, _: str = "", selector: str = ""
-    ) -> AsyncGenerator[Page[Document]]:
+    async def answer_list(self, query: ListQuery) -> Listed:
         await self._answer()
-        found = [deepcopy(each) for (kind, _), each in self.stored.items() if kind is resource]
-        if resource is PODS and selector:
-            found = self.pods(selector.removeprefix("app="))
-        yield Page(found, "")
-
-    encoded_pages = pages
+        if query.resource is PODS and query.selector:
+            return Listed(self.pods(query.selector.removeprefix("app=")), "")
+        found = [each for (kind, _), each in self.stored.items() if kind is query.resource]
+        return Listed(found, "")
 
     async def create(self, resource: Resource, namespace: str, document: Document) -> Document:
         key = Key(namespace, document["metadata"]["name"])

@@ -82,14 +82,14 @@ def test_no_pod_gets_a_turn_while_its_workload_cannot_be_read_and_the_limit_ends
 
 @pytest.mark.slow
 def test_limit_ends_the_wait_of_a_pod_whose_pdb_the_gate_cannot_read(monkeypatch):
-    list_all = GateLink.encoded_pages
+    list_all = GateLink.answer_list
 
-    def list_all_but_pdbs(link, resource, namespace="", *arguments, **options):
-        if (link.process, resource.name) == (GATE, BUDGETS) and namespace:
+    async def list_all_but_pdbs(link, query):
+        if (link.process, query.resource.name) == (GATE, BUDGETS) and query.namespace:
             raise ServerFailure("etcd is slow")
-        return list_all(link, resource, namespace, *arguments, **options)
+        return await list_all(link, query)
 
-    monkeypatch.setattr(GateLink, "encoded_pages", list_all_but_pdbs)
+    monkeypatch.setattr(GateLink, "answer_list", list_all_but_pdbs)
     web = play_without_judges(pair(at_most=60, startup=3, budget=1))["web"]
     first, second = departures(web)
     assert 60 - 2 <= first <= 60 + 10

@@ -5,11 +5,11 @@ from itertools import pairwise
 
 import pytest
 
-from cluster.client import Page
 from cluster.failures import Forbidden, ServerFailure
 from cluster.resources import EVENTS
 from tests.fakes.hold_cluster import BEGIN
 from tests.fakes.lagging_watch import CONTROLLER, Lag
+from tests.fakes.lists import Listed
 from tests.fakes.stateful_set_cluster import HOLDS, GateLink
 from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import ClusterApi
@@ -52,13 +52,13 @@ def messages(workload):
 @pytest.fixture
 def denial_events(monkeypatch):
     """Give every owner the Warning Event of a quota's denial."""
-    pages = GateLink.encoded_pages
+    answer_list = GateLink.answer_list
 
-    async def with_event(link, resource, *arguments, **options):
-        async for page in pages(link, resource, *arguments, **options):
-            yield Page([b'{"message":"exceeded quota"}'], "1") if resource == EVENTS else page
+    async def with_event(link, query):
+        listed = await answer_list(link, query)
+        return Listed([{"message": "exceeded quota"}]) if query.resource == EVENTS else listed
 
-    monkeypatch.setattr(GateLink, "encoded_pages", with_event)
+    monkeypatch.setattr(GateLink, "answer_list", with_event)
 
 
 @pytest.mark.slow

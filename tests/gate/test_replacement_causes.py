@@ -10,10 +10,10 @@ from rich.console import Console
 from cli.manifests.sources import Source
 from cli.status import lines, table
 from cli.status.from_dump import overview_of_dump
-from cluster.client import Page
 from cluster.resources import EVENTS
 from controller.add_ons.surge.reconciler import SurgeSettings
 from tests.fakes.hold_cluster import instant
+from tests.fakes.lists import Listed
 from tests.fakes.stateful_set_cluster import HOLDS
 from tests.gate.model import availability_model, usher
 from tests.gate.model.availability_api import SurgeLink
@@ -25,10 +25,9 @@ RETRY_SECONDS = 5
 
 
 class LinkWithWarning(SurgeLink):
-    async def encoded_pages(self, resource, *arguments, **options):
-        warnings = Page([json.dumps({"message": NO_VOLUME}).encode()], "1")
-        async for page in super().encoded_pages(resource, *arguments, **options):
-            yield warnings if resource == EVENTS else page
+    async def answer_list(self, query):
+        listed = await super().answer_list(query)
+        return Listed([{"message": NO_VOLUME}]) if query.resource == EVENTS else listed
 
 
 class ObservedPlay(availability_model.UsherPlay):

@@ -25,7 +25,7 @@ from tests.gate.model.availability_schedules import (
 )
 
 NODE = "node-0"
-VERBS = ("get", "pages", "encoded_pages", "create", "replace", "apply", "merge", "delete")
+VERBS = ("get", "list", "create", "replace", "apply", "merge", "delete")
 
 
 class Request(NamedTuple):
@@ -49,11 +49,10 @@ class RecordingLink:
             return member
 
         def record(resource, *arguments, **options):
-            verb = "list" if name.endswith("pages") else name
             target = "/".join(filter(None, (resource.name, options.get("subresource"))))
             seconds = self._link._world.seconds - BEGIN
-            event = arguments[-1] if target == "events" and verb != "list" else None
-            self._requests.append(Request(seconds, f"{self._who} {verb} {target}", event))
+            event = arguments[-1] if target == "events" and name != "list" else None
+            self._requests.append(Request(seconds, f"{self._who} {name} {target}", event))
             return member(resource, *arguments, **options)
 
         return record

@@ -5,7 +5,6 @@ from typing import Any, Final
 import pytest
 
 from cluster.admission.lookups import LookupClient
-from cluster.client import Page
 from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
 from cluster.resources import CLUSTER_POLICIES, NAMESPACES, NODES, PODS, POLICIES
@@ -22,13 +21,14 @@ from rules.model.request import User
 from tests.builders.served_objects import NAMESPACE, pod, uid
 from tests.cases import change
 from tests.fakes.gate_cluster import World
+from tests.fakes.lists import FakeLists, Listed
 
 JANE: Final = User("jane", ("devs",), uid="7", extra=(("scopes", ("a",)),))
 WEB: Final = PodLookup(NAMESPACE, "web-0")
 DAEMON_SET: Final = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "web", "uid": uid(9)}
 
 
-class Server:
+class Server(FakeLists):
     """Has some pods, but none in its watch cache, and allows every SubjectAccessReview."""
 
     def __init__(self, *pods, failure=None):
@@ -44,11 +44,10 @@ class Server:
             raise NotFound("not found")
         return self._pods[key]
 
-    async def pages(self, resource, namespace, *, is_metadata_enough=False):
-        assert (resource, is_metadata_enough) == (PODS, True)
-        for key, each in self._pods.items():
-            if key.namespace == namespace:
-                yield Page([{"metadata": each["metadata"]}], "1")
+    async def answer_list(self, query):
+        assert (query.resource, query.is_metadata_enough) == (PODS, True)
+        pods = (each for key, each in self._pods.items() if key.namespace == query.namespace)
+        return Listed({"metadata": each["metadata"]} for each in pods)
 
     async def create(self, resource, namespace, review):
         assert (resource.name, namespace) == ("subjectaccessreviews", "")

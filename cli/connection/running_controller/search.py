@@ -14,7 +14,7 @@ from cluster.failures import ClusterFailure, Forbidden
 from cluster.key import Key
 from cluster.reads import get_or_none, if_permitted
 from cluster.resources import LEASES, VALIDATING_CONFIGURATIONS
-from cluster.responses.decoding import decode
+from cluster.responses.listing import as_document
 from rules.text.texts import printable
 
 _NOT_OF_NODES: Final = "metadata.namespace!=kube-node-lease"
@@ -78,22 +78,21 @@ async def _get_leases(
 async def _list_controller_leases(cluster: Cluster) -> dict[Key, Document]:
     """List from the API server's cache, and without the Lease that each node has."""
     documents = {}
-    async for page in cluster.encoded_pages(LEASES, fields=_NOT_OF_NODES, is_cache_enough=True):
-        for item in page.items:
-            lease = decode(dict, item)
-            metadata = lease["metadata"]
-            if is_controller_lease(metadata):
-                documents[Key(metadata["namespace"], metadata["name"])] = lease
+    leases = cluster.list(LEASES, as_document, fields=_NOT_OF_NODES, is_cache_enough=True)
+    async for lease in leases:
+        metadata = lease["metadata"]
+        if is_controller_lease(metadata):
+            documents[Key(metadata["namespace"], metadata["name"])] = lease
     return documents
 
 
 async def _list_registered_leases(cluster: Cluster) -> list[Key]:
     """Few users may list webhook configurations, because they contain the gate secret."""
     try:
-        pages = [page async for page in cluster.pages(VALIDATING_CONFIGURATIONS)]
+        configurations = await cluster.list(VALIDATING_CONFIGURATIONS, as_document)
     except ClusterFailure:
         return []
-    return [key for page in pages for item in page.items if (key := registered_lease(item))]
+    return [key for each in configurations if (key := registered_lease(each))]
 
 
 async def find_lease(cluster: Cluster, keys: Sequence[Key]) -> tuple[Key, Document]:

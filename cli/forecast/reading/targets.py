@@ -14,6 +14,7 @@ from cluster.failures import Rejected
 from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NODES, PODS, Resource
+from cluster.responses.listing import as_document
 from rules.text.texts import printable
 
 
@@ -33,9 +34,9 @@ async def find_nodes(cluster: Cluster, names: Sequence[str], selector: str) -> T
         for name in names:
             await _get_node_or_pod(cluster, NODES, Key("", name))
         return Targets(tuple(dict.fromkeys(names)))
-    pages = cluster.pages(NODES, selector=selector, is_metadata_enough=True)
+    nodes = cluster.list(NODES, as_document, selector=selector, is_metadata_enough=True)
     with _translate_selector_error(selector):
-        found = [item["metadata"]["name"] async for page in pages for item in page.items]
+        found = [node["metadata"]["name"] async for node in nodes]
     if not found:
         raise InputError(f"no node matches the selector '{selector}'")
     return Targets(tuple(found))

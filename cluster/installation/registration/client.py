@@ -1,7 +1,6 @@
 """Read what a webhook's Service leads to, and send dry runs to Usher through the API server."""
 
 from collections.abc import Iterable, Mapping
-from contextlib import aclosing
 from typing import Final
 
 from cluster.client import PROBE, Cluster, Document
@@ -33,7 +32,8 @@ from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NAMESPACES, POLICIES, Resource
 from cluster.responses.decoding import RequestAttributes
-from rules.model.decode import decode, decode_model
+from cluster.responses.listing import as_document
+from rules.model.decode import decode_model
 from rules.model.policies import LabelSelector
 from rules.policy.selector_text import format_selector
 
@@ -53,12 +53,8 @@ class RegistrationClient(Cluster):
         if service["spec"].get("type") == "ExternalName":
             return None
         selector = f"kubernetes.io/service-name={key.name}"
-        endpoints = [
-            endpoint
-            async for page in self.pages(_ENDPOINT_SLICES, key.namespace, selector)
-            for endpoint_slice in page.items
-            for endpoint in endpoint_slice.get("endpoints") or ()
-        ]
+        slices = await self.list(_ENDPOINT_SLICES, as_document, key.namespace, selector)
+        endpoints = [endpoint for each in slices for endpoint in each.get("endpoints") or ()]
         return Service(
             frozenset(each["port"] for each in service["spec"].get("ports") or ()),
             any(each.get("conditions", {}).get("ready", True) for each in endpoints),
@@ -66,8 +62,8 @@ class RegistrationClient(Cluster):
 
     async def _find_service(self, key: Key) -> Document | None:
         """List instead of get, because that is the permission that ``usher check`` has."""
-        pages = self.encoded_pages(SERVICES, key.namespace, fields=f"metadata.name={key.name}")
-        found = [decode(dict, item) async for page in pages for item in page.items]
+        fields = f"metadata.name={key.name}"
+        found = await self.list(SERVICES, as_document, key.namespace, fields=fields)
         return found[0] if found else None
 
     async def probe_gate(self, namespace: str) -> GateAnswer:
@@ -128,20 +124,18 @@ async def read_policy_faults(
 
 
 async def list_namespace_labels(cluster: Cluster) -> dict[str, Mapping[str, str]]:
-    pages = cluster.pages(NAMESPACES, is_metadata_enough=True)
-    found = [item["metadata"] async for page in pages for item in page.items]
+    namespaces = cluster.list(NAMESPACES, as_document, is_metadata_enough=True)
+    found = [each["metadata"] async for each in namespaces]
     return {metadata["name"]: metadata.get("labels") or {} for metadata in found}
 
 
 async def find_namespace(cluster: Cluster, webhook: Webhook) -> str:
     """Return a namespace that the webhook selects, or "" if there is none."""
     selector = format_selector(webhook.namespace_selector or LabelSelector())
-    pages = cluster.pages(NAMESPACES, selector=selector, is_metadata_enough=True)
-    async with aclosing(pages):
-        async for page in pages:
-            for namespace in page.items:
-                if "deletionTimestamp" not in namespace["metadata"]:
-                    return str(namespace["metadata"]["name"])
+    namespaces = cluster.list(NAMESPACES, as_document, selector=selector, is_metadata_enough=True)
+    async for namespace in namespaces:
+        if "deletionTimestamp" not in namespace["metadata"]:
+            return str(namespace["metadata"]["name"])
     return ""
 
 

@@ -53,10 +53,9 @@ class NodeMarker:
         self._writer = core.writer
 
     async def list_marked(self) -> AsyncIterator[str]:
-        async for page in self._cluster.encoded_pages(NODES):
-            for node in (decode(Node, item) for item in page.items):
-                if node.is_owned or node.is_tainted:
-                    yield node.metadata.name
+        async for node in self._cluster.list(NODES, Node):
+            if node.is_owned or node.is_tainted:
+                yield node.metadata.name
 
     async def read(self, name: str) -> Node | None:
         document = await get_or_none(self._cluster, NODES, Key("", name))

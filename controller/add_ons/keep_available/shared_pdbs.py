@@ -49,8 +49,8 @@ class SharedPdbs:
         return selector in shared
 
     async def _read_workloads(self, namespace: str, selector: str) -> set[str]:
-        workloads: set[str] = set()
-        async for page in self._core.cluster.encoded_pages(PODS, namespace, selector):
-            pods = (read_pod(document, self._core.mode).health for document in page.items)
-            workloads.update(pod.workload for pod in pods if pod.phase not in TERMINAL_PHASES)
-        return workloads
+        mode = self._core.mode
+        pods = self._core.cluster.list(
+            PODS, lambda item: read_pod(item, mode).health, namespace, selector
+        )
+        return {pod.workload async for pod in pods if pod.phase not in TERMINAL_PHASES}

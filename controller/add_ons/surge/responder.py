@@ -114,16 +114,13 @@ class SdkEvictionClient:
     async def _list(self, responder: str, read: Callable[[Document], Any]) -> tuple[list[Any], str]:
         listed: list[Any] = []
         active: dict[Key, Document] = {}
-        version = ""
-        async for page in self._cluster.encoded_pages(EVICTIONS, selector=responder):
-            for eviction in map(_decode_eviction, page.items):
-                listed.append(read(eviction))
-                if turn := _active_turn(eviction, responder):
-                    active[_key(eviction)] = turn
-            version = page.version
-            del page  # or it would stay in memory while the next one arrives
+        evictions = self._cluster.list(EVICTIONS, _decode_eviction, selector=responder)
+        async for eviction in evictions:
+            listed.append(read(eviction))
+            if turn := _active_turn(eviction, responder):
+                active[_key(eviction)] = turn
         self._watched = active
-        return listed, version
+        return listed, evictions.version
 
     async def _watch_events(
         self, responder: str, connection: AsyncExitStack

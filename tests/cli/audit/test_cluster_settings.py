@@ -9,6 +9,7 @@ from cli.audit.cluster_settings import with_cluster_settings
 from cli.audit.options import AuditOptions
 from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, POD_WEBHOOK
 from rules.rule import Enforcement
+from tests.fakes.lists import fake_list
 
 PUBLISHED = {
     "allowed-responders": ["*=1000-2000"],
@@ -29,10 +30,7 @@ async def settings(*files, **given):
         for each in files
     ]
 
-    async def encoded_pages(_resource, _namespace):
-        yield SimpleNamespace(items=[json.dumps(each).encode() for each in configurations])
-
-    cluster = SimpleNamespace(encoded_pages=encoded_pages)
+    cluster = SimpleNamespace(list=fake_list(lambda _: configurations))
     options, notice = await with_cluster_settings(cluster, AuditOptions(**given))
     return options.policy(), notice
 

@@ -11,6 +11,7 @@ from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, POD_W
 from rules.model.decode import decode_model
 from tests.builders.policy_manifests import FAILOVER, workload
 from tests.builders.rollouts import RESERVED
+from tests.fakes.lists import fake_list
 from tools.generate.check_scene import WEBHOOKS, cluster, node, policy
 
 SUBJECT = "shop/CronJob/web"
@@ -24,12 +25,10 @@ async def check(cron_job, settings, *objects, nodes=(), **webhook):
         "validatingwebhookconfigurations": {"metadata": {"annotations": annotations}},
     }
 
-    async def encoded_pages(resource, _namespace):
-        yield SimpleNamespace(items=[json.dumps(stored[resource.name]).encode()])
-
+    client = SimpleNamespace(list=fake_list(lambda query: [stored[query.resource.name]]))
     webhooks = [*WEBHOOKS, decode_model(Webhook, {"name": POD_WEBHOOK} | webhook)]
     state = cluster(node("node-1"), node("node-2"), *objects, webhooks=webhooks)
-    state = await with_cron_jobs(SimpleNamespace(encoded_pages=encoded_pages), state, [])
+    state = await with_cron_jobs(client, state, [])
     report = build_report(state, nodes)
     return [each for each in (*report.problems, *report.notes) if SUBJECT in each.subjects]
 

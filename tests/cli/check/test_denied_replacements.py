@@ -3,7 +3,6 @@
 import asyncio
 import json
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
@@ -18,6 +17,7 @@ from rules.admission.prediction import pod_settings_digest
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.rule import Enforcement
 from tests.cli.check.printing import printed
+from tests.fakes.lists import FakeLists, Listed
 from tools.generate.check_scene import cluster, node, pdb, pod, policy
 
 WEB, DB, JOB = "shop/Deployment/web", "shop/StatefulSet/db", "shop/Job/export"
@@ -30,7 +30,7 @@ POD_WEBHOOK = {
 NODES = (node("node-1"), node("node-2"))
 
 
-class FakeCluster:
+class FakeCluster(FakeLists):
     """Serves lists by resource name, and the gate's answer.
 
     ``settings`` are published, as flags or as text. The gate is off unless it has ``running`` ones.
@@ -46,10 +46,9 @@ class FakeCluster:
         self.lists = lists | {"validatingwebhookconfigurations": [configuration]}
         self.calls = 0
 
-    async def encoded_pages(self, resource, _namespace):
+    async def answer_list(self, query):
         self.calls += 1
-        items = self.lists.get(resource.name, ())
-        yield SimpleNamespace(items=[json.dumps(each).encode() for each in items])
+        return Listed(self.lists.get(query.resource.name, ()))
 
     async def eviction_warnings(self, namespace):
         self.calls += 1

@@ -4,7 +4,6 @@ import asyncio
 import json
 from dataclasses import replace
 from datetime import timedelta
-from types import SimpleNamespace
 
 import pytest
 
@@ -21,6 +20,7 @@ from rules.model.decode import decode_model
 from rules.text.times import format_time
 from tests.builders.grants import TABLE
 from tests.builders.policy_manifests import workload
+from tests.fakes.lists import FakeLists, Listed
 from tools.generate.check_scene import cluster, node, pod, policy
 
 WEB, DB, AGENT = "shop/Deployment/web", "shop/StatefulSet/db", "shop/DaemonSet/agent"
@@ -29,13 +29,12 @@ FLUSH = "shop.acme.io/flush"
 CRON_JOB = workload("CronJob", name="export", own=[{"name": FLUSH, "priority": 5000}])
 
 
-class FakeCluster:
+class FakeCluster(FakeLists):
     def __init__(self, **lists):
         self._lists = lists
 
-    async def encoded_pages(self, resource, _namespace):
-        items = self._lists.get(resource.name, ())
-        yield SimpleNamespace(items=[json.dumps(each).encode() for each in items])
+    async def answer_list(self, query):
+        return Listed(self._lists.get(query.resource.name, ()))
 
 
 def report(days_left, *, mode="deny", granted="shop", namespace=""):

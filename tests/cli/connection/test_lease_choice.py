@@ -1,6 +1,5 @@
 """Which Lease the commands choose, and what the search costs."""
 
-import json
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
@@ -12,10 +11,12 @@ from cli.connection.running_controller.choice import (
     registered_lease,
 )
 from cli.connection.running_controller.search import refresh_leases, search_leases
-from cluster.client import Page
 from cluster.failures import NotFound, ServerFailure
 from cluster.key import Key
 from cluster.leases.controller_lease import PAUSED
+from cluster.resources import LEASES
+from cluster.responses.listing import ListQuery
+from tests.fakes.lists import FakeLists, Listed
 
 NOW = datetime(2026, 7, 1, tzinfo=UTC)
 DEFAULTS = (Key("usher-system", "usher-controller"), Key("kube-system", "usher-controller"))
@@ -109,7 +110,7 @@ def test_lease_name_is_derived_from_a_webhook_configuration_that_uses_a_url(
     assert registered_lease(configuration) == expected
 
 
-class ApiServer:
+class ApiServer(FakeLists):
     """Serves Leases, and records the requests."""
 
     time = SimpleNamespace(now=lambda: NOW)
@@ -123,22 +124,22 @@ class ApiServer:
             raise NotFound("not found")
         return self.leases[key]
 
-    async def encoded_pages(self, _, **options):
-        self.requests.append(options)
+    async def answer_list(self, query):
+        if query.resource != LEASES:
+            self.requests.append(query.resource)
+            return Listed([])
+        self.requests.append(query)
         if self.list_failure:
             raise self.list_failure
-        items = (each | {"metadata": key._asdict()} for key, each in self.leases.items())
-        yield Page([json.dumps(item).encode() for item in items], "1")
-
-    async def pages(self, resource):
-        self.requests.append(resource)
-        yield Page([], "1")
+        return Listed(each | {"metadata": key._asdict()} for key, each in self.leases.items())
 
 
 async def test_lease_refresh_makes_one_api_request_until_the_leader_changes():
     server = ApiServer({OLD: lease(1)})
     found = await search_leases(server, DEFAULTS)
-    cheap_list = {"fields": "metadata.namespace!=kube-node-lease", "is_cache_enough": True}
+    cheap_list = ListQuery(
+        LEASES, fields="metadata.namespace!=kube-node-lease", is_cache_enough=True
+    )
     assert server.requests == [*DEFAULTS, cheap_list]
     server.requests.clear()
     found = await refresh_leases(server, found)

@@ -18,9 +18,10 @@ from rules.model.lifecycle.request_metadata import (
     is_queued,
     wants_eviction,
 )
-from tests.builders.drain_slots import budget_pages, pod
+from tests.builders.drain_slots import budgets, pod
 from tests.fakes.api_store import START
 from tests.fakes.gate_cluster import merged
+from tests.fakes.lists import fake_list
 
 LEADER = Leadership(Key("usher-system", "usher-controller"), "usher-0")
 PODS = [pod("a"), pod("b")]
@@ -31,7 +32,7 @@ class Drain:
 
     def __init__(self, **options):
         self.now, self.stored, self.writes = START, {}, 0
-        self.time, self.pages = SimpleNamespace(now=lambda: self.now), budget_pages
+        self.time, self.list = SimpleNamespace(now=lambda: self.now), fake_list(budgets)
         self.spec = DrainSpec(("",), frozenset("ab"), **options)
         self.queue = SlotQueue(self, self, self.spec, "test")
 

@@ -9,8 +9,9 @@ from cli.drain.pdb_limits import PdbLimiter
 from rules.model.api import EvictionRequest
 from rules.model.decode import decode_model
 from rules.text.times import format_time
-from tests.builders.drain_slots import budget_pages, pod
+from tests.builders.drain_slots import budgets, pod
 from tests.fakes.api_store import START
+from tests.fakes.lists import fake_list
 
 EARLIER = format_time(START - timedelta(minutes=5))
 MISSED = {
@@ -38,7 +39,7 @@ async def test_only_an_eviction_in_progress_holds_a_slot(metadata, conditions, b
         "spec": {"intent": "Eviction", "target": {"pod": {"name": "a", "uid": "a"}}},
         "status": {"observedGeneration": 1, "conditions": conditions},
     }
-    cluster = SimpleNamespace(pages=budget_pages, time=SimpleNamespace(now=lambda: START))
+    cluster = SimpleNamespace(list=fake_list(budgets), time=SimpleNamespace(now=lambda: START))
     observer = SimpleNamespace(
         pods=lambda: {holder.key: holder},
         requests=lambda: {holder.key: decode_model(EvictionRequest, request)},

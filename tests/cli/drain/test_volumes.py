@@ -7,17 +7,17 @@ import pytest
 
 from cli.drain.planning import DrainState, RemainingPod
 from cli.drain.volumes import DETACH_TIMEOUT, DetachWait
-from cluster.client import Page
 from cluster.failures import Unreachable
 from cluster.key import Key
 from cluster.resources import PODS
 from tests.fakes.api_store import START
+from tests.fakes.lists import FakeLists, Listed
 
 EMPTY = DrainState((), (), (), 1)
 STEP = timedelta(seconds=5)
 
 
-class Server:
+class Server(FakeLists):
     """A node with one attachment, and a drain's wait for it."""
 
     def __init__(self, source, pods=(), **metadata):
@@ -27,10 +27,10 @@ class Server:
         self.attachments = [{"metadata": {"name": "csi-1", **metadata}, "spec": spec}]
         self.wait = DetachWait(self, ["old"], self.lines.append)
 
-    async def encoded_pages(self, resource, _namespace, **_):
+    async def answer_list(self, query):
         if self.failure:
             raise self.failure
-        yield Page(self.pods if resource == PODS else self.attachments, "1")
+        return Listed(self.pods if query.resource == PODS else self.attachments)
 
     async def is_drained_after(self, span, state=EMPTY):
         self.now += span

@@ -6,12 +6,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster.client import Page
 from cluster.failures import Forbidden, ServerFailure
 from cluster.key import Key
 from controller.workloads import causes
 from controller.workloads.causes import ReplacementCauses
 from rules.model.api import OwnerReference
+from tests.fakes.lists import FakeLists, Listed
 
 KEY = Key("shop", "web-2")
 WORKLOAD = Key("shop", "StatefulSet/db")
@@ -23,7 +23,7 @@ def at(seconds):
     return datetime(2026, 7, 1, 12, tzinfo=UTC) + timedelta(seconds=seconds)
 
 
-class Scene:
+class Scene(FakeLists):
     """An API server with one pod and its Warning Events, the newest first."""
 
     def __init__(self):
@@ -47,8 +47,8 @@ class Scene:
             raise self.pod_failure
         return self.pod
 
-    async def encoded_pages(self, *_, fields):
-        assert fields.startswith("involvedObject.uid=1,type=Warning")
+    async def answer_list(self, query):
+        assert query.fields.startswith("involvedObject.uid=1,type=Warning")
         self.event_lists.append(self.seconds)
         if self.event_failure:
             raise self.event_failure
@@ -56,7 +56,7 @@ class Scene:
             {"message": message, "lastTimestamp": f"2026-07-01T12:00:{59 - age}Z"}
             for age, message in enumerate(self.warnings)
         )
-        yield Page([json.dumps(each).encode() for each in events][::-1], "1")
+        return Listed(reversed(list(events)))
 
     async def cause_after(self, seconds):
         """Ask once a second."""

@@ -5,7 +5,6 @@ from datetime import timedelta
 from functools import partial
 from typing import NamedTuple
 
-from cluster.client import Page
 from cluster.failures import Conflict, Forbidden, NotFound, Rejected
 from cluster.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, REPLICA_SETS
 from rules.model.policies import SURGE_RESPONDER
@@ -289,13 +288,6 @@ class SurgeLink(NodeLink):
             read = partial(self._world.read_scale, resource.name, key.name)
             return await self._call(read, self._world.read_seconds)
         return await super().get(resource, key, **options)
-
-    async def pages(self, resource, namespace="", selector=""):
-        async for page in super().pages(resource, namespace):
-            items = page.items
-            if selector:
-                items = [each for each in items if selector in each["metadata"].get("labels", {})]
-            yield Page(items, page.version)
 
     def watch(self, resource, version, opened=lambda: None, **options):
         return super().watch(resource, version, opened, **options)

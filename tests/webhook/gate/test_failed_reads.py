@@ -57,10 +57,9 @@ class FailingWorld(SlowWorld):
             return self.cached_pods.setdefault(key.name, document)
         return document
 
-    async def encoded_pages(self, resource, namespace="", selector="", **options):
-        self._authorize("list", resource, namespace)
-        async for page in super().encoded_pages(resource, namespace, selector, **options):
-            yield page
+    async def answer_list(self, query):
+        self._authorize("list", query.resource, query.namespace)
+        return await super().answer_list(query)
 
 
 async def seconds_until_admitted(replica, pod):

@@ -18,11 +18,11 @@ class SelectorRecorder(World):
         super().__init__()
         self.selectors = []
 
-    def encoded_pages(self, resource, namespace="", selector="", **options):
-        if resource is PODS and namespace:
-            self.selectors.append(selector)
-            selector = "app=db"
-        return super().encoded_pages(resource, namespace, selector, **options)
+    async def answer_list(self, query):
+        if query.resource is PODS and query.namespace:
+            self.selectors.append(query.selector)
+            query = query._replace(selector="app=db")
+        return await super().answer_list(query)
 
 
 def put_pdb(world, selector):

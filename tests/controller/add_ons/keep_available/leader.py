@@ -1,13 +1,11 @@
 """The ``keepAvailable`` add-on on caches that a test fills, one pass at a time."""
 
-import json
 from datetime import timedelta
 from unittest.mock import AsyncMock, Mock
 
 from msgspec.structs import replace
 
 from cluster.caches.store import Change, build_cache_entry
-from cluster.client import Page
 from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_ons.keep_available import add_on, neighbors, owner_sizes
@@ -23,6 +21,7 @@ from rules.model.hold_record import Phase, WorkloadStatus
 from rules.rule_parts.mutation import ApiMode
 from tests.builders.availability_holds import called, serving
 from tests.builders.holds import at
+from tests.fakes.lists import FakeLists, Listed
 from tests.wait.parts import WEB, Clock, Objects, pod_document, record
 
 
@@ -70,7 +69,7 @@ class Records:
         return hold, new
 
 
-class Leader(Objects):
+class Leader(Objects, FakeLists):
     """Each letter is a ready pod. ``pods`` and ``pdbs`` are what the API server has."""
 
     def __init__(self, monkeypatch, uids, workload=WEB, *, has_surge=True):
@@ -106,12 +105,12 @@ class Leader(Objects):
         waits.newly_ready.find_doubtful = AsyncMock(return_value=frozenset())
         return core
 
-    async def encoded_pages(self, resource, *_):
-        self.reads.append(resource.name)
+    async def answer_list(self, query):
+        self.reads.append(query.resource.name)
         if self.list_failure:
             raise self.list_failure
-        assert resource is PODS
-        yield Page([json.dumps(pod).encode() for pod in self.pods.values()], "1")
+        assert query.resource is PODS
+        return Listed(self.pods.values())
 
     def owner_wants(self, replicas, existing=None):
         scale = {"spec": {"replicas": replicas}, "status": {"replicas": existing or replicas}}

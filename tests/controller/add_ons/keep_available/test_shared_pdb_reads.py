@@ -1,32 +1,32 @@
 """Whether a PDB also selects other workloads, and when the leader lists its pods again."""
 
-import json
 from types import SimpleNamespace
 
 import pytest
 
-from cluster.client import Page
 from controller.add_ons.keep_available.shared_pdbs import SharedPdbs
 from drain.disruption.pdbs import DisruptionBudget
 from rules.model.decode import decode_model
 from rules.rule_parts.mutation import ApiMode
+from tests.fakes.lists import FakeLists, Listed
 from tests.wait.parts import DB, WEB, pod_document
 
 OWN, OTHER = pod_document("a"), pod_document("b", DB)
 SELECTOR = {"matchLabels": {"tier": "front"}}
 
 
-class Selected:
+class Selected(FakeLists):
     """The pods that a PDB selects, each on its own page."""
+
+    page_size = 1
 
     def __init__(self, *pods):
         self.pods, self.selectors = pods, []
         self.pdbs = SharedPdbs(SimpleNamespace(cluster=self, mode=ApiMode.AUTO))
 
-    async def encoded_pages(self, _resource, _namespace, selector):
-        self.selectors.append(selector)
-        for pod in self.pods:
-            yield Page([json.dumps(pod).encode()], "1")
+    async def answer_list(self, query):
+        self.selectors.append(query.selector)
+        return Listed(self.pods)
 
     async def is_shared(self, expected_pods=2, selector=SELECTOR):
         pdb = {"spec": {"selector": selector}, "status": {"expectedPods": expected_pods}}

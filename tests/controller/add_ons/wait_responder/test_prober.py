@@ -7,7 +7,6 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.caches.store import build_cache_entry
-from cluster.client import Page
 from cluster.key import Key
 from controller.add_ons.wait_responder.prober import Prober, _ProbedPod
 from controller.eviction.caches import InformerCaches, read_pod
@@ -17,6 +16,7 @@ from rules.rule_parts.mutation import ApiMode
 from tests.builders import served_objects
 from tests.builders.served_objects import NAMESPACE
 from tests.fakes.api_store import START
+from tests.fakes.lists import fake_list
 
 
 @pytest.mark.parametrize("changes_during_read", [False, True])
@@ -40,13 +40,10 @@ async def test_turn_does_not_pass_on_if_the_pod_watch_has_missed_that_it_was_use
     workload, clock = Key(NAMESPACE, "StatefulSet/db"), SimpleNamespace(now=lambda: START)
     first, second = (replica(f"db-{number}", number) for number in range(2))
 
-    async def list_pods(*_):
-        yield Page([second], "")
-
     view = InformerCaches()
     for document in (first, second):
         view.pods.put(build_cache_entry(document, read_pod(document)))
-    cluster = SimpleNamespace(encoded_pages=list_pods, time=clock)
+    cluster = SimpleNamespace(list=fake_list(lambda _: [second]), time=clock)
     waits = SimpleNamespace(
         has_disruption_started=lambda *_: False, hold_of=lambda *_: EvictionHold()
     )

@@ -25,7 +25,7 @@ from tests.controller.add_ons.cluster_autoscaler.simulated import (
 )
 from tests.controller.program import states
 from tests.fakes.hold_cluster import HoldWorld, NodeLink
-from tests.fakes.stateful_set_cluster import LEASE
+from tests.fakes.stateful_set_cluster import GATE, LEASE
 
 PROBE = JOB | {"until": {"httpGet": {"port": 80}}}
 PROBING = replace(WITHOUT_CHART, probes=True)
@@ -76,15 +76,14 @@ async def test_pausing_usher_resets_the_clock_of_an_http_probe(world, problems, 
 
 @in_virtual_time
 async def test_controller_that_may_not_list_policies_leaves_the_gates_hold(world, monkeypatch):
-    list_pages = NodeLink.pages
+    answer_list = NodeLink.answer_list
 
-    async def refuse_policies(link, resource, *arguments):
-        if resource.name.endswith("policies"):
-            raise Forbidden("forbidden", f"list {resource.name}")
-        async for page in list_pages(link, resource, *arguments):
-            yield page
+    async def refuse_policies(link, query):
+        if link.process != GATE and query.resource.name.endswith("policies"):
+            raise Forbidden("forbidden", f"list {query.resource.name}")
+        return await answer_list(link, query)
 
-    monkeypatch.setattr(NodeLink, "pages", refuse_policies)
+    monkeypatch.setattr(NodeLink, "answer_list", refuse_policies)
     uid = world.add_pod("db", [JOB])
     async with usher(world) as gate:
         assert await gate.admit("jane", "db", "") == 429
