@@ -5,7 +5,7 @@ from typing import Final
 from cli.audit.options import AuditOptions
 from cli.command_line.installation_options import InstallationOptions
 from cli.connection.published_settings import published_settings
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cli.validation.report.findings import Notice
 from cluster.client import Cluster
 from cluster.failures import Forbidden
@@ -22,7 +22,9 @@ async def with_cluster_settings(
 ) -> tuple[AuditOptions, Notice | None]:
     """Also return why the settings are unknown, if they are. Raises ClusterFailure."""
     denials: list[Forbidden] = []
-    read = list_readable(cluster, VALIDATING_CONFIGURATIONS, WebhookConfiguration)
+    read = cluster.list(
+        VALIDATING_CONFIGURATIONS, WebhookConfiguration, on_unreadable=report_unreadable
+    )
     configurations = await if_permitted(read, denials) or ()
     if published := published_settings(configurations):
         return _override(published, options), None

@@ -15,7 +15,7 @@ from cryptography import x509
 
 from certs.contents import decode_bundle
 from cli.connection.namespaces import reject_missing_namespace
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cluster.failures import Forbidden, NotFound, Rejected, ServerFailure
 from cluster.installation.registration.client import (
     RegistrationClient,
@@ -118,7 +118,9 @@ class WebhookProbe:
         configurations = {
             ConfigurationKey(resource, each.metadata.name): each.active_webhooks
             for resource in KINDS
-            for each in await list_readable(self._client, resource, WebhookConfiguration)
+            for each in await self._client.list(
+                resource, WebhookConfiguration, on_unreadable=report_unreadable
+            )
             if any(webhook.belongs_to_usher for webhook in each.active_webhooks)
         }
         registration = Registration(configurations, self._expected)

@@ -11,7 +11,6 @@ from typing import Final
 from cli.drain import out_of_order
 from cli.drain.arrivals import UNCHECKED, UNCORDONED, Arrivals, is_uncordoned, read_node
 from cli.drain.authorization import authorize_eviction
-from cli.drain.pdb_limits import list_pdbs
 from cli.drain.planning import DrainHistory, DrainProgress, RemainingPod, drain_progress, plan_drain
 from cli.drain.replacements import with_replacements_of
 from cli.drain.retries import INVALID_CREDENTIALS, FailureTracker, ignoring_missing_object
@@ -30,10 +29,10 @@ from cli.status.overview import Phase, PodEviction, PodFilter
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
 from cluster.drain.call_annotations import THEN_EVICT_ANNOTATION
+from cluster.drain.hold.pdbs import read_pdbs
 from cluster.drain.hold.store import HoldStore
 from cluster.failures import ClusterFailure, Conflict, Forbidden, NotFound, Rejected
 from cluster.key import Key
-from cluster.reads import list_decoded
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from cluster.responses.missing_permissions import is_permission_missing
 from drain.hold.clock import running_waits
@@ -322,11 +321,11 @@ class Drain:
         held = {uid for uid, result in self._preflight_cache.items() if result.wait.holds_now}
         started = {pod.metadata.namespace for pod in state.started}
         for namespace in started & {pod.metadata.namespace for pod in state.later}:
-            protection = out_of_order.Protection(await list_pdbs(self._cluster, namespace), held)
+            protection = out_of_order.Protection(await read_pdbs(self._cluster, namespace), held)
             local = out_of_order.pods_in_namespace(state, namespace)
             awaited = list(out_of_order.unready_pods_that_block(local, protection))
             if standbys := out_of_order.movable_standbys(local, protection):
-                pods = await list_decoded(self._cluster, PODS, DrainedPod, namespace)
+                pods = await self._cluster.list(PODS, DrainedPod, namespace)
                 nodes = set(self._spec.nodes) - self._arrivals.done_nodes
                 awaited += [
                     pod

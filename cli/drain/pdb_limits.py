@@ -10,19 +10,14 @@ from contextlib import suppress
 from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.client import Cluster
+from cluster.drain.hold.pdbs import read_pdbs
 from cluster.failures import NotFound
 from cluster.key import Key
-from cluster.resources import DISRUPTION_BUDGETS, PODS
+from cluster.resources import PODS
 from controller.eviction.planning.deadline import has_request_expired
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_eviction
-
-
-async def list_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:
-    """List the PDBs of ``namespace``, or of all namespaces if it is empty."""
-    return await cluster.list(DISRUPTION_BUDGETS, DisruptionBudget, namespace)
 
 
 class PdbLimiter:
@@ -40,7 +35,7 @@ class PdbLimiter:
             # Read pods both before and after the PDBs, so that neither a pod that has just been
             # evicted nor one that another drain has just requested goes uncounted.
             started = await self._pods_being_evicted(namespace, {})
-            budgets = await list_pdbs(self._cluster, namespace)
+            budgets = await read_pdbs(self._cluster, namespace)
             started = await self._pods_being_evicted(namespace, started)
             for pod in candidates:
                 uid = pod.metadata.uid

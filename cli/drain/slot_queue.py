@@ -12,12 +12,13 @@ from typing import Any, Final
 import click
 
 from cli.connection.leadership import Leadership
-from cli.drain.pdb_limits import PdbLimiter, list_pdbs
+from cli.drain.pdb_limits import PdbLimiter
 from cli.drain.spec import DrainSpec
 from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
+from cluster.drain.hold.pdbs import read_pdbs
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from drain.disruption.pdbs import pdb_selects_pod
@@ -153,7 +154,7 @@ class SlotQueue:
 
     async def _find_pods_under_pdbs(self, pods: Sequence[DrainedPod]) -> None:
         namespaces = {pod.metadata.namespace for pod in pods}
-        budgets = {each: await list_pdbs(self._cluster, each) for each in namespaces}
+        budgets = {each: await read_pdbs(self._cluster, each) for each in namespaces}
         # A pod that the watch shows as Pending may be ready by now. The leader reads it again.
         self._under_pdb = {
             pod.metadata.uid

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 from typing import Final
 
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cli.status.summary import HELD_PODS
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
@@ -38,7 +38,9 @@ class GateError(ApiType):
 async def list_rejections(cluster: Cluster, namespace: str) -> list[GateError]:
     """Return the Events about rejected records, or none if they cannot be listed."""
     try:
-        events = await list_readable(cluster, EVENTS, GateError, namespace, fields=_GATE_ERRORS)
+        events = await cluster.list(
+            EVENTS, GateError, namespace, fields=_GATE_ERRORS, on_unreadable=report_unreadable
+        )
     except ClusterFailure:
         return []
     return [each for each in events if is_from_other_rule(each.message)]

@@ -3,7 +3,6 @@
 import pytest
 
 from cli.commands import check
-from cluster.reads import list_decoded
 from cluster.resources import DISRUPTION_BUDGETS
 from rules.model.api import ApiType
 from tests.sweep.admission import Admission
@@ -25,7 +24,7 @@ def _plant_in_check(monkeypatch, defect):
     read_state = check.CheckClient.read_state
 
     async def read_with_defect(cluster, *arguments):
-        defect(await list_decoded(cluster, DISRUPTION_BUDGETS, _Pdb))
+        defect(await cluster.list(DISRUPTION_BUDGETS, _Pdb))
         return await read_state(cluster, *arguments)
 
     monkeypatch.setattr(check.CheckClient, "read_state", read_with_defect)

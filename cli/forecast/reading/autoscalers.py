@@ -6,7 +6,7 @@ from typing import Final
 import yaml
 from msgspec.structs import replace
 
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cli.forecast.objects.autoscalers import (
     NodeAutoscalers,
     NodeGroup,
@@ -49,8 +49,9 @@ async def read_node_autoscalers(cluster: Cluster) -> NodeAutoscalers:
 async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequence[NodePool] | None:
     if not await cluster.serves(_NODE_POOLS):
         return None
+    read = cluster.list(_NODE_POOLS, NodePool, on_unreadable=report_unreadable)
     try:
-        return await if_permitted(list_readable(cluster, _NODE_POOLS, NodePool), denials) or ()
+        return await if_permitted(read, denials) or ()
     except NotFound:
         return None
 
@@ -58,4 +59,6 @@ async def _list_node_pools(cluster: Cluster, denials: list[Forbidden]) -> Sequen
 async def _list_statuses(cluster: Cluster) -> Sequence[_ConfigMap]:
     """cluster-autoscaler writes to its own namespace. The selector satisfies ``resourceNames``."""
     fields = f"metadata.name={_STATUS_NAME}"
-    return await list_readable(cluster, CONFIG_MAPS, _ConfigMap, fields=fields)
+    return await cluster.list(
+        CONFIG_MAPS, _ConfigMap, fields=fields, on_unreadable=report_unreadable
+    )

@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
 import click
 
@@ -11,7 +12,7 @@ from cli.connection.leadership import Leadership
 from cli.connection.namespaces import confirm_namespace
 from cli.connection.running_controller.choice import FoundLeases
 from cli.connection.running_controller.search import search_leases
-from cli.connection.unreadable import collect_unreadable, list_readable
+from cli.connection.unreadable import collect_unreadable, report_unreadable
 from cli.connection.upstream import why_upstream_is_unknown
 from cli.forecast.objects.hold_storage import SCHEMA_PATH, is_schema_outdated
 from cli.forecast.prediction.replicas import (
@@ -90,7 +91,9 @@ class CheckClient(RegistrationClient):
         found_leases = await attempt(search_leases(self, leases))
         leadership = _choose_leadership(found_leases) if found_leases else None
         budgets = await attempt(
-            list_readable(self, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+            self.list(
+                DISRUPTION_BUDGETS, DisruptionBudget, namespace, on_unreadable=report_unreadable
+            )
         )
         policies = await list_policies(self, namespace, denials)
         context = PreflightContext(
@@ -145,7 +148,9 @@ class CheckClient(RegistrationClient):
         if configurations is not None:
             state = await with_ending_grants(self, state, configurations.values(), denials)
         if any(map(deadline_failure_time, evictions)):
-            read = list_readable(self, EVICTION_REQUESTS, EvictionRequest, state.namespace)
+            read = self.list(
+                EVICTION_REQUESTS, EvictionRequest, state.namespace, on_unreadable=report_unreadable
+            )
             state = replace(state, requests=await if_permitted(read, denials) or ())
         unreported = (each for each in denials if each.permission not in state.missing_permissions)
         state = replace(state, unchecked={each.permission: each.resource for each in unreported})
@@ -164,7 +169,7 @@ class CheckClient(RegistrationClient):
         own = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
         if not has_release_in_progress(own):
             return state
-        read = list_readable(self, ROLLOUTS, Rollout, state.namespace)
+        read = self.list(ROLLOUTS, Rollout, state.namespace, on_unreadable=report_unreadable)
         try:
             rollouts = await if_permitted(read, denials)
         except NotFound:
@@ -188,14 +193,17 @@ class CheckClient(RegistrationClient):
         self, resource: Resource, model: type[ModelT], namespace: str, denials: list[Forbidden]
     ) -> tuple[ModelT, ...]:
         """List all namespaces if permitted: responders are shared among them."""
-        found = await if_permitted(list_readable(self, resource, model), denials)
-        return await list_readable(self, resource, model, namespace) if found is None else found
+        list_in = partial(self.list, resource, model, on_unreadable=report_unreadable)
+        found = await if_permitted(list_in(""), denials)
+        return await list_in(namespace) if found is None else found
 
     async def _list_configurations(self) -> _Configurations:
         return {
             ConfigurationKey(resource, each.metadata.name): each
             for resource in KINDS
-            for each in await list_readable(self, resource, WebhookConfiguration)
+            for each in await self.list(
+                resource, WebhookConfiguration, on_unreadable=report_unreadable
+            )
         }
 
 

@@ -6,7 +6,7 @@ Surge is the field manager of a count from when it raises it until it has restor
 from dataclasses import replace
 from typing import Any, Final
 
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cli.forecast.state import ClusterState
 from cluster.client import Cluster
 from cluster.failures import Forbidden
@@ -74,7 +74,7 @@ async def _find_lost_surges(cluster: Cluster, state: ClusterState, lease: Key) -
 
 
 async def _list(cluster: Cluster, resource: Resource, state: ClusterState) -> tuple[_Scaled, ...]:
-    return await list_readable(cluster, resource, _Scaled, state.namespace)
+    return await cluster.list(resource, _Scaled, state.namespace, on_unreadable=report_unreadable)
 
 
 async def _keeps_replicas_field(cluster: Cluster, state: ClusterState, lease: Key) -> bool:

@@ -5,7 +5,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Any, Final
 
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cli.forecast.prediction.coverage import is_covered
 from cli.forecast.state import ClusterState, is_part_of_usher
 from cluster.failures import Forbidden
@@ -97,7 +97,7 @@ async def _read_registration(
     called = Registration(ours).called_services
     deployments: list[_Deployment] = []
     for namespace in sorted({state.own_namespace, *(each.namespace for each in called)} - {""}):
-        read = list_readable(client, DEPLOYMENTS, _Deployment, namespace)
+        read = client.list(DEPLOYMENTS, _Deployment, namespace, on_unreadable=report_unreadable)
         deployments += await if_permitted(read, denials) or ()
     flags = list(_agent_flags(deployments))
     managed = list(

@@ -1,9 +1,10 @@
 """Read what decides where replacements can run, besides the nodes and the PersistentVolumes."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
-from cli.connection.unreadable import list_readable, read_each
+from cli.connection.unreadable import report_unreadable
 from cli.forecast.objects.pod_fields import decode_pod
 from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.storage import CsiNode, Storage
@@ -26,12 +27,9 @@ class _Claim(ApiType):
 
 async def list_pods_with_gaps(
     cluster: Cluster, namespace: str, denials: list[Forbidden]
-) -> list[DrainedPod]:
+) -> tuple[DrainedPod, ...]:
     """List all namespaces if permitted, because their pods share the nodes."""
-
-    async def list_in(name: str) -> list[DrainedPod]:
-        return [pod async for pod in read_each(cluster, PODS, decode_pod, name)]
-
+    list_in = partial(cluster.list, PODS, decode_pod, on_unreadable=report_unreadable)
     found = await if_permitted(list_in(""), denials)
     return await list_in(namespace) if found is None else found
 
@@ -44,10 +42,12 @@ async def with_templates_and_storage(
     pods = [pod for pod in own if pod.is_active and not pod.stays_on_node]
     storage = Storage(are_volumes_listed=all(e.resource != "persistentvolumes" for e in denials))
     if any(needed_drivers(pod, state) for pod in pods):
-        nodes = await if_permitted(list_readable(cluster, _CSI_NODES, CsiNode), denials)
+        nodes = await if_permitted(
+            cluster.list(_CSI_NODES, CsiNode, on_unreadable=report_unreadable), denials
+        )
         storage = storage._replace(drivers={n.metadata.name: n.drivers for n in nodes or ()})
     if any(pod.claims for pod in pods):
-        read = list_readable(cluster, _CLAIMS, _Claim, state.namespace)
+        read = cluster.list(_CLAIMS, _Claim, state.namespace, on_unreadable=report_unreadable)
         claims = (each.metadata for each in await if_permitted(read, denials) or ())
         deleted = frozenset((c.namespace, c.name) for c in claims if c.deletion_timestamp)
         storage = storage._replace(deleted_claims=deleted)

@@ -3,10 +3,11 @@
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import NamedTuple
 
 from cli.connection.namespaces import reject_missing_namespace
-from cli.connection.unreadable import list_readable
+from cli.connection.unreadable import report_unreadable
 from cli.forecast.objects.pods import DrainedPod
 from cli.terminal.exits import InputError
 from cluster.client import Cluster, Document
@@ -55,10 +56,11 @@ async def list_pods(
 ) -> list[DrainedPod]:
     """List the pods on ``nodes`` that match the label ``selector``. Raises InputError."""
     pods: list[DrainedPod] = []
+    list_selected = partial(cluster.list, PODS, DrainedPod, namespace, selector)
     with _translate_selector_error(selector):
         for node in nodes:
-            options = {"selector": selector, "fields": f"spec.nodeName={node}"}
-            pods += await list_readable(cluster, PODS, DrainedPod, namespace, **options)
+            fields = f"spec.nodeName={node}"
+            pods += await list_selected(fields=fields, on_unreadable=report_unreadable)
     return pods
 
 

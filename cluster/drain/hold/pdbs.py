@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
-from cluster.reads import list_decoded
 from cluster.resources import DISRUPTION_BUDGETS
 from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.workload_protection import may_leave_to_pdb
@@ -14,7 +13,7 @@ from rules.model.policies import selector_matches
 
 async def read_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:
     """Raises ClusterFailure and DecodeError."""
-    return await list_decoded(cluster, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+    return await cluster.list(DISRUPTION_BUDGETS, DisruptionBudget, namespace)
 
 
 async def read_pdb_problem(cluster: Cluster, namespace: str, labels: Mapping[str, str]) -> str:
