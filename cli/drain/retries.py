@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from math import inf
 from typing import Final, NamedTuple
 
-from cluster.backoff import TRANSIENT
+from cluster.backoff import TRANSIENT, retry
 from cluster.failures import (
     ClusterFailure,
     CredentialsUnavailable,
@@ -84,13 +84,12 @@ class FailureTracker:
 async def retry_during_startup[T](call: Callable[[], Awaitable[T]]) -> T:
     """Repeat a call for as long as a starting API server could explain its refusal."""
     start = _now()
-    while True:
-        try:
-            return await call()
-        except ClusterFailure as failure:
-            if not _may_be_starting(failure, _now() - start):
-                raise
-        await asyncio.sleep(_RETRY_SECONDS)
+    return await retry(
+        call,
+        on=ClusterFailure,
+        when=lambda failure: _may_be_starting(failure, _now() - start),
+        delay=lambda *_: _RETRY_SECONDS,
+    )
 
 
 def _may_be_starting(failure: ClusterFailure, seconds: float) -> bool:

@@ -1,7 +1,7 @@
 """Keeps an unexpected error with the object, loop or collector that caused it."""
 
-import asyncio
 from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
 from typing import Final
 
 import structlog
@@ -10,7 +10,7 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
-from cluster.backoff import jittered
+from cluster.backoff import backoff_delays, jittered, retry
 from cluster.key import Key
 
 _MAX_REPORTED: Final = 16_384
@@ -36,14 +36,13 @@ class FailureLog:
 
 async def restart_on_error(run: Callable[[], Awaitable[None]]) -> None:
     """Await ``run()``, and start it again with backoff until it returns or is cancelled."""
-    failures, seconds = FailureLog(), _FIRST_RESTART_SECONDS
-    while True:
-        try:
-            return await run()
-        except Exception as error:  # noqa: BLE001 - the process has other work
-            failures.report(getattr(run, "__qualname__", "run a background task"), error)
-        await asyncio.sleep(jittered(seconds))
-        seconds = min(seconds * 2, _MAX_RESTART_SECONDS)
+    await retry(
+        run,
+        on=Exception,  # the process has other work
+        backoff=backoff_delays(_FIRST_RESTART_SECONDS, _MAX_RESTART_SECONDS),
+        delay=lambda _, wait: jittered(wait),
+        report=partial(FailureLog().report, getattr(run, "__qualname__", "run a background task")),
+    )
 
 
 class ContainedRegistry(CollectorRegistry):

@@ -4,7 +4,6 @@ A starting API server answers 403 until it has loaded the RBAC rules, with the s
 a role that lacks the permission. Only this process's earlier requests tell the two apart.
 """
 
-import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from math import inf
@@ -13,6 +12,7 @@ from typing import Final
 
 from cachetools import LRUCache
 
+from cluster.backoff import retry
 from cluster.failures import Conflict, Forbidden, NotFound, ServerFailure, Unauthenticated
 from cluster.responses.decoding import RequestAttributes
 
@@ -92,10 +92,4 @@ def is_refusal_new(failure: BaseException | None) -> bool:
 
 async def retry_until_decided[T](read: Callable[[], Awaitable[T]]) -> T:
     """Repeat ``read`` while its refusal is new. Raises ClusterFailure."""
-    while True:
-        try:
-            return await read()
-        except Forbidden as failure:
-            if not is_refusal_new(failure):
-                raise
-        await asyncio.sleep(_RETRY_SECONDS)
+    return await retry(read, on=Forbidden, when=is_refusal_new, delay=lambda *_: _RETRY_SECONDS)

@@ -7,6 +7,7 @@ from math import inf
 from time import monotonic
 from typing import Final
 
+from cluster.backoff import backoff_delays
 from cluster.client import Cluster, Document
 from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
@@ -34,12 +35,11 @@ class PauseReader:
 
     async def find_lease(self) -> None:
         """Read until the Lease is found, so that the first eviction knows what a failure means."""
-        seconds = _FIRST_SEARCH_SECONDS
+        delays = backoff_delays(_FIRST_SEARCH_SECONDS, _MAX_SEARCH_SECONDS)
         while self._leases and self._memory.latest is None:
             with suppress(ClusterFailure):
                 await self.read()
-            await asyncio.sleep(seconds)
-            seconds = min(seconds * 2, _MAX_SEARCH_SECONDS)
+            await asyncio.sleep(next(delays))
 
     async def read(self) -> str | None:
         """Return the reason of the pause, or None if there is none. Raises ClusterFailure."""

@@ -11,7 +11,7 @@ from typing import Any
 import structlog
 
 from cluster.admission.facts import EVICTEE_SECONDS, WARNING_SECONDS, ClusterStateFinder
-from cluster.backoff import TRANSIENT, backoff_delays, retry_delay
+from cluster.backoff import TRANSIENT, retry
 from cluster.client import Cluster
 from cluster.drain.hold.nodes import NodeReader
 from cluster.failures import ClusterFailure, Conflict, Rejected
@@ -160,16 +160,20 @@ async def write(
             ) from failure
 
     deadline = inf
-    for wait in backoff_delays():
-        try:
-            async with places:
-                deadline = min(deadline, monotonic() + WRITE_RETRY_SECONDS)
-                learn(await create_or_patch())
-        except ClusterFailure as failure:
-            seconds = retry_delay(failure, wait)
-            if isinstance(failure, TRANSIENT) and monotonic() + seconds < deadline:
-                await asyncio.sleep(seconds)
-                continue
-            reason = failure.explanation
-            raise WriteError(f"cannot write EvictionRequest {key.name}: {reason}") from failure
-        return
+
+    async def attempt() -> None:
+        nonlocal deadline
+        async with places:
+            deadline = min(deadline, monotonic() + WRITE_RETRY_SECONDS)
+            learn(await create_or_patch())
+
+    try:
+        await retry(
+            attempt,
+            on=ClusterFailure,
+            when=lambda failure: isinstance(failure, TRANSIENT),
+            seconds_left=lambda: deadline - monotonic(),
+        )
+    except ClusterFailure as failure:
+        reason = failure.explanation
+        raise WriteError(f"cannot write EvictionRequest {key.name}: {reason}") from failure
