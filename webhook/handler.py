@@ -20,7 +20,7 @@ from rules.model.decode import DecodeError
 from rules.model.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
 from rules.text.texts import printable, truncate
-from rules.text.times import parse_duration
+from rules.text.times import duration_seconds
 from webhook.content import JSON, content_encoding, gunzip
 from webhook.denial_recorder import DenialRecorder
 from webhook.endpoints import MutatingEndpoint, PendingReview, ValidatingEndpoint
@@ -208,7 +208,7 @@ def _subject_fields(review: Review) -> dict[str, str]:
 @lru_cache(maxsize=64)
 def _timeout_from_url(target: str) -> float:
     """Return the seconds left to respond, from ``?timeout=``. Infinite if absent or invalid."""
-    timeout = parse_duration(parse_qs(target.partition("?")[2]).get("timeout", [""])[0])
+    timeout = duration_seconds(parse_qs(target.partition("?")[2]).get("timeout", [""])[0])
     if not timeout:
         return inf
     # A caller that waits for less than the margin gets half of its time.

@@ -89,7 +89,6 @@ class WebhookMetrics:
         self.reload_failures = new.counter(
             "certificate_reload_failures", "New certificates that could not be used."
         )
-        new.counter("worker_starts", "Always 1, because the webhook is one process.").inc()
         self._in_flight = new.gauge(
             "in_flight", "Requests waiting for their body or for the API server."
         )

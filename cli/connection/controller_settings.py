@@ -22,8 +22,6 @@ class ControllerSettings(NamedTuple):
     is_recorded: bool = False
     is_paused: bool = False
     annotates_nodes: bool = False
-    stores_holds: bool = True
-    """False if no controller that stores EvictionHolds has written the Lease."""
     deadlines_resume: datetime | None = None
     """After an outage or a clock jump, the controller enforces no deadline before this time."""
     upstream: UpstreamState | None = None
@@ -56,7 +54,6 @@ def read_controller_settings(annotations: Mapping[str, str]) -> ControllerSettin
         installation=installation,
         eviction_deadline=deadline or timedelta.max,
         annotates_nodes=annotations.get("usher.dev/annotate-held-nodes") == "true",
-        stores_holds=taints is not None,
         is_recorded=wait_limit is not None,
         is_paused="usher.dev/paused" in annotations,
         upstream=read_upstream_state(annotations),

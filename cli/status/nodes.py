@@ -89,8 +89,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
         causes = (f"why pods remain on cordoned nodes: {each}" for each in explain_denials(unread))
         self._denials = [*denials, *causes]
         self._remaining = list(remaining_pods(pods, context, are_pdbs_known=not denials))
-        found = await self._list_quotas() if settings.stores_holds else ((), [])
-        self._quotas, self._quota_denials = found
+        self._quotas, self._quota_denials = await self._list_quotas()
 
     async def _list_quotas(self) -> tuple[Sequence[ResourceQuota], list[str]]:
         """Return the quotas, or describe the missing permission to list them."""

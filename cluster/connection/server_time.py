@@ -5,7 +5,6 @@ monotonic clock advances that estimate, so a wrong or adjusted local clock canno
 responder early.
 """
 
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from time import monotonic
@@ -36,9 +35,7 @@ class _ClockOffset(NamedTuple):
 class ServerTime:
     """Estimates the API server's time from Date headers and detects clock jumps."""
 
-    def __init__(self, steady: Callable[[], float] = monotonic) -> None:
-        """Track the API server's time with ``steady``, a monotonic clock in seconds."""
-        self._monotonic = steady
+    def __init__(self) -> None:
         self._offset: _ClockOffset | None = None
         self._last_header: str | None = None
         self._last_date = 0.0
@@ -89,7 +86,7 @@ class ServerTime:
         """
         if self._offset is None:
             return clock.now()
-        return datetime.fromtimestamp(self._offset.least + self._monotonic(), UTC)
+        return datetime.fromtimestamp(self._offset.least + monotonic(), UTC)
 
     @property
     def is_known(self) -> bool:
@@ -106,7 +103,7 @@ class ServerTime:
         """When the API server's clock last jumped, by that clock, or None if no jump is known."""
         if self._steady_since == float("-inf"):
             return None
-        return self.now() - timedelta(seconds=self._monotonic() - self._steady_since)
+        return self.now() - timedelta(seconds=monotonic() - self._steady_since)
 
     def restore_last_clock_jump(self, told: datetime, steady_since: datetime | None) -> None:
         """Infer the last clock jump from the previous leader's Lease, last renewed at ``told``.
@@ -119,22 +116,22 @@ class ServerTime:
         if self.is_known and self._has_no_jump_since(max(self._first_response, self._steady_since)):
             return  # our own history is long enough
         was_suspended = not self._has_no_jump_since(self._steady_since)
-        start = self._first_response if self.is_known else self._monotonic()
-        followed = timedelta(seconds=self._monotonic() - start)
+        start = self._first_response if self.is_known else monotonic()
+        followed = timedelta(seconds=monotonic() - start)
         if not -CLOCK_SKEW < now - told < followed + CLOCK_SKEW:
             since = start
             cause = "a gap in the Lease's renewals could hide a jump of the API server's clock"
         elif steady_since is not None:
-            since = self._monotonic() - (now - steady_since).total_seconds()
+            since = monotonic() - (now - steady_since).total_seconds()
             cause = "the previous leader could not rule out a jump of the API server's clock"
         else:
             return
         self._steady_since = max(self._steady_since, since)
         if not was_suspended and not self.is_settled:
-            left = SETTLING.total_seconds() - (self._monotonic() - self._steady_since)
+            left = SETTLING.total_seconds() - (monotonic() - self._steady_since)
             _log.warning(
                 f"{cause}; suspending timeouts, deadlines and cleanup", settling_seconds=round(left)
             )
 
     def _has_no_jump_since(self, since: float) -> bool:
-        return self._monotonic() - since >= SETTLING.total_seconds()
+        return monotonic() - since >= SETTLING.total_seconds()

@@ -1,6 +1,5 @@
 """Tells a condition that passes by itself from one that lasts, and deserves a warning."""
 
-from collections.abc import Callable
 from math import inf
 from time import monotonic
 from typing import Final
@@ -12,21 +11,18 @@ CERTIFICATE_GRACE_SECONDS: Final = 20.0
 
 
 class GracePeriod:
-    def __init__(
-        self, seconds: float = GRACE_SECONDS, clock: Callable[[], float] | None = None
-    ) -> None:
-        self._clock = clock or monotonic
+    def __init__(self, seconds: float = GRACE_SECONDS) -> None:
         self._seconds = seconds
         self._began = inf
 
     def start(self) -> None:
         """Start the period, unless it has started."""
-        self._began = min(self._began, self._clock())
+        self._began = min(self._began, monotonic())
 
     def start_and_check(self) -> bool:
         """Note that the condition holds, and return whether it has lasted for the period."""
         self.start()
-        return self._clock() - self._began >= self._seconds
+        return monotonic() - self._began >= self._seconds
 
     def reset(self) -> None:
         """Note that the condition has passed."""

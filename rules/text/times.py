@@ -87,11 +87,6 @@ _is_duration = re.compile(rf"\+?(?:{_DURATION_PART})+", re.ASCII).fullmatch
 _duration_parts = re.compile(_DURATION_PART, re.ASCII).findall
 
 
-def parse_duration(text: str) -> float:
-    """Return the seconds of a Go duration, or 0 if it is invalid or negative."""
-    return duration_seconds(text) or 0
-
-
 def duration_seconds(text: str, *, days: bool = False) -> float | None:
     """Parse like Go's ``time.ParseDuration``. Return None if ``text`` is invalid or negative.
 

@@ -208,12 +208,11 @@ async def test_agent_backs_off_if_the_store_does_not_keep_its_writes(monkeypatch
     assert "repeated writes have no effect" in reason
 
 
-def test_an_agent_that_hangs_is_not_live(tmp_path: Path) -> None:
+def test_an_agent_that_hangs_is_not_live(tmp_path: Path, monkeypatch) -> None:
     present = 0.0
+    monkeypatch.setattr("certs.agent.monotonic", lambda: present)
     store = DirectoryStore(tmp_path)
-    agent = Agent(
-        store, CaBundleClient(None, ()), AgentSettings(NAMES), lambda: START, steady=lambda: present
-    )
+    agent = Agent(store, CaBundleClient(None, ()), AgentSettings(NAMES), lambda: START)
     assert agent.not_live() == []
     present = STUCK_SECONDS + 1
     assert agent.not_live() == ["the agent has made no progress for 301 s"]

@@ -17,10 +17,11 @@ LOCAL_ERROR = timedelta(hours=3)
 class Clocks:
     """A monotonic clock, an API server's clock, and the estimate of it."""
 
-    def __init__(self) -> None:
+    def __init__(self, monkeypatch) -> None:
         self.passed = 1000.0
         self.server = START
-        self.time = ServerTime(lambda: self.passed)
+        monkeypatch.setattr("cluster.connection.server_time.monotonic", lambda: self.passed)
+        self.time = ServerTime()
 
     def go_on(self, seconds: float) -> None:
         self.passed += seconds
@@ -41,7 +42,7 @@ class Clocks:
 @pytest.fixture
 def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
     monkeypatch.setattr(clock, "now", lambda: START + LOCAL_ERROR)
-    return Clocks()
+    return Clocks(monkeypatch)
 
 
 def test_local_clock_is_used_until_a_date_header_arrives(clocks: Clocks) -> None:

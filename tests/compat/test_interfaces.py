@@ -53,10 +53,13 @@ def test_every_configuration_key_and_variable_is_read(monkeypatch):
             assert options[key].resolve_envvar_value(ctx) == "value", (ctx.info_name, key)
 
 
-def test_every_metric_keeps_its_type_and_labels():
+def test_every_metric_keeps_its_type_and_labels_or_has_an_upgrade_step():
     current = metric_families()
     for line in (RECORD / "metrics.txt").read_text().splitlines():
         name, kind, *labels = line.split()
+        if name not in current:
+            assert any(f"`{name}`" in step for step in upgrade_steps()), name
+            continue
         assert current[name].kind == kind, name
         assert set(labels) <= set(current[name].labels), name
 
@@ -66,7 +69,6 @@ def test_counters_exist_before_the_first_request():
         s.name: s.value for family in WebhookMetrics().registry.collect() for s in family.samples
     }
     assert samples["usher_webhook_requests_total"] == 0
-    assert samples["usher_webhook_worker_starts_total"] == 1
 
 
 @pytest.mark.parametrize("path", ["/livez", "/readyz", "/metrics"])

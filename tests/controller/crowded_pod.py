@@ -2,11 +2,9 @@
 
 import asyncio
 from datetime import timedelta
-from functools import partial
 from types import SimpleNamespace
 
 import msgspec
-import pytest
 
 from cluster.client import WatchEvent
 from cluster.event import EventLevel
@@ -14,7 +12,6 @@ from cluster.failures import NotFound
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, NODES, PODS, POLICIES
 from controller import app
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from rules.model.lifecycle.request_metadata import CALL_TIME_ANNOTATION, QUEUED_ANNOTATION
 from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
 from rules.model.lifecycle.states import CANCELED, EVICTION_INVALID
@@ -150,9 +147,7 @@ def lead(cluster):
 
     async def main():
         settings = app.Settings(None, "me", None, stand_down=False, events=EventLevel.NONE)
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
-            controller = app.Controller(cluster, settings, metrics)
+        controller = app.Controller(cluster, settings, metrics)
         async with asyncio.TaskGroup() as tasks:
             running = tasks.create_task(controller.watch_and_reconcile())
             await asyncio.sleep(2)

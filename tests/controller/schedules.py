@@ -10,7 +10,6 @@ import random
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
-from functools import partial
 from typing import Any, Final
 
 import pytest
@@ -22,14 +21,12 @@ from cluster.event import EventLevel
 from cluster.failures import ClusterFailure, NotFound
 from cluster.key import Key
 from cluster.leases.leader_election import ElectionTimings
-from controller import app
 from controller.add_ons import policy_status as policies
 from controller.add_ons.gate_requests.planning import IDLE_TIMEOUT
 from controller.app import Controller, Settings
 from controller.eviction.planning.extensions import PlanningOptions
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from rules.model.api import ResponderState
 from rules.model.lifecycle.states import CLOCK_SKEW, HEARTBEAT_DEADLINE
 from rules.text.times import format_time
@@ -548,9 +545,7 @@ def run_schedule(seed: int) -> Schedule:
 
     async def live() -> Schedule:
         schedule = Schedule(seed)
-        loop = asyncio.get_running_loop()
         with pytest.MonkeyPatch.context() as patch, capture_logs():
-            patch.setattr(app, "WorkQueue", partial(WorkQueue, loop.time))
             patch.setattr(policies, "COUNT_SECONDS", 86_400.0)  # there are none
             patch.setattr(informer, "retry_after", _retry_after)
             patch.setattr(backoff, "uniform", random.Random(seed).uniform)

@@ -3,7 +3,6 @@
 import asyncio
 import random
 from contextlib import suppress
-from functools import partial
 
 import pytest
 
@@ -16,7 +15,6 @@ from controller.add_on_base import AddOn
 from controller.eviction.routing import WorkItem
 from controller.metrics import Metrics
 from controller.upstream.probe import MANAGER, NAME
-from controller.work_queue import WorkQueue
 from rules.text.times import format_time
 from tests.builders.served_objects import target_of
 from tests.fakes import virtual_time
@@ -92,7 +90,6 @@ def play(scenario):
         probe = Probe()
         settings = app.Settings(None, "me", Key("usher", "lease"), events=EventLevel.NONE)
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
             patch.setattr(app, "create_enabled_add_ons", probe.attach)
             task = asyncio.create_task(
                 app.Controller(probe.link, settings, Metrics()).watch_and_reconcile()

@@ -126,10 +126,11 @@ async def test_canceled_worker_loses_no_item() -> None:
     assert first.cancelled()
 
 
-async def test_worker_that_finds_a_due_item_of_another_pool_wakes_that_pool() -> None:
+async def test_worker_that_finds_a_due_item_of_another_pool_wakes_that_pool(monkeypatch) -> None:
     """The timer may be late, so that a worker of another pool finds the due item first."""
     now = 0.0
-    queue: WorkQueue[Thing] = WorkQueue(lambda: now)
+    monkeypatch.setattr("controller.work_queue.monotonic", lambda: now)
+    queue: WorkQueue[Thing] = WorkQueue()
     waits = asyncio.create_task(queue.get("slow"))
     await asyncio.sleep(0)
     queue.add(Thing("slow", pool="slow"), delay=3600)

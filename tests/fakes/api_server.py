@@ -276,7 +276,7 @@ class Link(SteadyConnection, FakeLists):
         """``loss`` is the fraction of calls that get no response, applied or not."""
         self._world = world
         self._loss = loss
-        self.time = ServerTime(lambda: world.seconds)
+        self.time = ServerTime()
         self.deaf_until = dict.fromkeys((PODS, EVICTIONS, EVICTION_REQUESTS), 0.0)
         """Resource → the time until which its watches stay open but deliver nothing."""
         self.cut_until = 0.0

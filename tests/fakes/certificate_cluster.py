@@ -35,7 +35,11 @@ class _Pause:
 class World:
     """The cluster's state: the Secret, the CA bundles, the served certificates and the time."""
 
+    newest: World | None = None
+    """tests/certs/conftest.py makes its time the agents' monotonic clock."""
+
     def __init__(self) -> None:
+        World.newest = self
         self.now = START
         self.steady = 0.0
         self._versions = itertools.count(1)
@@ -196,7 +200,6 @@ class Replica:
             self._settings,
             lambda: self._world.now + self.offset,
             output=output,
-            steady=lambda: self._world.steady,
         )
 
     def step(self) -> RenewalDecision | None:

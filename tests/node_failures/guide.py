@@ -2,7 +2,7 @@
 
 import yaml
 
-from rules.text.times import parse_duration
+from rules.text.times import duration_seconds
 from tests.docs.answer import Answer
 
 _SPEEDUP = 4
@@ -10,7 +10,7 @@ _POD_SPEC, _VALUES = map(yaml.safe_load, Answer("node-health.md", "Enable it").b
 _NODE_HEALTH = _VALUES["controller"]["nodeHealth"]
 
 DEFAULT_SECONDS = 300 // _SPEEDUP
-LEAD_SECONDS = int(parse_duration(_NODE_HEALTH["lead"])) // _SPEEDUP
+LEAD_SECONDS = int(duration_seconds(_NODE_HEALTH["lead"])) // _SPEEDUP
 VALUES = {"controller.nodeHealth": _NODE_HEALTH | {"lead": f"{LEAD_SECONDS}s"}}
 TOLERATIONS = [
     each | {"tolerationSeconds": each["tolerationSeconds"] // _SPEEDUP}

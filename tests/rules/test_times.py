@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from rules.text.times import ZERO, format_duration, format_time, parse_duration, parse_time
+from rules.text.times import ZERO, duration_seconds, format_duration, format_time, parse_time
 
 
 @pytest.mark.parametrize(
@@ -55,12 +55,12 @@ def test_years_beyond_python_keep_their_place_in_the_order() -> None:
     ("text", "seconds"),
     [
         ("10s", 10.0), ("+1m30s", 90.0), ("1.5s", 1.5), (".5s", 0.5), ("300ms", 0.3),
-        ("1h1m1s", 3661.0), ("", 0.0), ("10", 0.0), ("-5s", 0.0), ("soon", 0.0), ("1s ", 0.0),
-        ("\u0661s", 0.0), ("1s" * 10_000, 0.0),
+        ("1h1m1s", 3661.0), ("", None), ("10", None), ("-5s", None), ("soon", None),
+        ("1s ", None), ("\u0661s", None), ("1s" * 10_000, None),
     ],
 )  # fmt: skip
-def test_go_duration_is_parsed(text: str, seconds: float) -> None:
-    assert parse_duration(text) == pytest.approx(seconds)
+def test_go_duration_is_parsed(text: str, seconds: float | None) -> None:
+    assert duration_seconds(text) == pytest.approx(seconds)
 
 
 @pytest.mark.parametrize(

@@ -82,7 +82,7 @@ async def _run_agent(output):
     settings = AgentSettings(_NAMES, Lifetimes(wait=_PROPAGATION))
     async with RegistrationClient(None, CERTS) as cluster, asyncio.TaskGroup() as group:
         store, bundles = SecretStore(cluster, _SECRET), CaBundleClient(cluster, _WEBHOOKS)
-        agent = Agent(store, bundles, settings, lambda: instant(now()), output=output, steady=now)
+        agent = Agent(store, bundles, settings, lambda: instant(now()), output=output)
         monitor = RegistrationMonitor(
             cluster, list(_WEBHOOKS), _NAMES, metrics=agent.metrics, bundles=bundles
         )

@@ -22,13 +22,11 @@ from cluster import clock
 from cluster.admission.lookups import open_lookup_client
 from cluster.client import Cluster
 from cluster.connection import transport
-from cluster.connection.server_time import ServerTime
 from cluster.failures import ClusterFailure
 from controller.add_ons.surge import responder as surge_responder
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from rules.catalog import GUARDS
 from rules.evaluate import Policy
 from rules.rule import Enforcement
@@ -42,7 +40,7 @@ from tests.sweep.users import CONTROLLER, DRAIN, RESPONDER
 from webhook.gate.decision import GateMode
 from webhook.settings import WebhookSettings
 
-PACKAGES = ("cli", "cluster", "controller", "webhook", "usher_responder")
+PACKAGES = ("certs", "cli", "cluster", "controller", "webhook", "usher_responder")
 _PROBE_SECONDS = 0.25
 _CLUSTER_ERROR = 3
 """The exit code of a command that the cluster has failed."""
@@ -63,9 +61,9 @@ def connected_to(network):
         patch.setattr(client.rest.RESTClientObject, "__init__", init_rest_client)
         patch.setattr(transport, "Configuration", FixedConfiguration)
         patch.setattr(clock, "now", lambda: instant(now()))
-        for init in (TTLCache.__init__, ServerTime.__init__, WorkQueue.__init__):
-            defaults = tuple(now if each is time.monotonic else each for each in init.__defaults__)
-            patch.setattr(init, "__defaults__", defaults)
+        defaults = TTLCache.__init__.__defaults__
+        with_virtual_time = tuple(now if each is time.monotonic else each for each in defaults)
+        patch.setattr(TTLCache.__init__, "__defaults__", with_virtual_time)
         yield
 
 

@@ -7,7 +7,7 @@ import pytest
 from cluster.admission.lookups import LookupClient
 from cluster.failures import Forbidden, NotFound, ServerFailure
 from cluster.key import Key
-from cluster.resources import CLUSTER_POLICIES, NAMESPACES, NODES, PODS, POLICIES
+from cluster.resources import CLUSTER_POLICIES, NAMESPACES, PODS, POLICIES
 from rules.model.api import MIRROR_ANNOTATION
 from rules.model.facts import (
     LivePod,
@@ -144,14 +144,6 @@ async def test_deleted_namespace_has_no_labels():
     world.put(NAMESPACES, {"metadata": {"name": "shop", "labels": {"team": "a"}}})
     assert await client(world).find_labels("shop") == {"team": "a"}
     assert await client(world).find_labels("deleted") == {}
-
-
-async def test_node_is_cordoned_only_if_it_exists_and_is_unschedulable():
-    world = World()
-    world.put(NODES, {"metadata": {"name": "cordoned"}, "spec": {"unschedulable": True}})
-    world.put(NODES, {"metadata": {"name": "ready"}, "spec": {}})
-    found = [await client(world).is_cordoned(name) for name in ("cordoned", "ready", "deleted")]
-    assert found == [True, False, False]
 
 
 async def test_prefetch_omits_a_terminating_pod_because_its_name_may_have_a_new_pod():

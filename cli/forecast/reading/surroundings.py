@@ -127,7 +127,7 @@ async def _with_hold_storage(cluster: Cluster, state: ClusterState) -> ClusterSt
     """Add what keeps Usher from storing EvictionHolds, if a policy needs them."""
     context = state.context
     has_wait = any(each.spec.wait for each in context.policies or ())
-    if not (has_wait and context.settings.stores_holds):
+    if not has_wait:
         return state
     is_served = bool(context.holds) or await _serves_holds(cluster, state.namespace)
     return replace(state, hold_storage=HoldStorage(is_served, find_full_quotas(state.quotas)))

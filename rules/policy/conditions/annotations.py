@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from math import ceil
 from typing import Final
 
-from rules.text.times import add_duration, parse_duration
+from rules.text.times import add_duration, duration_seconds
 
 DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 """``true``, or a positive Go duration that counts from the pod's ``status.startTime``."""
@@ -37,7 +37,7 @@ def holding_annotations(
 
 def do_not_disrupt_duration(value: str) -> timedelta | None:
     """Return the duration in a value of ``do-not-disrupt``, if Karpenter accepts it as one."""
-    seconds = parse_duration(value)
+    seconds = duration_seconds(value) or 0
     return timedelta(seconds=seconds) if 0 < seconds < _MAX_GO_SECONDS else None
 
 

@@ -41,7 +41,7 @@ class Scene:
         self.failure = None
         self.stale_reason = None
         self._version = 0
-        self._queue = WorkQueue(asyncio.get_running_loop().time)
+        self._queue = WorkQueue()
         self.core = add_on_context(
             self,
             enqueue=self._queue.add,

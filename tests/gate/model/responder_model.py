@@ -5,14 +5,10 @@ import itertools
 import math
 import random
 from datetime import timedelta
-from functools import partial
-
-import pytest
 
 from cluster.event import EventLevel
 from controller import app
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from rules.model.api import EVICTOR
 from rules.text.times import format_time
 from tests.controller.program import reasons, states
@@ -286,9 +282,7 @@ def _is_granted(request):
 
 def play(seed, scenario, **options):
     async def main():
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
-            await Model(seed, **options).play(scenario)
+        await Model(seed, **options).play(scenario)
 
     random.seed(seed)  # the product's jitter
     virtual_time.run(main(), "controller", "cluster", "webhook")

@@ -23,7 +23,6 @@ from controller.add_ons.surge import responder as surge_responder
 from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.add_ons.wait_responder import http_probe
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from rules.rule_parts.installation import WITHOUT_CHART
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import NodeLink, instant
@@ -132,7 +131,6 @@ def play(seed, model):
     async def main():
         with pytest.MonkeyPatch.context() as patch:
             clock = asyncio.get_running_loop().time
-            patch.setattr(app, "WorkQueue", partial(WorkQueue, clock))
             patch.setattr(facts, "TTLCache", partial(TTLCache, timer=clock))
             patch.setattr(policies, "COUNT_SECONDS", DAY)  # their status only informs
             patch.setattr(http_probe, "probe_session", nullcontext)

@@ -2,13 +2,10 @@
 
 import asyncio
 from contextlib import asynccontextmanager
-from functools import partial, wraps
-
-import pytest
+from functools import wraps
 
 from controller import app
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from tests.fakes import virtual_time
 from tests.fakes.hold_cluster import DISABLED, OWNER, NodeLink
 from tests.fakes.stateful_set_cluster import Replica
@@ -21,13 +18,7 @@ MARKS = {DISABLED: "true", OWNER: "true"}
 def in_virtual_time(test):
     @wraps(test)
     def run(**arguments):
-        async def main():
-            with pytest.MonkeyPatch.context() as patch:
-                clock = asyncio.get_running_loop().time
-                patch.setattr(app, "WorkQueue", partial(WorkQueue, clock))
-                await test(**arguments)
-
-        virtual_time.run(main(), "controller", "cluster", "webhook")
+        virtual_time.run(test(**arguments), "controller", "cluster", "webhook")
 
     return run
 

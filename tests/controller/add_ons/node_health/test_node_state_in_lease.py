@@ -4,7 +4,6 @@ import asyncio
 import json
 import random
 from contextlib import asynccontextmanager, suppress
-from functools import partial
 
 import pytest
 
@@ -14,7 +13,6 @@ from cluster.leases.controller_lease import RATE_LIMITS_ANNOTATION, annotation, 
 from controller import app
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
 from controller.metrics import Metrics
-from controller.work_queue import WorkQueue
 from tests.fakes import virtual_time
 from tests.fakes.api_server import Link, World
 
@@ -29,9 +27,7 @@ async def running_controller(world):
     settings = app.Settings(
         None, "me", LEASE, events=EventLevel.NONE, node_health=NodeHealthSettings()
     )
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(app, "WorkQueue", partial(WorkQueue, asyncio.get_running_loop().time))
-        task = asyncio.create_task(app.Controller(link, settings, Metrics()).watch_and_reconcile())
+    task = asyncio.create_task(app.Controller(link, settings, Metrics()).watch_and_reconcile())
     yield
     task.cancel()
     with suppress(asyncio.CancelledError):
