@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 import click
 
 from cli.command_line.group import COMPLETION_VARIABLE, PLUGIN, rewrite_help_for_kubectl, usher
+from cli.command_line.lazy_imports import defer_imports
 from cli.terminal.error_report import report_error
 from cli.terminal.exits import CLEAN, INTERRUPTED, OUTPUT_CLOSED, OutputClosed
 
@@ -22,6 +23,8 @@ def main(args: Sequence[str] | None = None, **extra: Any) -> NoReturn:
 
     ``extra`` goes to :meth:`click.Command.main`, such as ``prog_name``.
     """
+    if args is None:  # otherwise the process belongs to the caller
+        defer_imports(sys.argv[1:])
     _write_utf8()
     sys.exit(_run(args, **extra))
 

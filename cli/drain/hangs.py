@@ -42,6 +42,8 @@ async def with_predicted_hangs(
         return _judge(reading, forecast, spec, results), forecast if reading.has_all_nodes else None
     except TimeoutError:
         _print_unknown(["the API server is too slow"])
+    except ImportError:  # a lazy import shows that the installation is broken
+        raise
     except Exception as failure:  # noqa: BLE001 - no object elsewhere in the cluster may stop a drain
         _print_unknown([str(failure) or repr(failure)])
     return results, None

@@ -44,6 +44,8 @@ async def _read_forecast(cluster: Cluster, state: ClusterState, spec: DrainSpec)
     try:
         state = await read_for_outages(cluster, state, denials, is_node_drain=spec.is_node_drain)
         forecast, causes = forecast_drain(state, spec.nodes, None), explain_denials(denials)
+    except ImportError:  # a lazy import shows that the installation is broken
+        raise
     except Exception as failure:  # noqa: BLE001 - no object elsewhere may fail a dry run
         forecast, causes = None, [str(failure) or repr(failure)]
     for cause in causes:

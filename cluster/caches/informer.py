@@ -308,6 +308,8 @@ class Informer[ValueT]:
     def _decode_entry(self, document: Encoded, metadata: Metadata) -> Entry[ValueT] | None:
         try:
             return Entry(*metadata.identity, self._decode(document))
+        except ImportError:  # the installation is broken, not the object
+            raise
         except Exception as error:  # noqa: BLE001 - see the class
             self._log_undecodable(metadata, error)
             return None

@@ -189,3 +189,41 @@ def test_help_leads_with_the_everyday_commands(usher: Usher) -> None:
     section = usher("--help").stdout.split("\n\n")[3]
     names = [line.split()[0] for line in section.splitlines()[1:]]
     assert names == ["status", "check", "drain", "evict", "validate", "pause", "resume"]
+
+
+def _run_as_program(arguments: list[str], *, before: str = "", after: str = "pass"):
+    program = f"import sys\n{before}\nfrom cli.main import main\ntry: main()\nfinally: {after}"
+    command = [sys.executable, "-c", program, *arguments]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize("name", ["status", "audit", "nodes"])
+def test_command_imports_only_what_it_uses(tmp_path: Path, name: str) -> None:
+    kubeconfig = tmp_path / "kubeconfig"
+    kubeconfig.write_text(
+        "current-context: c\n"
+        "contexts: [{name: c, context: {cluster: c, user: u}}]\n"
+        "users: [{name: u, user: {token: t}}]\n"
+        "clusters: [{name: c, cluster: {server: 'https://127.0.0.1:1'}}]\n",
+        encoding="utf-8",
+    )
+    run = _run_as_program([name, f"--kubeconfig={kubeconfig}"], after="print(*sys.modules)")
+    assert run.returncode == 3
+    assert "Is the API server up" in run.stderr
+    unused = {"kubernetes_asyncio.client.models", "aiohttp.web", "rich.table"}
+    assert unused & set(run.stdout.split()) == set()
+
+
+@pytest.mark.parametrize("name", ["certs", "controller", "serve", "supervise"])
+def test_server_defers_no_import(name: str) -> None:
+    run = _run_as_program([name, "--help"], after="print(sys.get_lazy_imports())")
+    assert run.stdout.endswith("\nnormal\n")
+
+
+@pytest.mark.parametrize("module", ["yaml", "rules.evaluate"])
+def test_failed_lazy_import_exits_3(module: str) -> None:
+    run = _run_as_program(
+        ["validate", "examples/policies"], before=f"sys.modules[{module!r}] = None"
+    )
+    assert run.returncode == 3
+    assert "usher: internal error" in run.stderr

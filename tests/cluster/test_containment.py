@@ -128,3 +128,11 @@ def test_scrape_has_the_other_metrics_when_a_collector_fails():
     with capture_logs() as logs:
         assert [registry.get_sample_value("plain") for _ in range(2)] == [7, 7]
     assert len(logs) == 1
+
+
+async def test_failed_lazy_import_is_not_blamed_on_the_object():
+    def read(_document):
+        raise ImportError("no module")
+
+    with pytest.raises(ImportError):
+        await informer_of(Pods([pod("a", 1)]), read).list_once()
