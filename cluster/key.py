@@ -2,18 +2,9 @@
 
 from typing import NamedTuple
 
+from drain.objects.key import Key
 
-class Key(NamedTuple):
-    namespace: str
-    name: str
-
-    @classmethod
-    def parse(cls, text: str) -> Key:
-        """Parse ``<namespace>/<name>``. Raises ValueError."""
-        namespace, slash, name = text.partition("/")
-        if not (namespace and slash and name) or "/" in name:
-            raise ValueError("must be <namespace>/<name>")
-        return cls(namespace, name)
+__all__ = ["Key", "PodId"]
 
 
 class PodId(NamedTuple):

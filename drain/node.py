@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
+from drain.objects.tolerations import Taint
 from rules.model.api import ApiType, Condition, ObjectMeta
 from rules.model.lifecycle.states import condition_of
 
@@ -18,12 +19,6 @@ class NodeDrainState(Enum):
     """It is cordoned, tainted by Karpenter, or being deleted."""
     AUTOSCALER = auto()
     """cluster-autoscaler is removing it."""
-
-
-class Taint(ApiType):
-    key: str = ""
-    value: str = ""
-    effect: str = ""
 
 
 class _NodeSpec(ApiType):

@@ -8,10 +8,10 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from cli.drain.retries import ignoring_missing_object
-from cli.forecast.objects.pods import DrainedPod
 from cluster.client import Cluster, Document
 from cluster.key import Key
 from cluster.resources import NODES
+from drain.objects.pod import Pod
 
 UNCORDONED: Final = "was not evicted: its node was uncordoned"
 UNCHECKED: Final = "is new, and the drain has not been able to check whether its node is cordoned"
@@ -20,7 +20,7 @@ UNCHECKED: Final = "is new, and the drain has not been able to check whether its
 class Arrivals:
     """Tracks the pods that appear after the preflight, and the nodes that are done."""
 
-    def __init__(self, pods: Iterable[DrainedPod]) -> None:
+    def __init__(self, pods: Iterable[Pod]) -> None:
         self._known_pods = {pod.metadata.uid for pod in pods}
         """The UIDs of the pods that were there from the start, or came before the node was done."""
         self._node_uids: dict[str, str] = {}
@@ -31,16 +31,16 @@ class Arrivals:
     def record_cordon(self, node: Document) -> None:
         self._node_uids[node["metadata"]["name"]] = node["metadata"]["uid"]
 
-    def is_ignored(self, pod: DrainedPod) -> bool:
+    def is_ignored(self, pod: Pod) -> bool:
         """Whether the pod has started on a node that is done."""
         return pod.spec.node_name in self.done_nodes and pod.metadata.uid not in self._known_pods
 
-    def is_unchecked(self, pod: DrainedPod) -> bool:
+    def is_unchecked(self, pod: Pod) -> bool:
         """Whether the drain must read the pod's node before it can plan for the pod."""
         return pod.spec.node_name in self._node_uids and pod.metadata.uid not in self._known_pods
 
     def record_node(
-        self, name: str, node: Document | None, pods: Sequence[DrainedPod], *, is_drained: bool
+        self, name: str, node: Document | None, pods: Sequence[Pod], *, is_drained: bool
     ) -> dict[str, str]:
         """Judge new ``pods`` by a later read of their node. Return the refusals, by pod UID."""
         is_replaced = node is None or node["metadata"]["uid"] != self._node_uids[name]

@@ -7,16 +7,16 @@ rules that stop this user's ``kubectl drain``.
 from collections.abc import Mapping
 from typing import Any
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
 from cluster.drain.call_annotations import PERMISSION_CHECK_ANNOTATION
 from cluster.failures import ClusterFailure
 from cluster.responses.verdict import Verdict, verdict_of
+from drain.objects.pod import Pod
 from rules.text.texts import printable
 
 
-async def authorize_eviction(cluster: Cluster, pod: DrainedPod, options: Mapping[str, Any]) -> None:
+async def authorize_eviction(cluster: Cluster, pod: Pod, options: Mapping[str, Any]) -> None:
     """Return if the eviction passes authorization and admission. Otherwise raise ClusterFailure."""
     uid, annotations = pod.metadata.uid, {PERMISSION_CHECK_ANNOTATION: "true"}
     try:

@@ -18,7 +18,6 @@ from cli.drain.slot_queue import SlotQueue
 from cli.drain.spec import DrainSpec
 from cli.drain.stopping import DrainStop
 from cli.drain.volumes import DetachWait
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.order import with_last_places
 from cli.forecast.preflight.results import PreflightResult, check_pod
@@ -36,6 +35,7 @@ from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, PODS
 from cluster.responses.missing_permissions import is_permission_missing
 from drain.hold.clock import running_waits
+from drain.objects.pod import Pod
 from rules.model.lifecycle.request_metadata import deadline_of
 from rules.model.lifecycle.states import DEADLINE_EXCEEDED
 from rules.text.texts import printable
@@ -63,7 +63,7 @@ class Drain:
     def __init__(
         self,
         cluster: Cluster,
-        observer: StatusCache[DrainedPod],
+        observer: StatusCache[Pod],
         order: DrainSpec,
         surroundings: PreflightContext,
         *,
@@ -114,7 +114,7 @@ class Drain:
             pods = await list_pods(self._cluster, self._spec.nodes, self._spec.pod_selector)
             self._selected.update(pod.metadata.uid for pod in pods)
 
-    def _is_target_pod(self, pod: DrainedPod) -> bool:
+    def _is_target_pod(self, pod: Pod) -> bool:
         is_selected = not self._spec.pod_selector or pod.metadata.uid in self._selected
         return is_selected and self._spec.includes_pod(pod) and not self._arrivals.is_ignored(pod)
 
@@ -203,7 +203,7 @@ class Drain:
             or bool(self._unchecked_pods())
         )
 
-    def _unchecked_pods(self) -> list[DrainedPod]:
+    def _unchecked_pods(self) -> list[Pod]:
         """Return the new pods whose node has yet to be read."""
         new = filter(self._arrivals.is_unchecked, self._cache.pods().values())
         return list(filter(self._is_target_pod, new))
@@ -297,7 +297,7 @@ class Drain:
             for uid, failure in self._pod_failures.failures().items()
         }
 
-    async def _skip_unjudged_pods(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
+    async def _skip_unjudged_pods(self, due: Sequence[Pod]) -> list[Pod]:
         """Judge the replacements of the pods that came after the preflight, for the next pass.
 
         Return the other pods.
@@ -325,7 +325,7 @@ class Drain:
             local = out_of_order.pods_in_namespace(state, namespace)
             awaited = list(out_of_order.unready_pods_that_block(local, protection))
             if standbys := out_of_order.movable_standbys(local, protection):
-                pods = await self._cluster.list(PODS, DrainedPod, namespace)
+                pods = await self._cluster.list(PODS, Pod, namespace)
                 nodes = set(self._spec.nodes) - self._arrivals.done_nodes
                 awaited += [
                     pod
@@ -353,7 +353,7 @@ class Drain:
                     await self._queue.leave(pod)
                     self.earlier_requests.discard(left.uid)
 
-    async def _skip_uncordoned_nodes(self, due: Sequence[DrainedPod]) -> list[DrainedPod]:
+    async def _skip_uncordoned_nodes(self, due: Sequence[Pod]) -> list[Pod]:
         """Give up on the pods whose node has been uncordoned, and return the others."""
         refusals = self._history.refusals
         for name in {pod.spec.node_name for pod in due if self._spec.is_node_drain}:
@@ -363,12 +363,12 @@ class Drain:
         return [pod for pod in due if pod.metadata.uid not in refusals]
 
     async def _call_api_for_each_pod(
-        self, call: Callable[[DrainedPod], Awaitable[None]], pods: Iterable[DrainedPod]
+        self, call: Callable[[Pod], Awaitable[None]], pods: Iterable[Pod]
     ) -> None:
         """Make an API call for each pod in a batch, and give up on pods that fail permanently."""
         failures = self._pod_failures
 
-        async def call_or_give_up(pod: DrainedPod) -> None:
+        async def call_or_give_up(pod: Pod) -> None:
             uid = pod.metadata.uid
             try:
                 with _ignoring_terminating_namespace():
@@ -384,13 +384,13 @@ class Drain:
         due = (pod for pod in pods if failures.is_due(pod.metadata.uid))
         await asyncio.gather(*map(call_or_give_up, islice(due, _BATCH_SIZE)))
 
-    async def _authorize_eviction(self, pod: DrainedPod) -> None:
+    async def _authorize_eviction(self, pod: Pod) -> None:
         # The watch will show that the pod is gone, or that another one has its name.
         with suppress(Conflict), ignoring_missing_object(pod.metadata.name):
             await authorize_eviction(self._cluster, pod, self._spec.delete_options)
             self._authorized.add(pod.metadata.uid)
 
-    async def _request_eviction(self, pod: DrainedPod) -> None:
+    async def _request_eviction(self, pod: Pod) -> None:
         with suppress(Conflict):  # the pod stays due
             await self._queue.request(pod)
             self._history.asked[pod.metadata.uid] = self._cluster.time.now().replace(microsecond=0)
@@ -425,7 +425,7 @@ class Drain:
                 except (Rejected, *TRANSIENT) as denial:
                     history.denials[uid] = printable(str(denial))
 
-    async def _override_wait(self, pod: DrainedPod) -> None:
+    async def _override_wait(self, pod: Pod) -> None:
         uid = pod.metadata.uid
         try:
             await HoldStore(self._cluster).override(pod.metadata.namespace, uid)

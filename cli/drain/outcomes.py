@@ -6,7 +6,6 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.waits import selecting_policies
 from cli.status.live import StatusCache
@@ -15,6 +14,7 @@ from cluster.key import PodId
 from controller.eviction.planning.progression import COMPLETION_GRACE
 from controller.eviction.routing import target_uid
 from drain.hold.pod_view import observe_pod, waiting_pod
+from drain.objects.pod import Pod
 from drain.outcome.decision import Outcome, Verdict, awaits_reports, decide_outcome
 from drain.outcome.departure import Departure, departure_cause, with_met_conditions
 from drain.outcome.evictions import FollowedEviction, follow_eviction
@@ -30,7 +30,7 @@ _HEADINGS: Final = {
 
 
 class DepartedPod(NamedTuple):
-    pod: DrainedPod
+    pod: Pod
     verdict: Verdict
 
 
@@ -47,13 +47,13 @@ class OutcomeTracker:
     Each kind has its own watch, so their changes arrive in any order.
     """
 
-    def __init__(self, cache: StatusCache[DrainedPod], context: PreflightContext) -> None:
+    def __init__(self, cache: StatusCache[Pod], context: PreflightContext) -> None:
         """Start from the filled ``cache``."""
         self._cache = cache
         self._context = context
         self._holds: dict[PodId, EvictionHold] = {}
         self._evictions: dict[PodId, FollowedEviction] = {}
-        self._departures: dict[PodId, tuple[DrainedPod, Departure]] = {}
+        self._departures: dict[PodId, tuple[Pod, Departure]] = {}
         for hold in cache.holds():
             self._note_hold(hold)
         for eviction in cache.evictions():
@@ -66,10 +66,10 @@ class OutcomeTracker:
             self._note_hold(new)
         elif isinstance(new, Eviction):
             self._note_eviction(new)
-        elif isinstance(old, DrainedPod) and old.is_active:
+        elif isinstance(old, Pod) and old.is_active:
             if new is None:
                 self._note_departure(old, is_deleted=True)
-            elif isinstance(new, DrainedPod) and not new.is_active:
+            elif isinstance(new, Pod) and not new.is_active:
                 self._note_departure(new, is_deleted=new.is_terminating)
 
     def _note_hold(self, hold: EvictionHold) -> None:
@@ -86,7 +86,7 @@ class OutcomeTracker:
         if followed is not None:
             self._evictions[pod] = followed
 
-    def _note_departure(self, pod: DrainedPod, *, is_deleted: bool) -> None:
+    def _note_departure(self, pod: Pod, *, is_deleted: bool) -> None:
         cause = departure_cause(pod.status.phase, pod.status.conditions, is_deleted=is_deleted)
         responders = () if pod.status.phase == "Pending" else pod.responders
         departure = Departure(self._cache.cluster.time.now(), cause, responders=responders)
@@ -105,16 +105,14 @@ class OutcomeTracker:
         found = (DepartedPod(pod, decide_outcome(departure)) for pod, departure in departures)
         return [each for each in found if each.verdict.outcome is not Outcome.PREPARED]
 
-    def _departures_of(self, uids: Collection[str]) -> Iterator[tuple[DrainedPod, Departure]]:
+    def _departures_of(self, uids: Collection[str]) -> Iterator[tuple[Pod, Departure]]:
         for pod_id, (pod, departure) in self._departures.items():
             hold, followed = self._holds.get(pod_id), self._evictions.get(pod_id)
             if pod_id.uid in uids and (hold or followed):
                 hold = hold and self._with_met_conditions(hold, pod, departure.time)
                 yield pod, departure._replace(hold=hold, followed=followed)
 
-    def _with_met_conditions(
-        self, hold: EvictionHold, pod: DrainedPod, time: datetime
-    ) -> EvictionHold:
+    def _with_met_conditions(self, hold: EvictionHold, pod: Pod, time: datetime) -> EvictionHold:
         """A pod can meet a condition and be deleted before the controller has recorded that."""
         running = observe_pod(pod)._replace(is_terminating=False)
         waiting = waiting_pod(running, selecting_policies(pod, self._context))

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 
 from cli.drain.spec import DrainSpec
 from cli.forecast.findings.lost_holds import ONLY_NODE, WITHOUT_USHER
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.preflight.check import DrainEffect
 from cli.forecast.preflight.results import PreflightFinding, PreflightResult
+from drain.objects.pod import Pod
 
 
 def with_lost_controller(
@@ -41,7 +41,7 @@ def with_lost_controller(
     )
 
 
-def _evicted_controller(leaving: Sequence[PreflightResult], forecast: Forecast) -> list[DrainedPod]:
+def _evicted_controller(leaving: Sequence[PreflightResult], forecast: Forecast) -> list[Pod]:
     """Return the controller's pods if the drain evicts them all. A PDB may keep the last one."""
     if (leader := forecast.state.leader_pod) is None:
         return []

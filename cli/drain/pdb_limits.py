@@ -7,7 +7,6 @@ role may list but not watch them.
 from collections.abc import Sequence
 from contextlib import suppress
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.client import Cluster
 from cluster.drain.hold.pdbs import read_pdbs
@@ -16,6 +15,7 @@ from cluster.key import Key
 from cluster.resources import PODS
 from controller.eviction.planning.deadline import has_request_expired
 from drain.disruption.slots import STUCK_TIME, EvictionCandidate, find_blocker
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_eviction
 
@@ -23,11 +23,11 @@ from rules.model.lifecycle.request_metadata import deadline_of, is_done, wants_e
 class PdbLimiter:
     """Finds the pods that must wait because their PDB allows no more concurrent evictions."""
 
-    def __init__(self, cluster: Cluster, cache: StatusCache[DrainedPod]) -> None:
+    def __init__(self, cluster: Cluster, cache: StatusCache[Pod]) -> None:
         self._cluster = cluster
         self._cache = cache
 
-    async def reasons_to_wait(self, due: Sequence[DrainedPod]) -> dict[str, str]:
+    async def reasons_to_wait(self, due: Sequence[Pod]) -> dict[str, str]:
         """Map the UID of each pod that must wait for its PDB to why. Raises ClusterFailure."""
         candidates = [pod for pod in due if _to_eviction_candidate(pod).needs_slot]
         blockers: dict[str, str] = {}
@@ -70,11 +70,11 @@ class PdbLimiter:
                     started[target.uid] = holder._replace(pod=holder.pod._replace(is_ready=True))
         return started
 
-    async def _get_pod(self, key: Key) -> DrainedPod:
-        return decode_model(DrainedPod, await self._cluster.get(PODS, key))
+    async def _get_pod(self, key: Key) -> Pod:
+        return decode_model(Pod, await self._cluster.get(PODS, key))
 
 
-def _to_eviction_candidate(pod: DrainedPod) -> EvictionCandidate:
+def _to_eviction_candidate(pod: Pod) -> EvictionCandidate:
     # Without a PDB there is no limit, for `usher evict` too: the user named every pod.
     return EvictionCandidate(
         pod.metadata.name, pod.pdb_check_input, pod.responders, is_node_draining=True

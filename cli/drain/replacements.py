@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.denials import UNKNOWN_SETTINGS, with_denied_surges
 from cli.forecast.reading.preflight import explain_denials
@@ -11,10 +10,11 @@ from cli.forecast.reading.replacements import with_denied_replacements
 from cli.terminal.log_lines import echo_inert
 from cluster.client import Cluster
 from cluster.failures import Forbidden
+from drain.objects.pod import Pod
 
 
 async def with_replacements_of(
-    cluster: Cluster, context: PreflightContext, pods: Sequence[DrainedPod]
+    cluster: Cluster, context: PreflightContext, pods: Sequence[Pod]
 ) -> PreflightContext:
     """Add the denied replacements of ``pods`` to ``context``. Say what could not be checked."""
     denials: list[Forbidden] = []

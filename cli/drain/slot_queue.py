@@ -14,7 +14,6 @@ import click
 from cli.connection.leadership import Leadership
 from cli.drain.pdb_limits import PdbLimiter
 from cli.drain.spec import DrainSpec
-from cli.forecast.objects.pods import DrainedPod
 from cli.status.live import StatusCache
 from cluster.backoff import TRANSIENT
 from cluster.client import Cluster
@@ -22,6 +21,7 @@ from cluster.drain.hold.pdbs import read_pdbs
 from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from drain.disruption.pdbs import pdb_selects_pod
+from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest, Intent
 from rules.model.lifecycle.request_metadata import (
     BLOCKER_ANNOTATION,
@@ -52,7 +52,7 @@ class SlotQueue:
     """Writes a drain's requests. Its methods raise ClusterFailure."""
 
     def __init__(
-        self, cluster: Cluster, cache: StatusCache[DrainedPod], spec: DrainSpec, manager: str
+        self, cluster: Cluster, cache: StatusCache[Pod], spec: DrainSpec, manager: str
     ) -> None:
         self._cluster = cluster
         self._cache = cache
@@ -71,8 +71,8 @@ class SlotQueue:
         """The pods for which a write has had no answer, so that the cache may not show it."""
 
     async def plan(
-        self, due: Sequence[DrainedPod], leadership: Leadership | None
-    ) -> tuple[list[DrainedPod], dict[str, str]]:
+        self, due: Sequence[Pod], leadership: Leadership | None
+    ) -> tuple[list[Pod], dict[str, str]]:
         """Return the pods to call :meth:`request` for, and why each blocked pod waits."""
         now, self._requests = self._cluster.time.now(), self._cache.requests()
         if self._spec.is_past_deadline(now):  # no responder starts any more, so none needs a slot
@@ -89,7 +89,7 @@ class SlotQueue:
         blockers = {uid: reason for uid, each in queued.items() if (reason := queued_reason(each))}
         return [pod for pod in due if pod.metadata.uid not in idle], blockers
 
-    async def request(self, pod: DrainedPod) -> None:
+    async def request(self, pod: Pod) -> None:
         """Write the pod's request, or renew it if it is queued."""
         uid, stored = pod.metadata.uid, self._requests.get(self._spec.request_key(pod))
         if self._uses_queue and (queued := self._own_queued(pod)):
@@ -112,11 +112,11 @@ class SlotQueue:
         """Give the leader its full time again, because the cache may have missed its answers."""
         self._unanswered_since = {}
 
-    def has_queued(self, pod: DrainedPod) -> bool:
+    def has_queued(self, pod: Pod) -> bool:
         """Whether this run has queued the pod's request, and it is still in the queue."""
         return self._own_queued(pod) is not None
 
-    async def keep_after_deadline(self, pods: Iterable[DrainedPod]) -> None:
+    async def keep_after_deadline(self, pods: Iterable[Pod]) -> None:
         """Renew the requests that have missed a deadline, or the leader would withdraw them."""
         requests, now = self._cache.requests(), self._cluster.time.now()
         for pod in pods:
@@ -124,7 +124,7 @@ class SlotQueue:
             if stored is not None and has_missed_deadline(stored) and _needs_renewal(stored, now):
                 await self._renew(pod, claims=False)
 
-    async def leave(self, pod: DrainedPod) -> None:
+    async def leave(self, pod: Pod) -> None:
         """Withdraw the pod's request, whether it is queued or active."""
         self._queued.discard(pod.metadata.uid)
         await self._merge(pod, withdrawal_patch())
@@ -133,13 +133,13 @@ class SlotQueue:
     def _uses_queue(self) -> bool:
         return self._limiter is None and not self._spec.is_past_deadline(self._cluster.time.now())
 
-    def _own_queued(self, pod: DrainedPod) -> EvictionRequest | None:
+    def _own_queued(self, pod: Pod) -> EvictionRequest | None:
         stored = self._requests.get(self._spec.request_key(pod))
         is_own = stored is not None and is_queued(stored) and pod.metadata.uid in self._queued
         return stored if is_own else None
 
     def _is_leader_too_old(
-        self, due: Sequence[DrainedPod], leadership: Leadership | None, now: datetime
+        self, due: Sequence[Pod], leadership: Leadership | None, now: datetime
     ) -> bool:
         """Track the unanswered requests. A paused or missing leader is waited for."""
         is_away = leadership is not None and (
@@ -152,7 +152,7 @@ class SlotQueue:
         }
         return now - min(self._unanswered_since.values(), default=now) >= ANSWER_TIME
 
-    async def _find_pods_under_pdbs(self, pods: Sequence[DrainedPod]) -> None:
+    async def _find_pods_under_pdbs(self, pods: Sequence[Pod]) -> None:
         namespaces = {pod.metadata.namespace for pod in pods}
         budgets = {each: await read_pdbs(self._cluster, each) for each in namespaces}
         # A pod that the watch shows as Pending may be ready by now. The leader reads it again.
@@ -163,9 +163,7 @@ class SlotQueue:
             if pdb_selects_pod(pdb, pod.pdb_check_input) and pod.is_active
         }
 
-    async def _apply(
-        self, pod: DrainedPod, stored: EvictionRequest | None, *, queues: bool
-    ) -> None:
+    async def _apply(self, pod: Pod, stored: EvictionRequest | None, *, queues: bool) -> None:
         document = self._spec.request_document(pod, stored)
         metadata, now = document["metadata"], self._cluster.time.now()
         if self._uses_queue:
@@ -186,11 +184,11 @@ class SlotQueue:
             raise
         self._cache.cache_own_write(written)
 
-    async def _renew(self, pod: DrainedPod, *, claims: bool) -> None:
+    async def _renew(self, pod: Pod, *, claims: bool) -> None:
         called = {CALL_TIME_ANNOTATION: format_time(self._cluster.time.now())}
         await self._merge(pod, {"metadata": {"annotations": called | (_CLAIM if claims else {})}})
 
-    async def _merge(self, pod: DrainedPod, patch: dict[str, Any]) -> None:
+    async def _merge(self, pod: Pod, patch: dict[str, Any]) -> None:
         key = self._spec.request_key(pod)
         self._cache.cache_own_write(await self._cluster.merge(EVICTION_REQUESTS, key, patch))
 

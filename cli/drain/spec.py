@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from cli.forecast.objects.pods import DrainedPod
 from cluster.key import Key
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from drain.hold.requests import is_open
+from drain.objects.pod import Pod
 from rules.model.api import API_VERSION, EvictionRequest, Intent, PodReference
 from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,
@@ -84,21 +84,19 @@ class DrainSpec:
         """The nodes that are empty when the drain has finished."""
         return self.nodes if self.is_node_drain and not self.pod_selector else ()
 
-    def includes_pod(self, pod: DrainedPod) -> bool:
+    def includes_pod(self, pod: Pod) -> bool:
         """Whether the drain targets ``pod``, ignoring the pod selector and preflight checks."""
         is_on_node = pod.spec.node_name in self.nodes
         return is_on_node and (self.pods is None or pod.metadata.uid in self.pods)
 
-    def request_key(self, pod: DrainedPod) -> Key:
+    def request_key(self, pod: Pod) -> Key:
         """Return the key of the pod's EvictionRequest, which is the same on every run."""
         metadata = pod.metadata
         if not self.is_node_drain:
             return Key(metadata.namespace, evict_request_name(metadata.uid))
         return Key(metadata.namespace, drain_request_name(pod.spec.node_name, metadata.uid))
 
-    def request_document(
-        self, pod: DrainedPod, stored: EvictionRequest | None = None
-    ) -> dict[str, Any]:
+    def request_document(self, pod: Pod, stored: EvictionRequest | None = None) -> dict[str, Any]:
         """Build the pod's EvictionRequest for server-side apply, to replace ``stored``."""
         key, metadata = self.request_key(pod), pod.metadata
         labels = {DRAIN_LABEL: drain_label(pod.spec.node_name)} if self.is_node_drain else {}
@@ -123,7 +121,7 @@ class DrainSpec:
             },
         }
 
-    def is_requested(self, pod: DrainedPod, requests: Mapping[Key, EvictionRequest]) -> bool:
+    def is_requested(self, pod: Pod, requests: Mapping[Key, EvictionRequest]) -> bool:
         """Whether the pod has an active request that this drain need not change."""
         stored = requests.get(self.request_key(pod))
         if stored is None or not self._accepts_options(pod, stored):
@@ -133,18 +131,18 @@ class DrainSpec:
             return False
         return node_cordoned_by_command(stored) == self._cordoned_node(pod)
 
-    def has_open_request(self, pod: DrainedPod, requests: Mapping[Key, EvictionRequest]) -> bool:
+    def has_open_request(self, pod: Pod, requests: Mapping[Key, EvictionRequest]) -> bool:
         """Whether this or an earlier run has an active or queued request for the pod."""
         stored = requests.get(self.request_key(pod))
         if stored is None or stored.spec.requester != self.requester:
             return False
         return is_open(stored) and not is_done(stored)
 
-    def _cordoned_node(self, pod: DrainedPod) -> str:
+    def _cordoned_node(self, pod: Pod) -> str:
         """Return the node whose uncordon should withdraw the pod's request, or ""."""
         return pod.spec.node_name if self.is_node_drain and not self.keeps_requests else ""
 
-    def _accepts_options(self, pod: DrainedPod, stored: EvictionRequest) -> bool:
+    def _accepts_options(self, pod: Pod, stored: EvictionRequest) -> bool:
         """Whether the request is active, with this drain's deadline and grace period.
 
         A run without options accepts the stored ones, unless that deadline has been missed.
@@ -157,7 +155,7 @@ class DrainSpec:
             return False
         return self._option_annotations().items() <= stored.metadata.annotations.items()
 
-    def call_annotations(self, pod: DrainedPod) -> dict[str, str]:
+    def call_annotations(self, pod: Pod) -> dict[str, str]:
         """Return the annotations that the gate must see on the pod's ``pods/eviction`` call."""
         skips_check = self.evicts_without_replacement or pod.key in self.corrected_pods
         return {SKIP_REPLACEMENT_CHECK: "true"} if skips_check else {}

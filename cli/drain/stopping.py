@@ -13,7 +13,6 @@ from cli.drain.planning import DrainHistory
 from cli.drain.slot_queue import SlotQueue
 from cli.drain.spec import DrainSpec
 from cli.drain.withdrawal import MAX_CALLS, withdraw_request
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.reading.targets import list_pods
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter
@@ -24,6 +23,7 @@ from controller.eviction.planning.expired_requests import has_missed_deadline
 from controller.eviction.planning.request_deadlines import is_overdue
 from controller.eviction.routing import target_uid
 from drain.hold.requests import is_open
+from drain.objects.pod import Pod
 from rules.model.api import EVICTOR, EvictionRequest
 from rules.model.lifecycle.request_metadata import is_done, is_queued, wants_eviction
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
@@ -55,7 +55,7 @@ class DrainStop:
     def __init__(
         self,
         cluster: Cluster,
-        cache: StatusCache[DrainedPod],
+        cache: StatusCache[Pod],
         spec: DrainSpec,
         queue: SlotQueue,
         history: DrainHistory,
@@ -66,7 +66,7 @@ class DrainStop:
         self._queue = queue
         self._history = history
         self._calls = asyncio.Semaphore(MAX_CALLS)
-        self._withdrawn: list[DrainedPod] = []
+        self._withdrawn: list[Pod] = []
         self._departed: set[str] = set()
         """The UIDs of the pods that a list has shown to be gone or terminating."""
 
@@ -137,7 +137,7 @@ class DrainStop:
             *(self._withdraw_one(pod, writes.get(pod.metadata.uid), result) for pod in pods)
         )
 
-    def _staying_pods(self) -> list[DrainedPod]:
+    def _staying_pods(self) -> list[Pod]:
         """Return the drain's pods that a withdrawal can still keep running."""
         pods = self._cache.pods().values()
         return [pod for pod in pods if pod.is_active and pod.metadata.uid in self._history.seen]
@@ -152,7 +152,7 @@ class DrainStop:
         return True
 
     async def _withdraw_one(
-        self, pod: DrainedPod, write: asyncio.Task[None] | None, result: StopResult
+        self, pod: Pod, write: asyncio.Task[None] | None, result: StopResult
     ) -> None:
         if write is not None:
             with suppress(ClusterFailure):

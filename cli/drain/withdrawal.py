@@ -13,7 +13,6 @@ from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
 from cli.drain.retries import ignoring_missing_object, retry_during_startup
 from cli.drain.spec import DrainSpec
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.reading.preflight import Attempt, holds_by_pod_uid, list_holds, once
 from cli.forecast.reading.targets import list_pods
 from cli.terminal.log_lines import echo_inert
@@ -23,6 +22,7 @@ from cluster.failures import ClusterFailure, Conflict, Forbidden
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, NODES, Resource
 from cluster.responses.missing_permissions import is_permission_missing
+from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest
 from rules.model.hold_record import EvictionHold
 from rules.model.lifecycle.old_hold_format import is_in_wait_phase
@@ -93,7 +93,7 @@ async def _withdraw_or_list(
     spec: DrainSpec,
     dry_run: DryRun,
     result: WithdrawalResult,
-    target: tuple[DrainedPod, EvictionRequest],
+    target: tuple[Pod, EvictionRequest],
 ) -> None:
     """Withdraw one request. List it in ``result`` if it is another tool's, or the write fails."""
     pod, request = target
@@ -137,7 +137,7 @@ async def _delete_hold(cluster: Cluster, hold: EvictionHold) -> None:
 
 
 async def _delete_holds(
-    cluster: Cluster, pods: list[DrainedPod], namespace: str, dry_run: DryRun, attempt: Attempt
+    cluster: Cluster, pods: list[Pod], namespace: str, dry_run: DryRun, attempt: Attempt
 ) -> list[EvictionHold]:
     try:
         listed = await list_holds(cluster, namespace, attempt)
@@ -154,8 +154,8 @@ async def _delete_holds(
 
 
 async def _list_unfinished_requests(
-    cluster: Cluster, pods: Mapping[tuple[str, str], DrainedPod], namespace: str
-) -> list[tuple[DrainedPod, EvictionRequest]]:
+    cluster: Cluster, pods: Mapping[tuple[str, str], Pod], namespace: str
+) -> list[tuple[Pod, EvictionRequest]]:
     """List the waiting, queued and active EvictionRequests for the drain's pods."""
     found = []
     async for request in cluster.list(EVICTION_REQUESTS, EvictionRequest, namespace):

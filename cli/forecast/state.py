@@ -8,7 +8,6 @@ from cli.connection.leadership import Leadership
 from cli.connection.unreadable import UnreadableObject
 from cli.forecast.objects.autoscalers import NodeAutoscalers
 from cli.forecast.objects.hold_storage import HoldStorage
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.quotas import ResourceQuota
 from cli.forecast.objects.services import Service
 from cli.forecast.objects.storage import PersistentVolume, Storage
@@ -30,6 +29,7 @@ from cluster.installation.registration.webhooks import (
 from cluster.key import Key
 from controller.add_ons.surge.deployments import AutoscalerObject, DeploymentObject
 from drain.node import Node
+from drain.objects.pod import Pod
 from rules.admission.prediction import PodDenial
 from rules.field import Path
 from rules.guards.allowed_responders import EndingGrant
@@ -54,7 +54,7 @@ def _selects_by_responders(webhook: Webhook) -> bool:
 class ClusterState:
     context: PreflightContext
     """The PDBs, policies, namespaces and controller settings."""
-    pods: Sequence[DrainedPod] = ()
+    pods: Sequence[Pod] = ()
     webhooks: Sequence[Webhook] | None = None
     gate: GateAnswer = field(default_factory=GateAnswer)
     leadership: Leadership | None = None
@@ -169,7 +169,7 @@ class ClusterState:
         return self.leadership.lease.namespace if self.leadership else ""
 
     @property
-    def leader_pod(self) -> DrainedPod | None:
+    def leader_pod(self) -> Pod | None:
         """Usher's leader, if it is among the pods. Its identity is ``<pod>_<UUID>``."""
         if self.leadership is None:
             return None

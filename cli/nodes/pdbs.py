@@ -7,13 +7,9 @@ from cli.forecast.objects.pdb_index import pdb_index
 from cluster.key import Key
 from controller.add_ons.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
 from controller.add_ons.node_health.planning.zones import Node
-from drain.disruption.pdbs import (
-    READY,
-    DisruptionBudget,
-    PodForPdbCheck,
-    find_pdb_denial,
-    pdbs_for_pod,
-)
+from drain.disruption.pdbs import DisruptionBudget, find_pdb_denial, pdbs_for_pod
+from drain.objects.pod import PodForPdbCheck
+from drain.objects.pod_status import READY
 from rules.model.lifecycle.states import is_condition_true
 
 

@@ -17,7 +17,8 @@ from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, req
 from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, NodeObject
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import PodForPdbCheck
 from rules.model.api import GROUP, EvictionRequest
 from rules.model.decode import DecodeError, decode_model
 from rules.text.texts import printable

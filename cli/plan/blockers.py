@@ -6,17 +6,17 @@ from datetime import datetime
 from functools import cache
 
 from cli.forecast.objects.pdb_index import pdb_index
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import DrainEffect, PreflightContext
 from cli.forecast.preflight.results import PreflightFinding, check_pod
 from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import Pod
 from rules.model.api import ApiType, PodReference
 
 
 class PodsAndPdbs(ApiType):
     """PDBs, and the pods decoded with the fields that a PDB check needs."""
 
-    pods: tuple[DrainedPod, ...] = ()
+    pods: tuple[Pod, ...] = ()
     pod_disruption_budgets: tuple[DisruptionBudget, ...] = ()
 
 
@@ -26,7 +26,7 @@ class Blockers:
     def __init__(self, objects: PodsAndPdbs, now: datetime) -> None:
         self._now = now
         self._pdbs = pdb_index(objects.pod_disruption_budgets)
-        self._pods = defaultdict[tuple[str, PodReference | None], list[DrainedPod]](list)
+        self._pods = defaultdict[tuple[str, PodReference | None], list[Pod]](list)
         for pod in objects.pods:
             reference = PodReference(name=pod.metadata.name, uid=pod.metadata.uid)
             self._pods[pod.metadata.namespace, reference].append(pod)
@@ -40,6 +40,6 @@ class Blockers:
             if each.effect is DrainEffect.BLOCK or each.reason == "operator-budget"
         ]
 
-    def _check(self, pod: DrainedPod) -> Sequence[PreflightFinding]:
+    def _check(self, pod: Pod) -> Sequence[PreflightFinding]:
         pdbs = self._pdbs.candidates(pod.metadata.namespace, pod.metadata.labels)
         return check_pod(pod, PreflightContext(self._now, budgets=pdbs)).remarks

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.forecast.preflight.results import PreflightResult, check_pod
 from cluster.key import Key
+from drain.objects.pod import Pod
 
 _ALL_RISKS: Final = AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 """The drain tool's flags are unknown, so no pod is blamed on a missing flag."""
@@ -35,7 +35,7 @@ class PodOnCordonedNode(NamedTuple):
 
 
 def remaining_pods(
-    pods: Iterable[DrainedPod], context: PreflightContext, *, are_pdbs_known: bool = True
+    pods: Iterable[Pod], context: PreflightContext, *, are_pdbs_known: bool = True
 ) -> Iterator[PodOnCordonedNode]:
     """Describe each pod that a drain would evict."""
     context = replace(context, permits=_ALL_RISKS)

@@ -30,9 +30,9 @@ from controller.eviction.planning.snapshot import (
 )
 from controller.eviction.pod_labels import MAX_LABELS, reduce_labels
 from drain.disruption.pdbs import DisruptionBudget
-from drain.disruption.slots import workload_of
 from drain.disruption.workload_protection import PodCondition, is_ready, is_service
 from drain.hold.requests import has_old_hold, is_open
+from drain.objects.owners import workload_of
 from rules.admission.responders import responders_of
 from rules.model.api import (
     MAX_REQUESTERS,

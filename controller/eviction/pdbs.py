@@ -2,7 +2,8 @@
 
 from cluster.caches.store import Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import PodForPdbCheck
 
 
 def pod_for_pdb_check(entry: Entry[PodCacheEntry]) -> PodForPdbCheck:

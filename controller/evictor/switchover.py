@@ -13,8 +13,8 @@ from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from drain.disruption.pdb_outlook import is_healthy
 from drain.disruption.pdbs import UNGUARDED_PHASES, DisruptionBudget, pdb_selects_pod
-from drain.disruption.slots import workload_of
-from drain.disruption.virtual_clusters import host_owner_of
+from drain.objects.owners import workload_of
+from drain.objects.virtual_clusters import host_owner_of
 
 RECHECK: Final = timedelta(seconds=2)
 """The new primary's labels do not wake the evictor of the old one."""

@@ -27,7 +27,6 @@ from controller.holds.newly_ready import NewlyReadyPods
 from controller.holds.pod_cache import HeldPodCache
 from controller.holds.replacements import Replacements
 from controller.workloads.causes import ReplacementCauses
-from drain.disruption.tolerations import Toleration
 from drain.hold.clock import reset_clocks
 from drain.hold.conditions import policy_waits
 from drain.hold.limits import NOT_HELD, WaitDecision, hold_to_limit
@@ -46,6 +45,7 @@ from drain.hold.pod_view import waiting_pod
 from drain.hold.requests import first_hold, is_open
 from drain.hold.responders import has_disruption_started, has_surge_ended
 from drain.hold.review import StoppedCommand
+from drain.objects.tolerations import Toleration
 from rules.model.api import Eviction, EvictionRequest, EvictionResponder, PodReference
 from rules.model.decode import DecodeError, decode
 from rules.model.facts import PodToEvict

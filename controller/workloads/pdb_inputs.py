@@ -12,8 +12,9 @@ from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget
 from drain.disruption.pdb_outlook import recount
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
+from drain.disruption.pdbs import DisruptionBudget, pdb_selects_pod
 from drain.disruption.slots import STUCK_TIME, EvictionCandidate
+from drain.objects.pod import PodForPdbCheck
 from rules.model.api import EVICTOR, EvictionRequest, PodReference
 
 _RECREATION_TIME: Final = timedelta(seconds=15)

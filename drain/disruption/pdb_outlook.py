@@ -8,7 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
+from drain.disruption.pdbs import DisruptionBudget, pdb_selects_pod
+from drain.objects.pod import PodForPdbCheck
 from rules.model.api import TERMINAL_PHASES
 
 UNBLOCK_ANNOTATION: Final = "usher.dev/responders-unblock"

@@ -3,18 +3,17 @@
 Source: the read-only part of Kubernetes' pkg/registry/core/pod/storage/eviction.go.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
 from msgspec import field
 
 from drain.disruption.pdb_counts import describe_counts
+from drain.objects.pod import PodForPdbCheck
 from rules.model.api import TERMINAL_PHASES, ApiType, Condition, Int64, OwnerReference
 from rules.model.lifecycle.states import condition_of
 from rules.model.policies import LabelSelector, selector_matches
 
-READY: Final = "Ready"
-"""The pod condition that PDBs count as healthy (``PodReady``)."""
 MOST_DISRUPTED: Final = 2000
 """A PDB denies all evictions while more than this many are pending (``MaxDisruptedPodSize``)."""
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
@@ -82,16 +81,6 @@ class DisruptionBudget(ApiType):
     @property
     def always_evicts_unready_pods(self) -> bool:
         return self.spec.unhealthy_pod_eviction_policy == _ALWAYS_ALLOW
-
-
-class PodForPdbCheck(NamedTuple):
-    """The fields of a pod that the API server checks against PDBs."""
-
-    namespace: str
-    labels: Mapping[str, str]
-    phase: str
-    is_ready: bool
-    is_deleted: bool = False
 
 
 class PdbDenial(NamedTuple):

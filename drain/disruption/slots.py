@@ -16,7 +16,7 @@ leave it serving
 =================================  ===============================================================
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
@@ -30,20 +30,11 @@ from drain.disruption.pdb_outlook import (
 from drain.disruption.pdbs import (
     UNGUARDED_PHASES,
     DisruptionBudget,
-    PodForPdbCheck,
     allows_unhealthy_eviction,
     pdb_selects_pod,
     pdbs_for_pod,
 )
-from drain.disruption.virtual_clusters import (
-    HOST_OWNER_KIND,
-    NAMESPACE_LABEL,
-    VirtualWorkload,
-    virtual_controller,
-    virtual_labels,
-)
-from drain.disruption.workload_protection import WORKERS_KIND
-from rules.model.api import OwnerReference
+from drain.objects.pod import PodForPdbCheck
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.text.hazards import IF_IT_MAY_LOSE_A_POD
 
@@ -51,8 +42,6 @@ NON_DISRUPTIVE_RESPONDERS: Final = frozenset({SURGE_RESPONDER, WAIT_RESPONDER})
 """Responders that leave the pod serving."""
 STUCK_TIME: Final = timedelta(seconds=30)
 """A pod that is still terminating this long after its grace period gives up its slot."""
-_HASH_LABELS: Final = {"pod-template-hash": "Deployment", "rollouts-pod-template-hash": "Rollout"}
-"""The kinds that name their ReplicaSets after a pod label."""
 _USED_UP: Final = "allows no further disruption"
 
 
@@ -62,7 +51,7 @@ class EvictionCandidate(NamedTuple):
     responders: tuple[str, ...]
     """The names of its responders, without the default evictor."""
     workload: str = ""
-    """See :func:`workload_of`."""
+    """See :func:`drain.objects.owners.workload_of`."""
     is_node_draining: bool = False
     is_primary: bool = False
     """Whether its PDB selects it alone, and its workload has a pod to switch over to."""
@@ -83,38 +72,6 @@ class EvictionBlocker(NamedTuple):
     """Names the PDB or the pod ahead."""
     holders: tuple[str, ...] = ()
     """The names of the started pods that it competes with."""
-
-
-def workload_of(
-    owners: Iterable[OwnerReference],
-    labels: Mapping[str, str],
-    annotations: Mapping[str, str] | None = None,
-) -> str:
-    """Return a pod's workload as ``Kind/name``, or "" if it has no controller.
-
-    Only its ``annotations`` tell the workloads of a virtual cluster apart.
-    """
-    owner = next((each for each in owners if each.controller), None)
-    if owner is None:
-        return ""
-    if owner.kind == HOST_OWNER_KIND and annotations and (real := virtual_controller(annotations)):
-        kind, _, name = _name_workload(real, virtual_labels(labels, annotations)).partition("/")
-        return str(VirtualWorkload(kind, owner.name, labels.get(NAMESPACE_LABEL, ""), name))
-    return _name_workload(owner, labels)
-
-
-def _name_workload(owner: OwnerReference, labels: Mapping[str, str]) -> str:
-    # During a rollout, one workload has pods in several ReplicaSets or ReplicationControllers.
-    if owner.kind == "ReplicaSet":
-        name, _, suffix = owner.name.rpartition("-")
-        for label, value in labels.items():
-            if value == suffix and label.endswith("-hash"):
-                return f"{_HASH_LABELS.get(label, 'workload')}/{name}"
-    if owner.kind == "ReplicationController" and (name := labels.get("deploymentconfig", "")):
-        return f"DeploymentConfig/{name}"
-    if owner.kind == "Deployment":
-        return f"{WORKERS_KIND}/{owner.name}"
-    return f"{owner.kind}/{owner.name}"
 
 
 def find_blocker(

@@ -7,7 +7,7 @@ pods. The forecast applies the same limits, and reports the ties that they hide.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from drain.disruption.tolerations import compare_integers
+from drain.objects.tolerations import compare_integers
 from rules.model.policies import LabelRequirement, LabelSelector, selector_matches
 
 MAX_COMPARED_NODES: Final = 100

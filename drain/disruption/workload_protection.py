@@ -5,17 +5,16 @@ from datetime import timedelta
 from math import ceil
 from typing import Final
 
-from drain.disruption.pdbs import READY, DisruptionBudget
-from drain.disruption.virtual_clusters import parse_virtual_workload
+from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.owners import WORKERS_KIND
+from drain.objects.pod_status import READY
+from drain.objects.virtual_clusters import parse_virtual_workload
 from rules.model.api import ApiType, EvictionResponder
 from rules.model.hold_record import Protection
 from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 
 SURGE: Final = EvictionResponder(SURGE_RESPONDER, 1000)
 """It has the lowest allowed priority. Surge removes the pod, so it must be the last responder."""
-
-WORKERS_KIND: Final = "DeploymentWorkers"
-"""The pods that a Deployment controls without a ReplicaSet. Its own pods start and replace them."""
 
 EVICTION_TIME: Final = timedelta(seconds=15)
 """How long the API server may take to delete a pod that the gate has admitted. It also waits for

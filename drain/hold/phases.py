@@ -9,7 +9,6 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
-from drain.disruption.tolerations import Toleration
 from drain.hold.clock import (
     met_policies,
     note_conditions,
@@ -22,6 +21,7 @@ from drain.hold.conditions import unmet_conditions
 from drain.hold.limits import WaitDecision, decide_wait
 from drain.hold.node import TOLERATE_ALL, NodeState
 from drain.node import NodeDrainState
+from drain.objects.tolerations import Toleration
 from drain.time_limits import truncate_keeping_limit
 from rules.model.hold_record import (
     MAX_TEXT,

@@ -7,7 +7,7 @@ that never became ready, that crashes, or that broke before the drain is not wor
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 
-from drain.disruption.pdbs import READY
+from drain.objects.pod_status import READY
 from rules.model.api import Condition, ConditionStatus
 from rules.model.facts import UnreadyReplica
 from rules.model.hold_record import CLOCK_ERROR, EvictionHold, Phase

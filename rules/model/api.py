@@ -99,6 +99,7 @@ class ConditionStatus(StrEnum):
 
 if TYPE_CHECKING:
     Time: TypeAlias = datetime
+    ServedTime: TypeAlias = datetime
 else:
 
     class _DatetimeMeta(type):
@@ -110,6 +111,9 @@ else:
         msgspec accepts more formats than Go. This distinct type makes it call the hook in
         :mod:`rules.model.decode` instead.
         """
+
+    class ServedTime(Time):
+        """A time that may also be in the year -1 or 10000, as the API server writes some in UTC."""
 
 
 Int32: TypeAlias = Annotated[int, Meta(ge=-(2**31), le=2**31 - 1)]

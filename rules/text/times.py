@@ -34,6 +34,13 @@ def parse_time(text: str) -> datetime:
     return cached_time(text)
 
 
+def parse_served_time(text: str) -> datetime:
+    """Also accept the two years that Go writes after a conversion to UTC, but cannot parse."""
+    if text.startswith("10000-"):
+        return _LATEST
+    return _EARLIEST if text.startswith("-0001-") else cached_time(text)
+
+
 @memoized
 def cached_time(text: str) -> datetime:
     """:func:`parse_time` for the decoder, which saves a call for each timestamp."""

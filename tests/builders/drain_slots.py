@@ -1,6 +1,6 @@
 """Pods with a responder, and a PDB that leaves ``usher drain`` one slot for them."""
 
-from cli.forecast.objects.pods import DrainedPod
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 
 
@@ -10,7 +10,7 @@ def pod(name, **metadata):
         "spec": {"evictionResponders": [{"name": "db.acme.io/failover", "priority": 5000}]},
         "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
     }
-    return decode_model(DrainedPod, document)
+    return decode_model(Pod, document)
 
 
 def budgets(_query):

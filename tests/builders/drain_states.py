@@ -5,11 +5,11 @@ from typing import Final
 
 from cli.drain.planning import DrainHistory, DrainState, plan_drain
 from cli.drain.spec import DrainSpec
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.results import check_pod
 from cli.status.overview import PodEviction
 from cluster.key import Key
+from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest
 from rules.text.times import ZERO
 from tests.builders.drained_pods import NOW
@@ -18,7 +18,7 @@ DRAIN_SPEC: Final = DrainSpec(("node-1",))
 
 
 def drain_state(
-    *pods: DrainedPod,
+    *pods: Pod,
     requests: dict[Key, EvictionRequest] | None = None,
     evictions: dict[str, PodEviction] | None = None,
     order: DrainSpec = DRAIN_SPEC,

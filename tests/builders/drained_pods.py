@@ -4,8 +4,8 @@ import json
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from cli.forecast.objects.pods import DrainedPod
 from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import Pod
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model
 
@@ -27,7 +27,7 @@ def annotated(*names: str) -> dict[str, str]:
     return {RESPONDERS_ANNOTATION: json.dumps(declared(*names))}
 
 
-def pod(name: str = "web-0", *, phase: str = "Running", **more: Any) -> DrainedPod:
+def pod(name: str = "web-0", *, phase: str = "Running", **more: Any) -> Pod:
     """A healthy pod of a ReplicaSet; ``more``: parts of its metadata or its spec."""
     in_spec = {"volumes", "evictionResponders", "schedulingGroup"}
     metadata = {
@@ -42,7 +42,7 @@ def pod(name: str = "web-0", *, phase: str = "Running", **more: Any) -> DrainedP
         "spec": {"nodeName": "node-1"} | {key: more[key] for key in in_spec & more.keys()},
         "status": {"phase": phase, "conditions": [{"type": "Ready", "status": "True"}]},
     }
-    return decode_model(DrainedPod, value)
+    return decode_model(Pod, value)
 
 
 def budget(name: str = "web", allowed: int = 0, **status: Any) -> DisruptionBudget:

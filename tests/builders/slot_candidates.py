@@ -1,8 +1,9 @@
 """Pods and PDBs as the slot table sees them."""
 
 from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.slots import EvictionCandidate
+from drain.objects.pod import PodForPdbCheck
 from rules.model.decode import decode_model
 
 DB = "db.acme.io/failover"

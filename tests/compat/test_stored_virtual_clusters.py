@@ -13,7 +13,7 @@ from datetime import timedelta
 
 import pytest
 
-from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.text.times import parse_time
 from tests.compat.recorded_cluster import Snapshot, pod_of
 from tests.compat.recorded_workloads import FORMAT_8, RETRY_SECONDS, Drain

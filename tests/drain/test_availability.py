@@ -3,7 +3,6 @@
 import pytest
 
 from drain.disruption.pdbs import BudgetSpec, BudgetStatus, DisruptionBudget
-from drain.disruption.slots import workload_of
 from drain.disruption.workload_protection import (
     PodCondition,
     can_surge,
@@ -30,6 +29,7 @@ from drain.hold.workload_answer import (
     record_replacement,
     wants_turn,
 )
+from drain.objects.owners import workload_of
 from rules.model.api import OwnerReference, Pod
 from rules.model.facts import LivePod, PodToEvict
 from rules.model.hold_record import LastPlace, Phase, Protection, WorkloadStatus

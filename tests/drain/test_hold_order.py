@@ -2,7 +2,6 @@
 
 import pytest
 
-from drain.disruption.tolerations import Toleration
 from drain.hold.autoscaler import PodOnNode, is_node_paused, scale_down_remedy
 from drain.hold.node import DELETED_NODE, NodeState, node_state
 from drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
@@ -10,6 +9,7 @@ from drain.hold.phases import Step, decide_hold
 from drain.hold.responders import has_surge_ended
 from drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
 from drain.node import Node, NodeDrainState
+from drain.objects.tolerations import Toleration
 from rules.model.api import Eviction, EvictionRequest, PodReference
 from rules.model.decode import decode_model
 from rules.model.hold_record import LastPlace, Protection, new_hold

@@ -2,9 +2,9 @@
 
 import pytest
 
-from drain.disruption.tolerations import Toleration
 from drain.hold.node import TOLERATE_ALL, node_state
 from drain.node import Node
+from drain.objects.tolerations import Toleration
 from rules.model.decode import decode_model
 
 

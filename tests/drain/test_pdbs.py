@@ -7,13 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from drain.disruption.pdb_counts import clarify_counts
-from drain.disruption.pdbs import (
-    MOST_DISRUPTED,
-    DisruptionBudget,
-    PodForPdbCheck,
-    find_pdb_denial,
-    pdbs_for_pod,
-)
+from drain.disruption.pdbs import MOST_DISRUPTED, DisruptionBudget, find_pdb_denial, pdbs_for_pod
+from drain.objects.pod import PodForPdbCheck
 from rules.model.decode import decode_model
 
 POD: Final = PodForPdbCheck("db", {"app": "db"}, "Running", is_ready=True)

@@ -3,9 +3,9 @@
 import pytest
 
 from cli.forecast.objects.pod_fields import IN_TREE_DRIVERS
-from drain.disruption.pod_volumes import SpecWithVolumes
 from drain.disruption.surge import SurgeFacts, find_surge_obstacle
 from drain.disruption.workload_protection import opts_in_to_surge
+from drain.objects.pod_spec import PodSpec
 from rules.model.decode import decode_model
 
 POD_SCOPED = ["configMap", "downwardAPI", "emptyDir", "ephemeral", "gitRepo", "image", "secret"]
@@ -19,7 +19,7 @@ def written(source, containers=(WRITE,), init_containers=()):
         "containers": [{"volumeMounts": [each]} for each in containers],
         "initContainers": [{"volumeMounts": [each]} for each in init_containers],
     }
-    return decode_model(SpecWithVolumes, spec).written_volumes
+    return decode_model(PodSpec, spec).written_volumes
 
 
 @pytest.mark.parametrize("type_", LASTING)
@@ -43,7 +43,7 @@ def test_volume_counts_only_if_some_container_can_write_to_it():
 
 def test_claims_are_named_whether_or_not_they_are_mounted():
     volumes = [{"persistentVolumeClaim": {"claimName": "data"}}, {"emptyDir": {}}]
-    assert decode_model(SpecWithVolumes, {"volumes": volumes}).claim_names == {"data"}
+    assert decode_model(PodSpec, {"volumes": volumes}).claims == ["data"]
 
 
 def test_written_volume_is_a_certain_obstacle_that_names_the_label_which_lifts_it():

@@ -9,8 +9,9 @@ from drain.disruption.pdb_outlook import (
     needs_always_allow,
     recount,
 )
-from drain.disruption.slots import find_blocker, workload_of
+from drain.disruption.slots import find_blocker
 from drain.node import NodeDrainState, node_drain_state
+from drain.objects.owners import workload_of
 from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
 from rules.model.lifecycle.delete_options import DeleteOptions, encode_options, requested_options
 from rules.model.lifecycle.request_metadata import (

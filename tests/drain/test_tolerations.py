@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from drain.disruption.tolerations import tolerates
+from drain.objects.tolerations import tolerates
 
 
 @pytest.mark.parametrize(

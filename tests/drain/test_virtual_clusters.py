@@ -4,18 +4,14 @@ import json
 
 import pytest
 
-from drain.disruption.slots import workload_of
-from drain.disruption.virtual_clusters import (
-    NAMESPACE_LABEL,
-    OWNERS_ANNOTATION,
-    host_owner_of,
-)
 from drain.disruption.workload_protection import (
     can_surge,
     has_pod_template,
     is_service,
     replaces_early,
 )
+from drain.objects.owners import workload_of
+from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION, host_owner_of
 from rules.model.api import OwnerReference
 
 SHOP = "VirtualDeployment/tenant/default/shop"

@@ -12,9 +12,9 @@ from typing import NamedTuple
 
 import pytest
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.waits import predict_wait
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from rules.model.policies import ResponderPolicy
 from rules.policy.conditions.table import CONDITIONS
@@ -126,7 +126,7 @@ def judge(field, scene):
     context = PreflightContext(
         instant(BEGIN), policies=(decode_model(ResponderPolicy, gate.policy),)
     )
-    forecast = predict_wait(decode_model(DrainedPod, gate.pod), context)
+    forecast = predict_wait(decode_model(Pod, gate.pod), context)
     return not gate.is_evicted, not controller.is_evicted, forecast
 
 

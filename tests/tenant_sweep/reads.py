@@ -121,7 +121,7 @@ def _fields_of_type(info, path):
         case inspect.CollectionType():
             yield path, "list"
             yield from _fields_of_type(info.item_type, (*path, 0))
-        case inspect.CustomType() if info.cls is Time:
+        case inspect.CustomType() if issubclass(info.cls, Time):
             yield path, "time"
         case _ if type(info) in _TYPES:
             yield path, _TYPES[type(info)]

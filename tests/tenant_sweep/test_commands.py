@@ -20,7 +20,7 @@ _PAUSED = f"controller {LEASE.namespace}/{LEASE.name} is paused"
 
 def _unreadable_pod():
     pod = samples.pod("a", "odd-0", "odd")
-    pod["status"]["startTime"] = _YEAR_10000
+    pod["status"]["conditions"][0]["lastTransitionTime"] = _YEAR_10000
     return pod
 
 

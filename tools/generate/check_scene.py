@@ -7,7 +7,6 @@ from typing import Any, Final
 
 from cli.connection.leadership import read_leader_status
 from cli.forecast.objects.pod_fields import decode_pod
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.services import Service
 from cli.forecast.objects.storage import PersistentVolume
 from cli.forecast.preflight.check import PreflightContext
@@ -18,6 +17,7 @@ from cluster.installation.registration.probe import GateAnswer, Probe
 from cluster.installation.registration.webhooks import Webhook
 from drain.disruption.pdbs import DisruptionBudget
 from drain.node import Node
+from drain.objects.pod import Pod
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model
 from rules.model.policies import LabelRequirement, LabelSelector, ResponderPolicy
@@ -42,7 +42,7 @@ def pod(
     node: str = "node-1",
     spec: dict[str, Any] | None = None,
     **metadata: Any,
-) -> DrainedPod:
+) -> Pod:
     """A ready pod of ``namespace/Kind/name``, labeled ``app=name``. The last responder is first."""
     namespace, kind, name = workload.split("/", 2)
     declared = [{"name": each, "priority": 1000 + n} for n, each in enumerate(responders)]
@@ -124,7 +124,7 @@ def cluster(*objects: object, heard: Sequence[str] = (FAILOVER,), **changes: Any
         policies=tuple(each for each in objects if isinstance(each, ResponderPolicy)),
         heard=frozenset(heard),
     )
-    pods = [each for each in objects if isinstance(each, DrainedPod)]
+    pods = [each for each in objects if isinstance(each, Pod)]
     leadership = changes.pop("leadership", read_leader_status(LEASE, lease(), NOW))
     context = replace(context, settings=leadership.settings)
     state = ClusterState(context, pods, WEBHOOKS, GateAnswer(Probe.ANSWERED), leadership)

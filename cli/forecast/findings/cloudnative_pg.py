@@ -10,12 +10,12 @@ from typing import Final
 from msgspec import structs
 
 from cli.forecast.finding import Findings, Occurrence
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import subject_of
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.operators import CNPG_ROLE
 from cli.forecast.preflight.waits import predict_wait
+from drain.objects.pod import Pod
 
 FINDINGS: Final = Findings()
 
@@ -32,7 +32,7 @@ def _unheld_primaries(forecast: Forecast) -> Iterator[Occurrence]:
     context = forecast.state.context
     if context.has_hidden_policies:
         return
-    clusters = defaultdict[str, list[DrainedPod]](list)
+    clusters = defaultdict[str, list[Pod]](list)
     for pod in forecast.state.pods:
         if pod.metadata.labels.get("cnpg.io/podRole") == "instance" and not pod.has_ended:
             clusters[subject_of(pod)].append(pod)
@@ -49,7 +49,7 @@ def _unheld_primaries(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
-def _is_held(primary: DrainedPod, context: PreflightContext) -> bool:
+def _is_held(primary: Pod, context: PreflightContext) -> bool:
     """Whether a policy holds the pod with the label that takes it out of its PDB."""
     labels = primary.metadata.labels | {CNPG_ROLE: "unhealthy"}
     switching = structs.replace(primary, metadata=structs.replace(primary.metadata, labels=labels))

@@ -7,7 +7,6 @@ from typing import Final
 from cli.connection.unreadable import UnreadableObject
 from cli.forecast.finding import Findings, Occurrence
 from cli.forecast.objects.pdb_index import pdb_key
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.delays import delayed_pods
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import PodForecast, is_kept_by_pdb, subject_of
@@ -16,6 +15,7 @@ from cli.forecast.preflight.denials import UNKNOWN_SETTINGS
 from cli.forecast.scheduling.replacements import Shortage
 from cli.forecast.state import ClusterState
 from cluster.key import Key
+from drain.objects.pod import Pod
 
 _REPORT: Final = "This report"
 ROOM: Final = "Free room"
@@ -122,7 +122,7 @@ def _unchecked_awaited_replacements(forecast: Forecast) -> Iterator[Occurrence]:
             yield Occurrence(each.subject, message, _ASK)
 
 
-def _missing_for_replacement(pod: DrainedPod, state: ClusterState) -> str:
+def _missing_for_replacement(pod: Pod, state: ClusterState) -> str:
     """Return a missing permission without which it is unknown where a replacement fits, or ""."""
     needed = {"nodes", "replicasets", *(_STORAGE if pod.claims else ())}
     missing = (name for name, resource in state.unchecked.items() if resource in needed)

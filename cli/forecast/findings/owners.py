@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from cli.forecast.finding import Findings, Occurrence
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import subject_of
-from drain.disruption.virtual_clusters import HOST_OWNER_KIND, OWNERS_ANNOTATION
 from drain.disruption.workload_protection import has_pod_template
+from drain.objects.pod import Pod
+from drain.objects.virtual_clusters import HOST_OWNER_KIND, OWNERS_ANNOTATION
 
 FINDINGS: Final = Findings()
 
@@ -34,7 +34,7 @@ def _uncertain_replicas(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
-def _cause_of_doubt(pods: Sequence[DrainedPod]) -> str:
+def _cause_of_doubt(pods: Sequence[Pod]) -> str:
     workload = pods[0].workload
     is_annotated = any(OWNERS_ANNOTATION in pod.metadata.annotations for pod in pods)
     if is_annotated and workload.startswith(f"{HOST_OWNER_KIND}/"):
@@ -44,7 +44,7 @@ def _cause_of_doubt(pods: Sequence[DrainedPod]) -> str:
     return ""
 
 
-def _containers(pod: DrainedPod) -> frozenset[tuple[str, str]]:
+def _containers(pod: Pod) -> frozenset[tuple[str, str]]:
     return frozenset((each.name, _image_name(each.image)) for each in pod.spec.containers)
 
 

@@ -5,12 +5,12 @@ from functools import partial
 from typing import Final
 
 from cli.forecast.finding import Occurrence, finding_of
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import subject_of
 from cli.forecast.preflight.catalog import REASONS
 from cli.forecast.preflight.check import PreflightCheck
 from cli.forecast.preflight.reasons import paused, unheard_responders
+from drain.objects.pod import Pod
 from rules.field import Path
 from rules.warnings.policies import pod_warnings
 
@@ -26,7 +26,7 @@ def _remarks(check: PreflightCheck, forecast: Forecast) -> Iterator[Occurrence]:
                 yield Occurrence(each.subject, remark.summary, remark.remedy)
 
 
-def _is_covered(check: PreflightCheck, pod: DrainedPod) -> bool:
+def _is_covered(check: PreflightCheck, pod: Pod) -> bool:
     """A misspelled responder never reports, and ``unknown-responder`` has the better remedy."""
     warnings = (each.reason for each in pod_warnings(pod, Path()))
     return check is unheard_responders.REASON and "UnknownResponder" in warnings

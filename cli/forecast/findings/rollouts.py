@@ -8,13 +8,13 @@ from datetime import timedelta
 from typing import Final
 
 from cli.forecast.finding import Findings, Occurrence
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.pods import subject_of
 from cli.forecast.preflight.predicted_protection import keeps_available
 from cli.forecast.preflight.waits import selecting_policies
 from cluster.key import Key
 from drain.disruption.workload_protection import EVICTION_TIME, replaces_early
+from drain.objects.pod import Pod
 
 FINDINGS: Final = Findings()
 
@@ -45,7 +45,7 @@ def _unfinished_rollouts(forecast: Forecast) -> Iterator[Occurrence]:
             )
 
 
-def _replaces_only_ready_pod(pod: DrainedPod, forecast: Forecast) -> bool:
+def _replaces_only_ready_pod(pod: Pod, forecast: Forecast) -> bool:
     if not (pod.is_unready and replaces_early(pod.workload)):
         return False
     match forecast.replicas.get(pod.workload_key):

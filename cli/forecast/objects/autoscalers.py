@@ -14,13 +14,13 @@ from cli.forecast.objects.fields import (
     EVALUATED,
     NO_BEARING,
     UNCHECKED,
-    Gap,
     Only,
     Table,
     find_gaps,
     no_bearing,
 )
-from drain.node import Taint
+from drain.objects.gap import Gap
+from drain.objects.tolerations import Taint
 from rules.model.api import ApiType, Condition, ObjectMeta
 from rules.model.decode import decode_model
 from rules.model.lifecycle.states import is_condition_true

@@ -3,8 +3,9 @@
 from collections.abc import Iterable
 
 from cluster.key import Key
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck, pdb_selects_pod
+from drain.disruption.pdbs import DisruptionBudget, pdb_selects_pod
 from drain.disruption.selector_index import SelectorIndex
+from drain.objects.pod import PodForPdbCheck
 
 
 def pdb_index(budgets: Iterable[DisruptionBudget]) -> SelectorIndex[DisruptionBudget]:

@@ -20,7 +20,7 @@ from cli.forecast.objects.fields import (
     find_gaps,
     no_bearing,
 )
-from cli.forecast.objects.pods import DrainedPod
+from drain.objects.pod import Pod
 from rules.model.api import ApiType
 from rules.model.decode import Encoded, decode
 
@@ -192,8 +192,8 @@ class _WholeSpec(ApiType):
     spec: dict[str, Any] = {}
 
 
-def decode_pod(document: Encoded) -> DrainedPod:
+def decode_pod(document: Encoded) -> Pod:
     """Decode a pod, and record the fields of its spec that the forecast does not evaluate."""
-    pod = decode(DrainedPod, document)
+    pod = decode(Pod, document)
     gaps = find_gaps(POD_SPEC, decode(_WholeSpec, document).spec)
     return structs.replace(pod, gaps=gaps) if gaps else pod

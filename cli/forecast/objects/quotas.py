@@ -7,8 +7,9 @@ from collections.abc import Iterable, Mapping
 from decimal import Decimal
 from typing import Any
 
-from cli.forecast.objects.pods import DrainedPod, Resources
 from cli.forecast.objects.requests import MILLI, container_total, parse_quantity
+from drain.objects.pod import Pod
+from drain.objects.pod_spec import Resources
 from rules.model.api import ApiType, ObjectMeta
 from rules.model.policies import LabelRequirement, LabelSelector, selector_matches
 
@@ -38,7 +39,7 @@ class ResourceQuota(ApiType):
     spec: _QuotaSpec = _QuotaSpec()
     status: _QuotaStatus = _QuotaStatus()
 
-    def counts(self, pod: DrainedPod) -> bool:
+    def counts(self, pod: Pod) -> bool:
         """Whether a pod of its namespace is in all of its scopes."""
         scopes = (*map(_Scope, self.spec.scopes), *self.spec.scope_selector.match_expressions)
         return all(_is_in_scope(pod, scope) for scope in scopes)
@@ -49,7 +50,7 @@ class ResourceQuota(ApiType):
         return parse_quantity(hard) - parse_quantity(self.status.used.get(resource, hard))
 
 
-def usage(pod: DrainedPod, resource: str) -> Decimal:
+def usage(pod: Pod, resource: str) -> Decimal:
     """Return what a pod adds to an entry of a quota, such as ``limits.memory``."""
     if resource in ("pods", "count/pods"):
         return Decimal(1)
@@ -66,7 +67,7 @@ def usage(pod: DrainedPod, resource: str) -> Decimal:
     return total + parse_quantity(spec.overhead.get(name, "0")) if total or not is_limit else total
 
 
-def _is_in_scope(pod: DrainedPod, scope: _Scope) -> bool:
+def _is_in_scope(pod: Pod, scope: _Scope) -> bool:
     name, spec = scope.scope_name, pod.spec
     if name in ("Terminating", "NotTerminating"):
         return (spec.active_deadline_seconds is not None) == (name == "Terminating")
@@ -81,7 +82,7 @@ def _is_in_scope(pod: DrainedPod, scope: _Scope) -> bool:
     )
 
 
-def _affinity_terms(pod: DrainedPod) -> Iterable[Mapping[str, Any]]:
+def _affinity_terms(pod: Pod) -> Iterable[Mapping[str, Any]]:
     for kind in ("podAffinity", "podAntiAffinity"):
         for terms in pod.spec.affinity.get(kind, {}).values():
             yield from (term.get("podAffinityTerm", term) for term in terms)

@@ -13,7 +13,8 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from msgspec import structs
 
-from cli.forecast.objects.pods import Container, DrainedPod, DrainedPodSpec, Resources
+from drain.objects.pod import Pod
+from drain.objects.pod_spec import Container, PodSpec, Resources
 from rules.model.lifecycle.states import condition_of
 
 MILLI: Final = 1000
@@ -40,9 +41,7 @@ class Demand(NamedTuple):
     """What the pod has although its node does not list it. Something else provides that."""
 
 
-def read_demand(
-    pod: DrainedPod, template: DrainedPodSpec | None, allocatable: Mapping[str, Any]
-) -> Demand:
+def read_demand(pod: Pod, template: PodSpec | None, allocatable: Mapping[str, Any]) -> Demand:
     own = _requests_of(pod.spec)
     wanted = _requests_of(_as_admitted(template, pod.spec)) if template else own
     unlisted = [name for name in own if name not in allocatable and name not in COMMON_RESOURCES]
@@ -52,7 +51,7 @@ def read_demand(
     return Demand(_during_resize(pod, own), wanted, at_most, unlisted)
 
 
-def _requests_of(spec: DrainedPodSpec) -> Requests:
+def _requests_of(spec: PodSpec) -> Requests:
     total = container_total(spec, _requested)
     for name, amount in in_thousandths(spec.resources.limits).items():
         total[name] = total[name] or amount
@@ -68,7 +67,7 @@ def _requested(container: Container) -> dict[str, Any]:
 
 
 def container_total(
-    spec: DrainedPodSpec, quantities: Callable[[Container], Mapping[str, Any]]
+    spec: PodSpec, quantities: Callable[[Container], Mapping[str, Any]]
 ) -> Requests:
     """Init containers run one at a time, beside the sidecars that have started before them."""
     total: Requests = Counter()
@@ -83,7 +82,7 @@ def container_total(
     return total | peak if peak else total
 
 
-def _during_resize(pod: DrainedPod, in_spec: Requests) -> Requests:
+def _during_resize(pod: Pod, in_spec: Requests) -> Requests:
     """A pod keeps what the kubelet has given it until an in-place resize has finished."""
     status = pod.status
     given = {
@@ -107,7 +106,7 @@ def _during_resize(pod: DrainedPod, in_spec: Requests) -> Requests:
     return used if pending and pending.reason == "Infeasible" else used | in_spec
 
 
-def _as_admitted(template: DrainedPodSpec, running: DrainedPodSpec) -> DrainedPodSpec:
+def _as_admitted(template: PodSpec, running: PodSpec) -> PodSpec:
     """Admission will add again what the template lacks, such as defaults and sidecars."""
     resources = running.resources
     stated = template.resources.limits.keys() | template.resources.requests.keys()

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.state import ClusterState
 from cluster.installation.registration.outage_policies import (
@@ -12,6 +11,7 @@ from cluster.installation.registration.outage_policies import (
 )
 from cluster.installation.registration.probe import Probe
 from cluster.installation.registration.webhooks import GATE_WEBHOOKS
+from drain.objects.pod import Pod
 from rules.model.hold_record import Phase
 from rules.model.policies import AnyPolicy, ClusterResponderPolicy
 from rules.policy.coverage import FAIL_CLOSED_LABEL, covers, is_coverage_policy, is_lifted
@@ -39,7 +39,7 @@ def is_covered_without_label(namespace: str, state: ClusterState) -> bool:
     )
 
 
-def is_denied_unadmitted(pod: DrainedPod, state: ClusterState) -> bool:
+def is_denied_unadmitted(pod: Pod, state: ClusterState) -> bool:
     """Whether the gate is down or skips the pod, and an admission policy denies its eviction."""
     namespace = pod.metadata.namespace
     is_down = state.gate.has_failed and not state.may_gate_be_off
@@ -78,7 +78,7 @@ def _parameter_of(policy: AnyPolicy) -> Parameter:
     return Parameter.CLUSTER_POLICY if is_shared else Parameter.POLICY
 
 
-def _is_held(pod: DrainedPod, context: PreflightContext) -> bool:
+def _is_held(pod: Pod, context: PreflightContext) -> bool:
     hold = context.holds.get(pod.metadata.uid)
     if hold is None or hold.is_overridden:
         return False

@@ -6,7 +6,6 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
 from cli.forecast.objects.pdb_index import pdb_index
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.delays import with_certain_delays
 from cli.forecast.prediction.denials import with_spent_pdbs
 from cli.forecast.prediction.object_quotas import with_quota_outcomes
@@ -37,6 +36,7 @@ from cluster.installation.registration.webhooks import GATE_WEBHOOKS
 from cluster.key import Key
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.surge import SurgeFacts, SurgeObstacle, find_surge_obstacle
+from drain.objects.pod import Pod
 from rules.model.policies import SURGE_LABEL
 
 
@@ -51,7 +51,7 @@ class Forecast:
     """The value of ``--limit``."""
     platforms: Mapping[str, Sequence[Platform]]
     """Those that can drain each node."""
-    pods: Sequence[DrainedPod]
+    pods: Sequence[Pod]
     """All pods on the checked nodes."""
     evictions: Sequence[PodForecast]
     """Those of them that run, and that the drain would evict."""
@@ -59,7 +59,7 @@ class Forecast:
     """What becomes of each pod's replacement."""
     stops: Sequence[Stop]
     webhooks: Sequence[EvictionWebhook]
-    replicas: Mapping[Key, list[DrainedPod]]
+    replicas: Mapping[Key, list[Pod]]
     """The pods that keep each workload up, on all nodes."""
     surge_obstacles: Mapping[Key, SurgeObstacle]
     """By workload, including the uncertain ones, which the context of ``state`` lacks."""
@@ -137,7 +137,7 @@ def _predict_each_pod(
     )
 
 
-def _selected_pods(state: ClusterState, nodes: frozenset[str]) -> list[DrainedPod]:
+def _selected_pods(state: ClusterState, nodes: frozenset[str]) -> list[Pod]:
     pods = (pod for pod in state.pods if state.is_reported(pod.metadata.namespace))
     bound = (pod for pod in pods if pod.spec.node_name)
     selected = (pod for pod in bound if not nodes or pod.spec.node_name in nodes)
@@ -145,8 +145,8 @@ def _selected_pods(state: ClusterState, nodes: frozenset[str]) -> list[DrainedPo
 
 
 def pods_with_context(
-    state: ClusterState, pods: Iterable[DrainedPod], strandings: Mapping[Key, Stranding]
-) -> Iterator[tuple[DrainedPod, PreflightContext]]:
+    state: ClusterState, pods: Iterable[Pod], strandings: Mapping[Key, Stranding]
+) -> Iterator[tuple[Pod, PreflightContext]]:
     """Yield each pod that runs, with only the PDBs and policies that may select it."""
     permits = AcceptedRisks(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
     context = replace(state.context, permits=permits)
@@ -167,7 +167,7 @@ def pods_with_context(
         yield pod, own
 
 
-def _is_held_by_gate(state: ClusterState, pod: DrainedPod) -> bool:
+def _is_held_by_gate(state: ClusterState, pod: Pod) -> bool:
     """Whether the gate would act on a denied replacement. ``usher drain`` tells it not to."""
     is_gated = state.is_called_for(
         GATE_WEBHOOKS, pod.metadata.namespace, has_responders=bool(pod.responders)
@@ -175,7 +175,7 @@ def _is_held_by_gate(state: ClusterState, pod: DrainedPod) -> bool:
     return is_gated and state.does_gate_hold and not state.context.is_requested
 
 
-def _surge_obstacle(state: ClusterState, pod: DrainedPod, stranding: Stranding | None) -> str:
+def _surge_obstacle(state: ClusterState, pod: Pod, stranding: Stranding | None) -> str:
     if state.is_excluded(pod.metadata.namespace) and not state.context.is_requested:
         return "the gate skips it"
     obstacle = find_surge_obstacle(state.context.surge_facts.get(pod.workload_key, SurgeFacts()))

@@ -6,17 +6,17 @@ Both the verdict of ``usher check`` and the preflight of ``usher drain`` are mad
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast
 from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast
+from drain.objects.pod import Pod
 
 
 class Hang(NamedTuple):
     subject: str
     """A workload, a pod, a node or a webhook, as findings name it."""
     is_certain: bool
-    pods: Sequence[DrainedPod]
+    pods: Sequence[Pod]
     """The drained pods that it concerns."""
     eviction: PodForecast | None = None
     """Set if the subject is a workload. Each of its pods then has a hang of its own."""

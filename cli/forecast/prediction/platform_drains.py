@@ -7,13 +7,13 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.forecast import Forecast, pods_with_context
 from cli.forecast.prediction.nodes import pods_by_node
 from cli.forecast.prediction.platforms import Platform, find_skips
 from cli.forecast.prediction.pods import PodForecast, forecast_pod
 from cli.forecast.preflight.results import check_pod
 from cli.forecast.state import ClusterState
+from drain.objects.pod import Pod
 
 
 class NodeDrain(NamedTuple):
@@ -55,7 +55,7 @@ def _groups(platform: Platform, pods: Iterable[PodForecast]) -> list[list[PodFor
     return [groups[key] for key in sorted(groups)]
 
 
-def _forecast_daemons(pods: Iterable[DrainedPod], state: ClusterState) -> Iterator[PodForecast]:
+def _forecast_daemons(pods: Iterable[Pod], state: ClusterState) -> Iterator[PodForecast]:
     """The preflight skips a DaemonSet's pod, but the gate holds it like a pod without an owner."""
     without_pdbs = replace(state, context=replace(state.context, budgets=()))
     for pod, context in pods_with_context(without_pdbs, pods, {}):

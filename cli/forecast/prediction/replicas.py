@@ -9,12 +9,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.strandings import Stranding
 from cli.forecast.state import ClusterState
 from cluster.key import Key
 from cluster.resources import Resource
 from drain.disruption.workload_protection import is_service
+from drain.objects.pod import Pod
 from rules.model.api import ApiType, ObjectMeta
 
 ROLLOUTS: Final = Resource("argoproj.io", "v1alpha1", "rollouts")
@@ -34,7 +34,7 @@ class Rollout(ApiType):
     status: _RolloutStatus = _RolloutStatus()
 
 
-def has_release_in_progress(pods: Iterable[DrainedPod]) -> bool:
+def has_release_in_progress(pods: Iterable[Pod]) -> bool:
     """Whether a Rollout has pods of several revisions."""
     labeled = (pod for pod in pods if _REVISION in pod.metadata.labels and pod.is_active)
     revisions = {(pod.workload_key, pod.metadata.labels[_REVISION]) for pod in labeled}
@@ -49,14 +49,14 @@ def active_revisions(rollouts: Iterable[Rollout]) -> dict[Key, str]:
     }
 
 
-def is_preview(pod: DrainedPod, active: Mapping[Key, str]) -> bool:
+def is_preview(pod: Pod, active: Mapping[Key, str]) -> bool:
     revision = pod.metadata.labels.get(_REVISION)
     return revision is not None and active.get(pod.workload_key, revision) != revision
 
 
-def replicas_by_workload(state: ClusterState) -> dict[Key, list[DrainedPod]]:
+def replicas_by_workload(state: ClusterState) -> dict[Key, list[Pod]]:
     """Return the ready pods that can stand in for each other, or the unready ones if none is."""
-    found: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
+    found: defaultdict[Key, list[Pod]] = defaultdict(list)
     for pod in (each for each in state.pods if each.is_active and each.has_started):
         is_replica = is_service(pod.workload, pod.spec.restart_policy)
         if is_replica and not is_preview(pod, state.active_revisions):
@@ -65,7 +65,7 @@ def replicas_by_workload(state: ClusterState) -> dict[Key, list[DrainedPod]]:
 
 
 def node_bound_workloads(
-    replicas: Mapping[Key, list[DrainedPod]], strandings: Mapping[Key, Stranding]
+    replicas: Mapping[Key, list[Pod]], strandings: Mapping[Key, Stranding]
 ) -> set[Key]:
     """Return the workloads whose ``replicas`` share one node, and fit no other."""
     return {

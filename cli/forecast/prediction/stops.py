@@ -4,18 +4,18 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.state import ClusterState
 from drain.disruption.slots import STUCK_TIME
+from drain.objects.pod import Pod
 
 
 class Stop(NamedTuple):
     node: str
     outcome: Outcome
-    pods: Sequence[DrainedPod]
+    pods: Sequence[Pod]
     """Those that may stay Terminating."""
-    stuck_pod: DrainedPod | None = None
+    stuck_pod: Pod | None = None
     """None if the node is not ready."""
 
     @property
@@ -25,10 +25,10 @@ class Stop(NamedTuple):
         return f"{pod.metadata.namespace}/Pod/{pod.metadata.name}"
 
 
-def find_stops(state: ClusterState, pods: Sequence[DrainedPod]) -> Iterator[Stop]:
+def find_stops(state: ClusterState, pods: Sequence[Pod]) -> Iterator[Stop]:
     """Kubectl waits until each of ``pods`` is gone, which only its kubelet can confirm."""
     leaving = [pod for pod in pods if not pod.stays_on_node]
-    running = defaultdict[str, list[DrainedPod]](list)
+    running = defaultdict[str, list[Pod]](list)
     for pod in (each for each in leaving if not each.has_ended):
         running[pod.spec.node_name].append(pod)
     not_ready = {

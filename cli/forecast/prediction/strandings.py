@@ -6,7 +6,6 @@ from typing import NamedTuple
 
 from cli.forecast.objects.pdb_index import pdb_index, pdb_key, selecting_pdbs
 from cli.forecast.objects.pod_fields import DEFAULT_SCHEDULER
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.platforms import Platform, SurgeNode, platforms_of
 from cli.forecast.prediction.pods import subject_of
@@ -31,6 +30,7 @@ from drain.disruption.pdbs import (
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.workload_protection import can_surge
 from drain.node import Node
+from drain.objects.pod import Pod
 
 
 class Stranding(NamedTuple):
@@ -69,7 +69,7 @@ class RoomEstimate(NamedTuple):
     """The pools that must add a node."""
     autoscaler_doubts: Sequence[str] = ()
     """Why an autoscaler might add further nodes."""
-    doubts: Sequence[tuple[DrainedPod, str]] = ()
+    doubts: Sequence[tuple[Pod, str]] = ()
     """The pods whose replacements are not checked, once for each reason."""
 
 
@@ -83,10 +83,10 @@ def find_strandings(
     per_node, predecessors = PerNodePods(placement), Predecessors(state)
     statuses = {pdb_key(each): each.status for each in state.context.budgets}
     room, upgrades = Room(state, placement), {} if selection else _upgrades(state.nodes, placement)
-    replaced: list[DrainedPod] = []
+    replaced: list[Pod] = []
     found: dict[Key, Stranding] = {}
     for nodes, moving in _drains(placement, selection).items():
-        groups: defaultdict[_Group, list[DrainedPod]] = defaultdict(list)
+        groups: defaultdict[_Group, list[Pod]] = defaultdict(list)
         for pod in moving:
             if _has_default_scheduler(pod) and state.is_reported(pod.metadata.namespace):
                 own = placement.constraints[pod.key]
@@ -129,8 +129,8 @@ def _upgrades(nodes: Iterable[Node], placement: Placement) -> dict[frozenset[str
 
 
 def _doubts(
-    state: ClusterState, doubts: Doubts, room: Room, replaced: Iterable[DrainedPod]
-) -> Iterator[tuple[DrainedPod, str]]:
+    state: ClusterState, doubts: Doubts, room: Room, replaced: Iterable[Pod]
+) -> Iterator[tuple[Pod, str]]:
     for pod in (each for each in replaced if state.is_reported(each.metadata.namespace)):
         yield from ((pod, reason) for reason in doubts.about(pod))
         if reason := room.doubts.get(pod.key, ""):
@@ -139,7 +139,7 @@ def _doubts(
 
 def _strandings(
     drain: Drain,
-    groups: Mapping[_Group, Sequence[DrainedPod]],
+    groups: Mapping[_Group, Sequence[Pod]],
     statuses: Mapping[Key, BudgetStatus],
     per_node: PerNodePods,
     predecessors: Predecessors,
@@ -181,14 +181,14 @@ def _with_room(shortage: Shortage, missing: Mapping[Key, str]) -> Shortage:
     return Shortage(pods, 0, len(pods), need, may_fail_early=True, missing=lack)
 
 
-def _may_block_own_replacement(group: _Group, pods: Sequence[DrainedPod]) -> bool:
+def _may_block_own_replacement(group: _Group, pods: Sequence[Pod]) -> bool:
     own = group.constraints
     is_counted = bool(own.spreads or own.marks & own.conflicts)
     return is_counted and len(pods) == 1 and can_surge(pods[0].workload)
 
 
 def _behind_unready_pods(
-    groups: Mapping[_Group, Sequence[DrainedPod]],
+    groups: Mapping[_Group, Sequence[Pod]],
     strandings: Mapping[Key, Stranding],
     index: SelectorIndex[DisruptionBudget],
 ) -> dict[Key, Stranding]:
@@ -212,11 +212,9 @@ def _behind_unready_pods(
     return found
 
 
-def _drains(
-    placement: Placement, selection: frozenset[str]
-) -> dict[frozenset[str], list[DrainedPod]]:
+def _drains(placement: Placement, selection: frozenset[str]) -> dict[frozenset[str], list[Pod]]:
     """Return the nodes that are drained together, with the pods that leave them."""
-    drains: defaultdict[frozenset[str], list[DrainedPod]] = defaultdict(list)
+    drains: defaultdict[frozenset[str], list[Pod]] = defaultdict(list)
     for pod in placement.pods:
         nodes = selection or frozenset({pod.spec.node_name})
         if pod.spec.node_name in nodes and not pod.stays_on_node:
@@ -224,7 +222,7 @@ def _drains(
     return drains
 
 
-def _pdb_of(pod: DrainedPod, index: SelectorIndex[DisruptionBudget]) -> Key | None:
+def _pdb_of(pod: Pod, index: SelectorIndex[DisruptionBudget]) -> Key | None:
     """An unready pod is not among a PDB's healthy pods, so its eviction uses up nothing."""
     own = pod.pdb_check_input
     pdbs = pdbs_for_pod(own, selecting_pdbs(index, own))
@@ -250,5 +248,5 @@ def _judge(status: BudgetStatus, groups: Sequence[Shortage]) -> Iterator[tuple[S
             yield group, Outcome.BLOCKED if is_certain else Outcome.MAY_BLOCK
 
 
-def _has_default_scheduler(pod: DrainedPod) -> bool:
+def _has_default_scheduler(pod: Pod) -> bool:
     return pod.spec.scheduler_name in ("", DEFAULT_SCHEDULER)

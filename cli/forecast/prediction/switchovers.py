@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.prediction.outcome import Outcome
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.prediction.strandings import Stranding
@@ -13,6 +12,7 @@ from cli.forecast.scheduling.replacements import Shortage
 from cli.forecast.state import ClusterState
 from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy
+from drain.objects.pod import Pod
 
 
 class StuckSwitchover(NamedTuple):
@@ -27,7 +27,7 @@ def find_stuck_switchovers(
     evictions: Iterable[PodForecast],
     strandings: Mapping[Key, Stranding],
 ) -> dict[Key, StuckSwitchover]:
-    members: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
+    members: defaultdict[Key, list[Pod]] = defaultdict(list)
     for pod in state.pods:
         members[pod.workload_key].append(pod)
     cordoned = {node.metadata.name for node in state.nodes if node.spec.unschedulable}
@@ -48,7 +48,7 @@ def _waits_for_switchover(each: PodForecast, state: ClusterState) -> bool:
 
 def _judge(
     primary: PodForecast,
-    standbys: Iterable[DrainedPod],
+    standbys: Iterable[Pod],
     selection: Collection[str],
     cordoned: Collection[str],
     strandings: Mapping[Key, Stranding],

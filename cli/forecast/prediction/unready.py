@@ -4,13 +4,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable
 
 from cli.forecast.objects.pdb_index import pdb_index, pdb_key, selecting_pdbs
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.operators import known_operator
 from cli.forecast.preflight.results import PreflightResult
 from cli.forecast.preflight.spent_pdb import is_always_closed
 from cli.forecast.state import ClusterState
 from cluster.key import Key
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+from drain.objects.pod import Pod
 from rules.model.policies import SURGE_RESPONDER
 
 
@@ -21,19 +21,19 @@ class Predecessors:
     """
 
     def __init__(self, state: ClusterState) -> None:
-        self._unready: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
+        self._unready: defaultdict[Key, list[Pod]] = defaultdict(list)
         ordered = (pod for pod in state.pods if pod.workload_key in state.ordered_sets)
         for pod in sorted((pod for pod in ordered if pod.is_unready), key=_ordinal):
             self._unready[pod.workload_key].append(pod)
 
-    def awaited_by(self, pod: DrainedPod, drained: Collection[str]) -> DrainedPod | None:
+    def awaited_by(self, pod: Pod, drained: Collection[str]) -> Pod | None:
         """Return the pod that the replacement waits for, if possible one that the drain leaves."""
         unready = self._unready.get(pod.workload_key, ())
         before = (each for each in unready if _ordinal(each) < _ordinal(pod))
         return min(before, key=lambda each: each.spec.node_name in drained, default=None)
 
 
-def _ordinal(pod: DrainedPod) -> int:
+def _ordinal(pod: Pod) -> int:
     suffix = pod.metadata.name.rpartition("-")[2]
     return int(suffix) if suffix.isdecimal() else -1
 
@@ -41,7 +41,7 @@ def _ordinal(pod: DrainedPod) -> int:
 class Recoveries:
     """The PDBs that may open because a drain replaces an unready pod, whose successor may work."""
 
-    def __init__(self, state: ClusterState, pods: Iterable[DrainedPod], *, is_pool: bool) -> None:
+    def __init__(self, state: ClusterState, pods: Iterable[Pod], *, is_pool: bool) -> None:
         self._is_pool = is_pool
         self._replaced = set[tuple[str, Key]]()
         """Each drain, with the workloads and the PDBs of the unready pods that it replaces."""
@@ -64,5 +64,5 @@ class Recoveries:
             return True
         return (drain, pdb_key(budget)) in self._replaced and not is_always_closed(pod, budget)
 
-    def _drain_of(self, pod: DrainedPod) -> str:
+    def _drain_of(self, pod: Pod) -> str:
         return "" if self._is_pool else pod.spec.node_name

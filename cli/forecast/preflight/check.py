@@ -7,11 +7,11 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from cli.connection.controller_settings import ControllerSettings
-from cli.forecast.objects.pods import DrainedPod
 from cluster.key import Key
 from drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
 from drain.disruption.surge import SurgeFacts
 from drain.hold.node import NodeState
+from drain.objects.pod import Pod
 from rules.model.hold_record import EvictionHold
 from rules.model.policies import AnyPolicy
 from rules.rule_parts.mutation import ApiMode
@@ -85,7 +85,7 @@ class PreflightContext:
     """Whether the drain requests nothing for a pod whose replacement Usher would deny."""
     ungated: frozenset[str] = frozenset()
     """The namespaces in which the gate does not hold the upstream evictor, as far as is known."""
-    unready_members: Mapping[Key, DrainedPod] = field(default_factory=dict)
+    unready_members: Mapping[Key, Pod] = field(default_factory=dict)
     """One pod of each workload that is neither ready nor finished, a Pending one if possible."""
     workload_sizes: Mapping[Key, int] = field(default_factory=dict)
     """The replicas of each workload whose pods have been listed."""
@@ -109,7 +109,7 @@ class PreflightContext:
     """The pods for which a denial depends on settings of the webhook that are unknown."""
     has_hidden_policies: bool = False
     """Whether ``policies`` lacks those of a kind that the user may not list."""
-    unscheduled_pods: Mapping[Key, DrainedPod] = field(default_factory=dict)
+    unscheduled_pods: Mapping[Key, Pod] = field(default_factory=dict)
     """The pod that each entry of ``unschedulable`` is about."""
     tied: frozenset[Key] = frozenset()
     """The pods that can return only to their own node, as far as their volumes are known."""
@@ -131,7 +131,7 @@ class PreflightContext:
         """Return a namespace's labels. If they are unknown, return the one that all have."""
         return self.namespace_labels.get(namespace) or {"kubernetes.io/metadata.name": namespace}
 
-    def pdbs_of(self, pod: DrainedPod) -> tuple[DisruptionBudget, ...]:
+    def pdbs_of(self, pod: Pod) -> tuple[DisruptionBudget, ...]:
         """Return the PDBs that apply to the pod's eviction."""
         return pdbs_for_pod(pod.pdb_check_input, self.budgets)
 
@@ -157,7 +157,7 @@ class PreflightCheck:
     """The text for ``usher explain``: a docstring like a rule's."""
     effects: tuple[DrainEffect, ...]
     """Every effect that ``look`` can report."""
-    look: Callable[[DrainedPod, PreflightContext], CheckFinding | None]
+    look: Callable[[Pod, PreflightContext], CheckFinding | None]
     ends_look: bool = False
     """Whether a result skips all later checks. Only these checks run on terminating pods."""
     is_note: bool = False

@@ -7,7 +7,6 @@ from dataclasses import replace
 from msgspec import structs
 
 from cli.forecast.objects.pdb_index import pdb_index, pdb_key, selecting_pdbs
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.predicted_protection import with_tied_pods, with_workload_sizes
 from cli.forecast.preflight.workloads import WorkloadObjects, with_workloads
@@ -15,12 +14,13 @@ from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy, is_primary, recount
 from drain.disruption.pdbs import DisruptionBudget
 from drain.hold.responders import may_disrupt
+from drain.objects.pod import Pod
 
 
 def with_all_pods(
     context: PreflightContext,
-    pods: Sequence[DrainedPod],
-    unscheduled: Iterable[DrainedPod],
+    pods: Sequence[Pod],
+    unscheduled: Iterable[Pod],
     objects: WorkloadObjects,
 ) -> PreflightContext:
     """Add all that other pods and their workloads decide. ``pods`` are whole namespaces."""
@@ -29,11 +29,11 @@ def with_all_pods(
     return with_workloads(with_workload_sizes(context, pods), pods, objects)
 
 
-def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
+def with_sibling_pods(context: PreflightContext, pods: Iterable[Pod]) -> PreflightContext:
     """Recount the closed PDBs and find their primaries. ``pods`` are whole namespaces."""
     index = pdb_index(context.budgets)
-    selected: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
-    workloads: defaultdict[Key, list[DrainedPod]] = defaultdict(list)
+    selected: defaultdict[Key, list[Pod]] = defaultdict(list)
+    workloads: defaultdict[Key, list[Pod]] = defaultdict(list)
     for pod in pods:
         workloads[pod.workload_key].append(pod)
         for budget in selecting_pdbs(index, pod.pdb_check_input):
@@ -69,11 +69,11 @@ def with_sibling_pods(context: PreflightContext, pods: Iterable[DrainedPod]) -> 
     )
 
 
-def _has_several_workloads(pods: Iterable[DrainedPod]) -> bool:
+def _has_several_workloads(pods: Iterable[Pod]) -> bool:
     return len({pod.workload for pod in pods if not pod.has_ended}) > 1
 
 
-def _unready_members(workloads: Mapping[Key, Sequence[DrainedPod]]) -> dict[Key, DrainedPod]:
+def _unready_members(workloads: Mapping[Key, Sequence[Pod]]) -> dict[Key, Pod]:
     found = {}
     for key, pods in workloads.items():
         if unready := [pod for pod in pods if pod.workload and pod.is_unready]:
@@ -81,9 +81,7 @@ def _unready_members(workloads: Mapping[Key, Sequence[DrainedPod]]) -> dict[Key,
     return found
 
 
-def _with_unscheduled_pods(
-    context: PreflightContext, pods: Iterable[DrainedPod]
-) -> PreflightContext:
+def _with_unscheduled_pods(context: PreflightContext, pods: Iterable[Pod]) -> PreflightContext:
     """For each PDB that allows no disruption, record why one of its pods cannot be scheduled."""
     closed = pdb_index(filter(_is_closed, context.budgets))
     awaited = {
@@ -96,7 +94,7 @@ def _with_unscheduled_pods(
     return replace(context, unschedulable=reasons, unscheduled_pods=awaited)
 
 
-def why_unscheduled(pod: DrainedPod) -> str:
+def why_unscheduled(pod: Pod) -> str:
     return f"cannot be scheduled: {pod.scheduling_error}"
 
 
@@ -104,9 +102,7 @@ def _is_closed(budget: DisruptionBudget) -> bool:
     return budget.status.disruptions_allowed <= 0
 
 
-def _without_recent_evictions(
-    budget: DisruptionBudget, pods: Sequence[DrainedPod]
-) -> DisruptionBudget:
+def _without_recent_evictions(budget: DisruptionBudget, pods: Sequence[Pod]) -> DisruptionBudget:
     """Count the ready pods that have the name of an evicted one, as the PDB will in two minutes."""
     status = budget.status
     if not status.disrupted_pods or not status.expected_pods or budget.sync_error:
@@ -124,7 +120,7 @@ def _without_recent_evictions(
     return structs.replace(budget, status=status)
 
 
-def _recount_expected(budget: DisruptionBudget, pods: Iterable[DrainedPod]) -> DisruptionBudget:
+def _recount_expected(budget: DisruptionBudget, pods: Iterable[Pod]) -> DisruptionBudget:
     """Stop expecting finished pods. The other counts stay those that the API server decides by."""
     expected = recount(budget, (pod.pdb_check_input for pod in pods)).status.expected_pods
     return structs.replace(budget, status=structs.replace(budget.status, expected_pods=expected))

@@ -6,16 +6,16 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import DeniedReplacement, PreflightContext
 from cli.forecast.preflight.templates import Replacement, Templates
 from cluster.installation.registration.webhooks import ADMISSION_SETTINGS, Webhook
 from cluster.key import Key
 from drain.disruption.selector_index import SelectorIndex
+from drain.objects.pod import Pod
 from rules.admission.prediction import STRICTEST, NewPod, PodDenial, predict_denial
 from rules.admission.responders import responders_of
 from rules.evaluate import Policy
-from rules.model.api import Pod
+from rules.model import api
 from rules.model.policies import AnyPolicy, policy_selects_pod
 from rules.policy.validation import is_invalid_policy
 from rules.rule_parts.installation import Installation
@@ -34,18 +34,18 @@ UNKNOWN_SETTINGS: Final = (
 class Candidate(NamedTuple):
     """A replacement that the webhook denies with some settings."""
 
-    evicted: DrainedPod
+    evicted: Pod
     new: NewPod
     doubt: str
 
 
-def gets_replacement(pod: DrainedPod) -> bool:
+def gets_replacement(pod: Pod) -> bool:
     """Whether a drain evicts the pod, and a controller then creates another."""
     return pod.is_active and pod.controller is not None and not pod.stays_on_node
 
 
 def find_candidates(
-    pods: Iterable[DrainedPod],
+    pods: Iterable[Pod],
     templates: Templates,
     webhooks: Sequence[Webhook],
     context: PreflightContext,
@@ -84,7 +84,7 @@ def valid_policies(context: PreflightContext) -> SelectorIndex[AnyPolicy]:
 
 
 def with_lookups(
-    pod: Pod, namespace: str, policies: SelectorIndex[AnyPolicy], context: PreflightContext
+    pod: api.Pod, namespace: str, policies: SelectorIndex[AnyPolicy], context: PreflightContext
 ) -> NewPod:
     return NewPod(
         pod,
@@ -157,7 +157,7 @@ def find_gate_denials(
     return {key: denial.cause for key, denial in denials.items() if denial}
 
 
-def with_denied_surges(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
+def with_denied_surges(context: PreflightContext, pods: Iterable[Pod]) -> PreflightContext:
     """Surge cannot start a replacement that the webhook denies."""
     denials = context.denied_replacements
     obstacles = {

@@ -3,9 +3,9 @@
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import Pod
 from rules.model.api import OwnerReference
 from rules.text.hazards import IF_IT_MAY_GO_DOWN
 
@@ -16,8 +16,8 @@ CNPG_ROLE: Final = "cnpg.io/instanceRole"
 
 
 class Operator(NamedTuple):
-    runs: Callable[[DrainedPod, DisruptionBudget], bool]
-    releases: Callable[[DrainedPod, DisruptionBudget], bool]
+    runs: Callable[[Pod, DisruptionBudget], bool]
+    releases: Callable[[Pod, DisruptionBudget], bool]
     """Whether it gets the pod past this PDB. It does nothing about most PDBs that users add."""
     behavior: str
     """What the pod waits for, worded to follow its name."""
@@ -42,11 +42,11 @@ def _is_kind(owner: OwnerReference | None, group: str, kind: str) -> bool:
     return owner is not None and owner.kind == kind and _is_in_group(owner, group)
 
 
-def _selects_one_pod(_: DrainedPod, budget: DisruptionBudget) -> bool:
+def _selects_one_pod(_: Pod, budget: DisruptionBudget) -> bool:
     return budget.status.expected_pods == 1
 
 
-def _selects_cnpg_primary(pod: DrainedPod, budget: DisruptionBudget) -> bool:
+def _selects_cnpg_primary(pod: Pod, budget: DisruptionBudget) -> bool:
     return _selects_one_pod(pod, budget) and pod.metadata.labels.get(CNPG_ROLE) != "replica"
 
 
@@ -102,7 +102,7 @@ UNKNOWN_OPERATOR: Final = Operator(
 )
 
 
-def is_node_agent(pod: DrainedPod) -> bool:
+def is_node_agent(pod: Pod) -> bool:
     """Whether a known operator runs one such pod on each node that needs it."""
     # Rook: pkg/operator/ceph/cluster/nodedaemon.
     if pod.metadata.labels.get("app") in ("rook-ceph-crashcollector", "rook-ceph-exporter"):
@@ -120,13 +120,11 @@ def is_custom_resource(owner: OwnerReference | None) -> bool:
     return owner is not None and owner.api_version not in _BUILT_IN_VERSIONS
 
 
-def known_operator(pod: DrainedPod, budget: DisruptionBudget) -> Operator | None:
+def known_operator(pod: Pod, budget: DisruptionBudget) -> Operator | None:
     return next((each for each in _KNOWN_OPERATORS if each.runs(pod, budget)), None)
 
 
-def find_operator(
-    pod: DrainedPod, budget: DisruptionBudget, context: PreflightContext
-) -> Operator | None:
+def find_operator(pod: Pod, budget: DisruptionBudget, context: PreflightContext) -> Operator | None:
     """Return who may release a pod that its PDB would otherwise keep for good.
 
     An installer that only owns the PDB moves no pod, and no operator lifts a user's own PDB.

@@ -5,7 +5,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.storage import PersistentVolume
 from cli.forecast.preflight.check import PreflightContext
 from cluster.key import Key
@@ -23,6 +22,7 @@ from drain.disruption.workload_protection import (
 from drain.hold.conditions import policy_waits
 from drain.hold.pod_view import observe_pod
 from drain.hold.unready import may_be_unready_from_drain
+from drain.objects.pod import Pod
 from drain.sizes import Sizes, compute_sizes
 from rules.model.hold_record import ConditionKind, Protection
 from rules.model.policies import AnyPolicy
@@ -31,7 +31,7 @@ _SEVERAL: Final = 2
 """The size to assume for a workload whose pods have not been listed."""
 
 
-def with_workload_sizes(context: PreflightContext, pods: Iterable[DrainedPod]) -> PreflightContext:
+def with_workload_sizes(context: PreflightContext, pods: Iterable[Pod]) -> PreflightContext:
     """Count the replicas among ``pods``, which must be all pods of their namespaces."""
     replicas = [
         pod
@@ -57,7 +57,7 @@ def with_workload_sizes(context: PreflightContext, pods: Iterable[DrainedPod]) -
 
 def with_tied_pods(
     context: PreflightContext,
-    pods: Iterable[DrainedPod],
+    pods: Iterable[Pod],
     volumes: Mapping[tuple[str, str], PersistentVolume],
 ) -> PreflightContext:
     """``volumes`` has the PersistentVolume of each claim, by the claim's namespace and name."""
@@ -74,7 +74,7 @@ def keeps_available(policy: AnyPolicy) -> bool:
     return any(ConditionKind.AVAILABILITY in wait.kinds for wait in policy_waits([policy]))
 
 
-def is_serving(pod: DrainedPod, context: PreflightContext) -> bool:
+def is_serving(pod: Pod, context: PreflightContext) -> bool:
     """Whether the pod is a replica that is ready, or that a running drain may have made unready."""
     if pod.status.is_ready:
         return is_service(pod.workload, pod.spec.restart_policy)
@@ -90,7 +90,7 @@ def is_serving(pod: DrainedPod, context: PreflightContext) -> bool:
 
 
 def predict_protection(
-    pod: DrainedPod, context: PreflightContext, pdbs: Sequence[DisruptionBudget] | None = None
+    pod: Pod, context: PreflightContext, pdbs: Sequence[DisruptionBudget] | None = None
 ) -> Protection:
     """Return what ``keepAvailable`` would do for the pod, if a policy with it selected the pod.
 

@@ -4,12 +4,12 @@ from collections.abc import Iterable, Iterator
 from datetime import timedelta
 from typing import NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.catalog import REASONS
 from cli.forecast.preflight.check import DrainEffect, PreflightContext
 from cli.forecast.preflight.upstream import responders_in_order, why_request_skips_wait
 from cli.forecast.preflight.waits import PodWait, predict_wait
 from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import Pod
 from rules.model.api import Eviction
 from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 from rules.model.policies import WAIT_RESPONDER
@@ -27,7 +27,7 @@ class PreflightFinding(NamedTuple):
 
 
 class PreflightResult(NamedTuple):
-    pod: DrainedPod
+    pod: Pod
     remarks: tuple[PreflightFinding, ...] = ()
     responders: tuple[str, ...] = ()
     """In the order of their turns."""
@@ -67,7 +67,7 @@ class PreflightResult(NamedTuple):
         return min(turns * HEARTBEAT_DEADLINE, self.deadline)
 
 
-def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResult:
+def check_pod(pod: Pod, surroundings: PreflightContext) -> PreflightResult:
     findings = tuple(_run_checks(pod, surroundings))
     result = PreflightResult(pod, findings)
     if result.is_skipped or pod.is_terminating:
@@ -82,7 +82,7 @@ def check_pod(pod: DrainedPod, surroundings: PreflightContext) -> PreflightResul
     return PreflightResult(pod, findings, names, surroundings.pdbs_of(pod), wait, deadline)
 
 
-def _run_checks(pod: DrainedPod, context: PreflightContext) -> Iterator[PreflightFinding]:
+def _run_checks(pod: Pod, context: PreflightContext) -> Iterator[PreflightFinding]:
     for check in REASONS:
         if pod.is_terminating and not check.ends_look:
             return

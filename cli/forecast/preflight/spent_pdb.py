@@ -2,7 +2,6 @@
 
 from typing import Final, NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.operators import (
     UNKNOWN_OPERATOR,
@@ -15,6 +14,7 @@ from drain.disruption.pdb_counts import NO_HEALTHY_POD, describe_counts
 from drain.disruption.pdbs import DisruptionBudget, find_pdb_denial
 from drain.disruption.slots import EvictionCandidate, find_blocker
 from drain.disruption.workload_protection import can_surge
+from drain.objects.pod import Pod
 from rules.model.policies import SURGE_RESPONDER
 
 NEW_NODE_REMEDY: Final = "add a node that fits that pod, or uncordon one"
@@ -32,7 +32,7 @@ class SpentPdb(NamedTuple):
     operator: Operator | None
     lacks_standby: bool
     """Whether its operator needs a ready standby to release it, and there is none."""
-    unready_member: DrainedPod | None
+    unready_member: Pod | None
     """A pod that must be ready before its operator switches over."""
 
     @property
@@ -54,7 +54,7 @@ class SpentPdb(NamedTuple):
         return self.operator is not None and not (self.lacks_standby or self.unready_member)
 
 
-def find_spent_pdb(pod: DrainedPod, context: PreflightContext) -> SpentPdb | None:
+def find_spent_pdb(pod: Pod, context: PreflightContext) -> SpentPdb | None:
     """Return None if the eviction is allowed, or if the pod has several PDBs."""
     pdb_input = pod.pdb_check_input
     budgets = context.pdbs_of(pod)
@@ -76,9 +76,7 @@ def find_spent_pdb(pod: DrainedPod, context: PreflightContext) -> SpentPdb | Non
     )
 
 
-def _awaited_member(
-    pod: DrainedPod, operator: Operator | None, context: PreflightContext
-) -> DrainedPod | None:
+def _awaited_member(pod: Pod, operator: Operator | None, context: PreflightContext) -> Pod | None:
     """CloudNativePG counts a Pending instance as failed, and then promotes any ready standby."""
     member = context.unready_members.get(pod.workload_key)
     if member is None or operator is None or not operator.needs_all_ready:
@@ -87,7 +85,7 @@ def _awaited_member(
     return None if has_ready_standby and member.status.phase == "Pending" else member
 
 
-def is_always_closed(pod: DrainedPod, budget: DisruptionBudget) -> bool:
+def is_always_closed(pod: Pod, budget: DisruptionBudget) -> bool:
     """Whether the PDB is known to allow no disruption even when its workload is whole.
 
     An integer ``minAvailable`` expects only the pods that exist, and a StatefulSet creates no
@@ -102,9 +100,7 @@ def is_always_closed(pod: DrainedPod, budget: DisruptionBudget) -> bool:
     return budget.never_allows_disruption and not may_lack_pods
 
 
-def _surge_can_unblock_pdb(
-    pod: DrainedPod, budget: DisruptionBudget, context: PreflightContext
-) -> bool:
+def _surge_can_unblock_pdb(pod: Pod, budget: DisruptionBudget, context: PreflightContext) -> bool:
     """Whether surge would start a replacement, and the PDB would then let the pod go."""
     status, obstacle = budget.status, context.surge_obstacles.get(pod.workload_key)
     if obstacle or not can_surge(pod.workload):

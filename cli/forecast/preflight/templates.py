@@ -4,12 +4,15 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from cli.forecast.objects.fields import Gap, find_gaps
+from cli.forecast.objects.fields import find_gaps
 from cli.forecast.objects.pod_fields import POD_SPEC
-from cli.forecast.objects.pods import DrainedPod, DrainedPodSpec
 from cluster.resources import REPLICA_SETS, Resource
+from drain.objects.gap import Gap
+from drain.objects.pod import Pod
+from drain.objects.pod_spec import PodSpec
 from rules.admission.prediction import without_policy_responders
-from rules.model.api import ApiType, ObjectMeta, Pod, PodSpec
+from rules.model import api
+from rules.model.api import ApiType, ObjectMeta
 from rules.model.decode import decode_model
 
 _RESOURCES: Final = {
@@ -63,7 +66,7 @@ class PodOwner(ApiType):
 
 
 class Replacement(NamedTuple):
-    pod: Pod
+    pod: api.Pod
     doubt: str = ""
     """Why the workload may get a different pod."""
 
@@ -72,13 +75,13 @@ class PodTemplate(NamedTuple):
     """What a controller asks for, before admission."""
 
     labels: Mapping[str, str]
-    spec: DrainedPodSpec
+    spec: PodSpec
     gaps: tuple[Gap, ...]
     may_have_changed: bool = False
     """Whether the running pod may come from an earlier template."""
 
 
-def owner_resource(pod: DrainedPod) -> Resource | None:
+def owner_resource(pod: Pod) -> Resource | None:
     """Return the resource of the pod's controller, if that has a known kind of template."""
     owner = pod.controller
     return _RESOURCES.get((owner.api_version, owner.kind)) if owner else None
@@ -92,14 +95,14 @@ class Templates:
             (each.metadata.namespace, _deployment_uid(each)) for each in running
         )
         self._pods = {
-            uid: decode_model(DrainedPod, each.spec.template) for uid, each in self._owners.items()
+            uid: decode_model(Pod, each.spec.template) for uid, each in self._owners.items()
         }
         self._gaps = {
             uid: find_gaps(POD_SPEC, each.spec.template.get("spec") or {})
             for uid, each in self._owners.items()
         }
 
-    def template_of(self, pod: DrainedPod) -> PodTemplate | None:
+    def template_of(self, pod: Pod) -> PodTemplate | None:
         """Return None if nothing but the pod itself says what its replacement looks like."""
         owner = self._owner_of(pod)
         if owner is None or _keeps_old_revision(owner, pod):
@@ -108,7 +111,7 @@ class Templates:
         may_have_changed = _may_have_changed(owner, pod)
         return PodTemplate(template.metadata.labels, template.spec, gaps, may_have_changed)
 
-    def replacement_of(self, pod: DrainedPod) -> Replacement:
+    def replacement_of(self, pod: Pod) -> Replacement:
         """Use the controller's current template. If that is unknown, use the pod itself."""
         owner = self._owner_of(pod)
         if owner is None:
@@ -126,16 +129,16 @@ class Templates:
         deployment = _deployment_uid(owner)
         is_rolling_out = deployment and self._revisions[owner.metadata.namespace, deployment] > 1
         doubt = "until its rollout has finished" if is_rolling_out else ""
-        return Replacement(Pod(metadata, _copy_of(template).spec), doubt)
+        return Replacement(api.Pod(metadata, _copy_of(template).spec), doubt)
 
-    def _owner_of(self, pod: DrainedPod) -> PodOwner | None:
+    def _owner_of(self, pod: Pod) -> PodOwner | None:
         owner = self._owners.get(pod.controller.uid) if pod.controller else None
         return owner if owner and owner.metadata.namespace == pod.metadata.namespace else None
 
 
-def _copy_of(pod: DrainedPod) -> Pod:
-    spec = PodSpec(pod.spec.eviction_responders, pod.spec.scheduling_group)
-    return without_policy_responders(Pod(pod.metadata, spec))
+def _copy_of(pod: Pod) -> api.Pod:
+    spec = api.PodSpec(pod.spec.eviction_responders, pod.spec.scheduling_group)
+    return without_policy_responders(api.Pod(pod.metadata, spec))
 
 
 def _deployment_uid(owner: PodOwner) -> str:
@@ -143,14 +146,14 @@ def _deployment_uid(owner: PodOwner) -> str:
     return next((each.uid for each in references if each.kind in ("Deployment", "Rollout")), "")
 
 
-def _may_have_changed(owner: PodOwner, pod: DrainedPod) -> bool:
+def _may_have_changed(owner: PodOwner, pod: Pod) -> bool:
     """A Deployment creates a ReplicaSet for each template. Other owners change theirs."""
     if revision := owner.status.update_revision:
         return pod.metadata.labels.get(_REVISION_LABEL) != revision
     return owner.metadata.generation > 1 and not _deployment_uid(owner)
 
 
-def _keeps_old_revision(owner: PodOwner, pod: DrainedPod) -> bool:
+def _keeps_old_revision(owner: PodOwner, pod: Pod) -> bool:
     """Whether a StatefulSet recreates the pod from its earlier template.
 
     Source: ``newVersionedStatefulSetPod`` in Kubernetes' pkg/controller/statefulset.

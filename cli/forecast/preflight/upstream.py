@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from drain.hold.responders import may_disrupt
+from drain.objects.pod import Pod
 from rules.admission.responders import effective_responders_pod, responders_of
 from rules.model.api import TargetResponder
 from rules.model.lifecycle.states import sort_responders
@@ -17,7 +17,7 @@ TURN_OFF_UPSTREAM: Final = (
 """The remedy for every problem that the upstream controller causes."""
 
 
-def responders_in_order(pod: DrainedPod, context: PreflightContext) -> tuple[str, ...]:
+def responders_in_order(pod: Pod, context: PreflightContext) -> tuple[str, ...]:
     """Return the pod's own responders that get a turn. Upstream does not read the annotation."""
     mode = ApiMode.NATIVE if context.settings.is_standing_down else ApiMode.AUTO
     responders = sort_responders(
@@ -27,7 +27,7 @@ def responders_in_order(pod: DrainedPod, context: PreflightContext) -> tuple[str
     return tuple(each.name for each in responders)
 
 
-def why_request_skips_wait(pod: DrainedPod, context: PreflightContext) -> str:
+def why_request_skips_wait(pod: Pod, context: PreflightContext) -> str:
     """Say why no policy would hold an EvictionRequest for the pod, or return "" if one would."""
     if not context.settings.is_standing_down:
         return ""

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.predicted_protection import keeps_available, predict_protection
 from drain.hold.clock import reset_clocks
@@ -12,6 +11,7 @@ from drain.hold.limits import WaitDecision, longest_wait
 from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs, decide_hold
 from drain.hold.pod_view import observe_pod, waiting_pod
+from drain.objects.pod import Pod
 from rules.model.hold_record import ConditionKind, EvictionHold, Protection
 from rules.model.policies import (
     SURGE_RESPONDER,
@@ -34,7 +34,7 @@ class PodWait(NamedTuple):
     """Whether it goes last only because it can return only to its node."""
 
 
-def selecting_policies(pod: DrainedPod, context: PreflightContext) -> list[AnyPolicy]:
+def selecting_policies(pod: Pod, context: PreflightContext) -> list[AnyPolicy]:
     namespace, labels = pod.metadata.namespace, pod.metadata.labels
     return [
         policy
@@ -44,7 +44,7 @@ def selecting_policies(pod: DrainedPod, context: PreflightContext) -> list[AnyPo
     ]
 
 
-def gets_surge(pod: DrainedPod, context: PreflightContext) -> bool:
+def gets_surge(pod: Pod, context: PreflightContext) -> bool:
     """Whether the pod lists the surge responder, or ``keepAvailable`` adds it."""
     if SURGE_RESPONDER in pod.responders:
         return True
@@ -52,7 +52,7 @@ def gets_surge(pod: DrainedPod, context: PreflightContext) -> bool:
     return is_kept and predict_protection(pod, context) is Protection.SURGE
 
 
-def predict_wait(pod: DrainedPod, context: PreflightContext) -> PodWait:
+def predict_wait(pod: Pod, context: PreflightContext) -> PodWait:
     """Predict the wait of a drain that starts now or later.
 
     A condition that can change counts in full, and the others count as they are. A hold that is
@@ -85,7 +85,7 @@ def _can_change(policy: AnyPolicy, *, is_protected: bool) -> bool:
 
 
 def decide_pod_hold(
-    pod: DrainedPod, policies: Sequence[AnyPolicy], context: PreflightContext
+    pod: Pod, policies: Sequence[AnyPolicy], context: PreflightContext
 ) -> WaitDecision:
     """Decide as the gate would now, for a pod that has started."""
     settings = context.settings
@@ -98,6 +98,6 @@ def decide_pod_hold(
     return decide_hold(hold_of(pod, context), inputs, context.now)
 
 
-def hold_of(pod: DrainedPod, context: PreflightContext) -> EvictionHold:
+def hold_of(pod: Pod, context: PreflightContext) -> EvictionHold:
     """Return the pod's record as the gate would read it now, or an empty one."""
     return reset_clocks(context.holds.get(pod.metadata.uid, EvictionHold()), context.now)

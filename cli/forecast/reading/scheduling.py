@@ -6,7 +6,6 @@ from typing import Final
 
 from cli.connection.unreadable import report_unreadable
 from cli.forecast.objects.pod_fields import decode_pod
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.storage import CsiNode, Storage
 from cli.forecast.reading.replacements import read_templates
 from cli.forecast.scheduling.volumes import needed_drivers
@@ -15,6 +14,7 @@ from cluster.client import Cluster
 from cluster.failures import Forbidden
 from cluster.reads import if_permitted
 from cluster.resources import PODS, Resource
+from drain.objects.pod import Pod
 from rules.model.api import ApiType, ObjectMeta
 
 _CSI_NODES: Final = Resource("storage.k8s.io", "v1", "csinodes")
@@ -27,7 +27,7 @@ class _Claim(ApiType):
 
 async def list_pods_with_gaps(
     cluster: Cluster, namespace: str, denials: list[Forbidden]
-) -> tuple[DrainedPod, ...]:
+) -> tuple[Pod, ...]:
     """List all namespaces if permitted, because their pods share the nodes."""
     list_in = partial(cluster.list, PODS, decode_pod, on_unreadable=report_unreadable)
     found = await if_permitted(list_in(""), denials)

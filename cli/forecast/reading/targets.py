@@ -8,7 +8,6 @@ from typing import NamedTuple
 
 from cli.connection.namespaces import reject_missing_namespace
 from cli.connection.unreadable import report_unreadable
-from cli.forecast.objects.pods import DrainedPod
 from cli.terminal.exits import InputError
 from cluster.client import Cluster, Document
 from cluster.failures import Rejected
@@ -16,6 +15,7 @@ from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NODES, PODS, Resource
 from cluster.responses.listing import as_document
+from drain.objects.pod import Pod
 from rules.text.texts import printable
 
 
@@ -53,10 +53,10 @@ async def find_pods(cluster: Cluster, namespace: str, names: Sequence[str]) -> T
 
 async def list_pods(
     cluster: Cluster, nodes: Iterable[str], selector: str, namespace: str = ""
-) -> list[DrainedPod]:
+) -> list[Pod]:
     """List the pods on ``nodes`` that match the label ``selector``. Raises InputError."""
-    pods: list[DrainedPod] = []
-    list_selected = partial(cluster.list, PODS, DrainedPod, namespace, selector)
+    pods: list[Pod] = []
+    list_selected = partial(cluster.list, PODS, Pod, namespace, selector)
     with _translate_selector_error(selector):
         for node in nodes:
             fields = f"spec.nodeName={node}"

@@ -3,13 +3,13 @@
 from collections import Counter
 from dataclasses import dataclass, field
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.room.capacity import Amounts, Capacity, Shape, fits, subtract
 from cli.forecast.scheduling.constraints import Constraints, Mark, PodSelector
 from cli.forecast.scheduling.filters import PER_NODE_KEYS
 from cli.forecast.scheduling.placement import Placement
 from cli.forecast.scheduling.pools import NewNode, Pool
 from cli.forecast.scheduling.replacements import Drain
+from drain.objects.pod import Pod
 
 
 @dataclass(slots=True, eq=False)
@@ -43,7 +43,7 @@ class Growth:
         self.headroom: dict[Pool, Amounts] = {}
         """What is left of the limits of each pool that has grown."""
 
-    def find(self, pod: DrainedPod, shape: Shape) -> AddedNode | None:
+    def find(self, pod: Pod, shape: Shape) -> AddedNode | None:
         """Prefer a node that was already added, and then one whose room is known."""
         for added in self._added:
             if added.admits(shape) and self._drain.can_use(pod, added.pool, added.new):

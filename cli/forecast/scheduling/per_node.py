@@ -4,10 +4,10 @@ from collections import Counter, defaultdict
 from functools import cache
 from typing import Final, NamedTuple
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.operators import is_custom_resource, is_node_agent
 from cli.forecast.scheduling.filters import taint_toleration
 from cli.forecast.scheduling.placement import Placement
+from drain.objects.pod import Pod
 
 _APP_LABELS: Final = ("app.kubernetes.io/name", "app")
 
@@ -24,13 +24,13 @@ class PerNodePods:
     def __init__(self, placement: Placement) -> None:
         self._placement = placement
         sizes = Counter(pod.workload_key for pod in placement.pods)
-        self._families: defaultdict[_Family, list[DrainedPod]] = defaultdict(list)
+        self._families: defaultdict[_Family, list[Pod]] = defaultdict(list)
         for pod in placement.pods:
             if pod.workload and sizes[pod.workload_key] == 1:
                 self._families[_family(pod)].append(pod)
         self._covers_all_nodes = cache(self._is_on_every_node)
 
-    def __contains__(self, pod: DrainedPod) -> bool:
+    def __contains__(self, pod: Pod) -> bool:
         """Also for other projects' DaemonSets, and for operators that work like one."""
         if pod.controller is None or pod.claims:
             return False
@@ -49,13 +49,13 @@ class PerNodePods:
             for node in self._placement.nodes.values()
         )
 
-    def _may_be_bound(self, pod: DrainedPod) -> bool:
+    def _may_be_bound(self, pod: Pod) -> bool:
         """An operator may set ``nodeName``, which leaves no trace. Others need a selector."""
         rules = self._placement.constraints[pod.key].node_rules
         return is_custom_resource(pod.controller) or len(self._placement.labeled_nodes(rules)) == 1
 
 
-def _family(pod: DrainedPod) -> _Family:
+def _family(pod: Pod) -> _Family:
     labels = pod.metadata.labels
     app = next((labels[key] for key in _APP_LABELS if key in labels), "")
     kind, _, name = pod.workload.partition("/")

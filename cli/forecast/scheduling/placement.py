@@ -9,7 +9,6 @@ from functools import cache
 from typing import NamedTuple
 from zlib import crc32
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.requests import Demand, read_demand
 from cli.forecast.scheduling.constraints import (
     NODE_NAME,
@@ -34,6 +33,7 @@ from cli.forecast.scheduling.filters import (
 from cli.forecast.scheduling.pools import NewNode, Pool, find_pools
 from cli.forecast.state import ClusterState
 from cluster.key import Key
+from drain.objects.pod import Pod
 
 
 class Domains(NamedTuple):
@@ -65,11 +65,11 @@ class Placement:
         constraints = read_constraints(state, pods, self.demands)
         self.constraints = dict(zip((pod.key for pod in pods), constraints, strict=True))
         self.marks = self.count_marks(self.pods)
-        self._counted_pods: defaultdict[PodSelector, list[DrainedPod]] = defaultdict(list)
+        self._counted_pods: defaultdict[PodSelector, list[Pod]] = defaultdict(list)
         for pod in self.pods:
             for selector in self.constraints[pod.key].counted_by:
                 self._counted_pods[selector].append(pod)
-        self.daemons: defaultdict[str, list[DrainedPod]] = defaultdict(list)
+        self.daemons: defaultdict[str, list[Pod]] = defaultdict(list)
         for pod in (each for each in self.pods if each.stays_on_node):
             self.daemons[pod.spec.node_name].append(pod)
         self.pools = find_pools(state.node_autoscalers, state.nodes, self.daemons)
@@ -82,12 +82,12 @@ class Placement:
         self.domains = cache(self._domains)
         self.counted_by_domain = cache(self._counted_by_domain)
 
-    def node_of(self, pod: DrainedPod) -> NodeInfo:
+    def node_of(self, pod: Pod) -> NodeInfo:
         """A pod can outlast its node."""
         name = pod.spec.node_name
         return self.nodes.get(name) or NodeInfo(name, {NODE_NAME: name})
 
-    def count_marks(self, pods: Iterable[DrainedPod]) -> MarkedDomains:
+    def count_marks(self, pods: Iterable[Pod]) -> MarkedDomains:
         marks: MarkedDomains = Counter()
         for pod in pods:
             marks.update(marked_domains(self.constraints[pod.key].marks, self.node_of(pod)))
@@ -166,7 +166,7 @@ class Placement:
         return min(choices, key=len)
 
 
-def _read_demands(state: ClusterState, pods: Iterable[DrainedPod]) -> dict[Key, Demand]:
+def _read_demands(state: ClusterState, pods: Iterable[Pod]) -> dict[Key, Demand]:
     allocatable = {node.metadata.name: node.status.allocatable for node in state.nodes}
     found = {}
     for pod in pods:

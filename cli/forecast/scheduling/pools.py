@@ -17,7 +17,6 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from cli.forecast.objects.autoscalers import NodeAutoscalers, NodeGroup, NodePool
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.requests import MILLI, in_thousandths
 from cli.forecast.scheduling.filters import (
     PER_NODE_KEYS,
@@ -25,7 +24,9 @@ from cli.forecast.scheduling.filters import (
     meets,
     read_node,
 )
-from drain.node import Node, Taint
+from drain.node import Node
+from drain.objects.pod import Pod
+from drain.objects.tolerations import Taint
 from rules.model.policies import LabelRequirement
 
 _NODE_POOL_LABEL: Final = "karpenter.sh/nodepool"
@@ -52,7 +53,7 @@ _NEW_NAME: Final = "(a new node)"
 EXPENDABLE_BELOW: Final = -10
 """The default of cluster-autoscaler's ``--expendable-pods-priority-cutoff``."""
 
-Daemons = Mapping[str, Sequence[DrainedPod]]
+Daemons = Mapping[str, Sequence[Pod]]
 """The pods that each node has because it is a node."""
 
 
@@ -61,7 +62,7 @@ class NewNode:
     node: NodeInfo
     model: Node | None = None
     """The node that it is a copy of. Without one, its room is unknown."""
-    daemons: Sequence[DrainedPod] = ()
+    daemons: Sequence[Pod] = ()
 
 
 @dataclass(frozen=True, slots=True, eq=False)

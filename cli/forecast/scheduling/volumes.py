@@ -5,9 +5,9 @@ Source: pkg/scheduler/framework/plugins/nodevolumelimits of Kubernetes 1.37.2.
 
 from typing import Final
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.objects.storage import PersistentVolume
 from cli.forecast.state import ClusterState
+from drain.objects.pod import Pod
 
 _MIGRATED_TO: Final = "pv.kubernetes.io/migrated-to"
 
@@ -18,7 +18,7 @@ def driver_of(volume: PersistentVolume) -> str:
     return driver or volume.metadata.annotations.get(_MIGRATED_TO, "")
 
 
-def attached_claims(pod: DrainedPod, state: ClusterState) -> dict[str, str]:
+def attached_claims(pod: Pod, state: ClusterState) -> dict[str, str]:
     """Return the driver of each of the pod's claims that has one."""
     ephemeral = (f"{pod.metadata.name}-{each.name}" for each in pod.spec.volumes if each.ephemeral)
     found = {}
@@ -29,7 +29,7 @@ def attached_claims(pod: DrainedPod, state: ClusterState) -> dict[str, str]:
     return found
 
 
-def needed_drivers(pod: DrainedPod, state: ClusterState) -> set[str]:
+def needed_drivers(pod: Pod, state: ClusterState) -> set[str]:
     inline = {each.csi["driver"] for each in pod.spec.volumes if each.csi}
     return inline.union(attached_claims(pod, state).values())
 

@@ -14,9 +14,9 @@ from cluster.failures import ClusterFailure, Forbidden, NotFound
 from cluster.key import Key
 from cluster.resources import NODES
 from cluster.responses.missing_permissions import is_refusal_final
-from drain.disruption.tolerations import Toleration
 from drain.hold.node import DELETED_NODE, TOLERATE_ALL, NodeState, node_state
 from drain.node import Node, NodeDrainState
+from drain.objects.tolerations import Toleration
 from rules.model.decode import DecodeError, decode_model
 from rules.model.lifecycle.states import CLOCK_SKEW
 from rules.rule_parts.installation import RECLAIM_TAINTS

@@ -9,9 +9,9 @@ from cluster.failures import ClusterFailure
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS
 from controller.workloads.claims import ClaimReader
-from drain.disruption.pod_volumes import SpecWithVolumes
 from drain.disruption.surge import SurgeFacts, find_opt_out, find_surge_obstacle
 from drain.disruption.workload_protection import opts_in_to_surge
+from drain.objects.pod_spec import PodSpec
 from rules.model.api import ApiType, ObjectMeta
 from rules.model.decode import decode
 
@@ -27,7 +27,7 @@ class SurgeOutlook(NamedTuple):
 
 class _Template(ApiType):
     metadata: ObjectMeta = ObjectMeta()
-    spec: SpecWithVolumes = SpecWithVolumes()
+    spec: PodSpec = PodSpec()
 
 
 class SurgeOutlookReader:
@@ -46,7 +46,7 @@ class SurgeOutlookReader:
             template = decode(_Template, spec.get("template", {}))
             # Several ready replicas already share their volumes.
             pod = template if spec["replicas"] <= 1 else _Template()
-            names = sorted(pod.spec.claim_names)
+            names = sorted(set(pod.spec.claims))
             claims = [await self._claims.read(Key(namespace, each)) for each in names]
         except ClusterFailure as failure:  # the permissions come with surge
             _log.debug("cannot tell whether a Deployment can surge", name=name, error=str(failure))

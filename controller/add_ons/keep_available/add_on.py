@@ -52,7 +52,6 @@ from controller.workloads.index import (
 from controller.workloads.owners import Scale, scaled_objects
 from controller.workloads.turns import WorkloadTurn, last_turn_call
 from drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
-from drain.disruption.virtual_clusters import host_owner_of
 from drain.disruption.workload_protection import (
     has_one_pod_per_template,
     may_leave_to_pdb,
@@ -68,6 +67,7 @@ from drain.hold.workload_answer import (
     record_answer,
     wants_turn,
 )
+from drain.objects.virtual_clusters import host_owner_of
 from drain.sizes import Sizes, compute_sizes, wants_several
 from rules.model.decode import DecodeError, Encoded
 from rules.model.hold_record import LAPSE_TIME, EvictionHold, Protection, is_recent

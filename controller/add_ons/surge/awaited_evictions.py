@@ -36,7 +36,7 @@ class AwaitedEvictions:
         """Yield the UIDs of the pods that are being replaced, and whose eviction is expected."""
         replacing = surge.pod_uids(ReplacementPhase.ADDING, ReplacementPhase.LEAVING)
         for uid in replacing & observed.pods.keys():
-            pod = observed.pods[uid].for_pdb_check()
+            pod = observed.pods[uid].pdb_check_input
             if not self._states.is_requested(pod.namespace, uid):
                 continue
             if uid in turns or self._states.is_waiting(pod.namespace, uid):

@@ -10,7 +10,6 @@ from typing import Final
 
 from cluster.key import Key
 from controller.add_on_base import AddOnContext
-from controller.add_ons.surge.deployments import ReplicaPod
 from controller.add_ons.surge.model import PodToReplace, ReplacementPhase, Surge
 from controller.add_ons.surge.protection import refusing_pdbs
 from controller.add_ons.surge.reader import ObservedDeployment
@@ -18,6 +17,7 @@ from controller.eviction.routing import WorkItem
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
 from drain.hold.clock import has_reached_limit
 from drain.hold.responders import has_surge_ended
+from drain.objects.pod import Pod
 from rules.model.hold_record import EvictionHold
 
 _STOPPED: Final = "its drain has stopped"
@@ -64,6 +64,6 @@ class StoppedCommands:
             self._enqueue(item, 0.0)
 
 
-def _is_refused(pod: ReplicaPod, observed: ObservedDeployment) -> bool:
-    checked = pod.for_pdb_check()
+def _is_refused(pod: Pod, observed: ObservedDeployment) -> bool:
+    checked = pod.pdb_check_input
     return find_pdb_denial(checked, pdbs_for_pod(checked, observed.pdbs)) is not None

@@ -7,7 +7,7 @@ import pytest
 
 from cli.forecast.prediction.outages import Outage, OutageRemedy
 from cli.forecast.report.building import build_report
-from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.rule_parts.installation import Installation
 from tools.generate.check_scene import HOSTNAME, cluster, node, pod, policy
 

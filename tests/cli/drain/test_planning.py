@@ -19,11 +19,11 @@ from cli.drain.planning import (
     remaining_pods,
 )
 from cli.drain.spec import DrainSpec
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import PreflightContext
 from cli.forecast.preflight.results import check_pod
 from cli.status.overview import Overview, PodEviction, PodSummary, pod_evictions
 from cluster.key import Key
+from drain.objects.pod import Pod
 from rules.model.api import EVICTOR, Eviction, EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import (
@@ -44,16 +44,14 @@ ANOTHER_DEADLINE: Final = (
 )
 
 
-def stored(
-    one: DrainedPod, order: DrainSpec = DRAIN_SPEC, **status: Any
-) -> dict[Key, EvictionRequest]:
+def stored(one: Pod, order: DrainSpec = DRAIN_SPEC, **status: Any) -> dict[Key, EvictionRequest]:
     """The request for ``one`` as the API server has it."""
     document = order.request_document(one) | {"status": {"observedGeneration": 1, **status}}
     document["metadata"]["generation"] = 1
     return {order.request_key(one): decode_model(EvictionRequest, document)}
 
 
-def withdrawn(one: DrainedPod) -> dict[Key, EvictionRequest]:
+def withdrawn(one: Pod) -> dict[Key, EvictionRequest]:
     ((key, request),) = stored(one).items()
     return (
         {key: decode_model(EvictionRequest, {"spec": {"intent": "Withdrawn"}})} if request else {}
@@ -65,7 +63,7 @@ def failed(reason: str) -> dict[str, Any]:
     return {"conditions": [condition | {"lastTransitionTime": format_time(NOW)}]}
 
 
-def eviction_of(one: DrainedPod, status: dict[str, Any]) -> dict[str, PodEviction]:
+def eviction_of(one: Pod, status: dict[str, Any]) -> dict[str, PodEviction]:
     """Return the Eviction of ``one``, whose eviction has been requested."""
     target = {"pod": {"name": one.metadata.name, "uid": one.metadata.uid}}
     document = {"metadata": {"namespace": "shop"}, "spec": {"target": target}, "status": status}
@@ -108,7 +106,7 @@ def test_request_that_ends_in_the_queue_does_not_withdraw_the_drain() -> None:
 
 
 def test_pods_outside_the_drain_are_not_requested() -> None:
-    elsewhere = decode_model(DrainedPod, {"spec": {"nodeName": "node-2"}})
+    elsewhere = decode_model(Pod, {"spec": {"nodeName": "node-2"}})
     ended, daemon = pod(phase="Succeeded"), pod(ownerReferences=[owner("DaemonSet")])
     assert drain_state(elsewhere, ended).is_over
     assert drain_state(WEB, order=DrainSpec(("node-1",), frozenset({"another"}))).is_over

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from cli.drain.spec import DrainSpec
-from cli.forecast.objects.pods import DrainedPod
 from cluster.failures import Unreachable
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import QUEUED_ANNOTATION
 from rules.model.lifecycle.slot_requests import SLOTS_ANNOTATION
@@ -23,7 +23,7 @@ def drained_cluster(*faults):
     cluster.objects["pods"] = []
     for name in ("active", "first", "second"):
         pod = cluster.pod | {"metadata": {"name": name, "namespace": "db", "uid": name}}
-        request = DrainSpec(("old",)).request_document(decode_model(DrainedPod, pod))
+        request = DrainSpec(("old",)).request_document(decode_model(Pod, pod))
         if name != "active":
             marks = {QUEUED_ANNOTATION: "2026-07-01T12:00:00Z", SLOTS_ANNOTATION: "true"}
             request["metadata"]["annotations"] |= marks

@@ -11,11 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cli.connection.controller_settings import read_controller_settings
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight import reasons
 from cli.forecast.preflight.catalog import REASONS
 from cli.forecast.preflight.check import AcceptedRisks, DrainEffect, PreflightContext
 from cli.forecast.preflight.results import PreflightResult, check_pod, responders_that_reported
+from drain.objects.pod import Pod
 from rules.model.api import MIRROR_ANNOTATION, RESPONDERS_ANNOTATION, Eviction
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
@@ -96,9 +96,7 @@ def test_rules_page_lists_all_reasons_in_order() -> None:
         ),
     ],
 )
-def test_drain_flags_decide_which_pods_are_refused(
-    one: DrainedPod, strict: Any, lenient: Any
-) -> None:
+def test_drain_flags_decide_which_pods_are_refused(one: Pod, strict: Any, lenient: Any) -> None:
     assert remarks(check_pod(one, STRICT)) == strict
     if lenient is not ...:
         assert remarks(check_pod(one, LENIENT)) == lenient
@@ -122,7 +120,7 @@ def test_drain_flags_decide_which_pods_are_refused(
     ],
 )
 def test_misplaced_responders_that_still_run_only_give_a_warning(
-    one: DrainedPod,
+    one: Pod,
     mode: ApiMode,
     is_misplaced: bool,  # noqa: FBT001
 ) -> None:
@@ -245,7 +243,7 @@ PODS: Final = st.builds(
 
 @given(PODS, FLAGS, st.lists(st.builds(budget, allowed=st.integers(-1, 2)), max_size=2))
 def test_adding_a_flag_never_refuses_more_pods(
-    one: DrainedPod, permits: AcceptedRisks, budgets: list[Any]
+    one: Pod, permits: AcceptedRisks, budgets: list[Any]
 ) -> None:
     """Also, a pod that stays gets no other remark, no responders and no PDB."""
     context = PreflightContext(NOW, permits, tuple(budgets), ApiMode.NATIVE, frozenset())

@@ -17,9 +17,10 @@ from controller.add_ons.gate_requests.queue_planning import (
 )
 from controller.add_ons.gate_requests.surge_line import NO_LINE
 from drain.disruption.pdb_outlook import recount
-from drain.disruption.pdbs import DisruptionBudget, PodForPdbCheck
+from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.slots import EvictionCandidate
 from drain.node import NodeDrainState
+from drain.objects.pod import PodForPdbCheck
 from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import (

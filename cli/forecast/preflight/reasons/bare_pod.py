@@ -8,16 +8,16 @@ Admitted: a pod of a StatefulSet
 Refused: a pod created by kubectl run, without --force
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if pod.controller is not None:
         return None
     if context.permits.force:

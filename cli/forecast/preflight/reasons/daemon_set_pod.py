@@ -11,16 +11,16 @@ Admitted: a pod of a Deployment
 Refused: a pod of a DaemonSet, without --ignore-daemonsets
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     owner = pod.controller
     if owner is None or not pod.is_daemon:
         return None

@@ -11,16 +11,16 @@ Admitted: {status: {phase: Running}}
 Refused: {status: {phase: Succeeded}}, which is skipped
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, _: PreflightContext) -> CheckFinding | None:
     if pod.has_ended and not pod.is_terminating:
         return CheckFinding(DrainEffect.LEAVE, "has ended")
     return None

@@ -9,16 +9,16 @@ Admitted: a pod without schedulingGroup
 Refused: {schedulingGroup: {podGroupName: training}}
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, _: PreflightContext) -> CheckFinding | None:
     if pod.spec.scheduling_group is None:
         return None
     return CheckFinding(

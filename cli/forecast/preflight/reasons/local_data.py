@@ -8,16 +8,16 @@ Admitted: {volumes: [{name: data, persistentVolumeClaim: {claimName: db-0}}]}
 Refused: {volumes: [{name: data, emptyDir: {}}]}, without --delete-emptydir-data
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if all(volume.empty_dir is None for volume in pod.spec.volumes):
         return None
     if context.permits.delete_emptydir_data:

@@ -6,16 +6,16 @@ Admitted: a pod created through the API
 Refused: a pod with the annotation kubernetes.io/config.mirror, which is skipped
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, _: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, _: PreflightContext) -> CheckFinding | None:
     return CheckFinding(DrainEffect.LEAVE, "is a static pod") if pod.is_static else None
 
 

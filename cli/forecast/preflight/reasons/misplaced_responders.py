@@ -13,13 +13,13 @@ Admitted: spec.evictionResponders in native mode
 Refused: only the annotation in native mode
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 from rules.admission.responders import effective_responders_pod, responders_of
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.rule_parts.mutation import ApiMode
@@ -33,7 +33,7 @@ _PLACES = {
 """The right and the wrong place for each API mode."""
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if not pod.responders:
         return None
     settings = context.settings
@@ -50,7 +50,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return None
 
 
-def _is_ignored(pod: DrainedPod, mode: ApiMode) -> bool:
+def _is_ignored(pod: Pod, mode: ApiMode) -> bool:
     return not responders_of(effective_responders_pod(pod, mode))
 
 

@@ -12,7 +12,6 @@ Admitted: {disruptionsAllowed: 1}
 Refused: {minAvailable: 1} for the primary of a database with two standbys
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -21,15 +20,16 @@ from cli.forecast.preflight.check import (
 )
 from cli.forecast.preflight.operators import Operator, find_operator
 from cli.forecast.preflight.spent_pdb import find_spent_pdb
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if (operator := _awaited_operator(pod, context)) is None:
         return None
     return CheckFinding(DrainEffect.WARN, operator.behavior, operator.remedy)
 
 
-def _awaited_operator(pod: DrainedPod, context: PreflightContext) -> Operator | None:
+def _awaited_operator(pod: Pod, context: PreflightContext) -> Operator | None:
     if spent := find_spent_pdb(pod, context):
         return spent.operator if spent.waits_for_operator else None
     budgets = context.pdbs_of(pod)

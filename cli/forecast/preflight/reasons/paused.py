@@ -15,7 +15,6 @@ Admitted: a pod without responders or a policy
 Refused: a pod with a responder, after usher pause
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -25,9 +24,10 @@ from cli.forecast.preflight.check import (
 from cli.forecast.preflight.upstream import TURN_OFF_UPSTREAM, responders_in_order
 from cli.forecast.preflight.waits import selecting_policies
 from drain.hold.responders import may_disrupt
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if not (context.settings.is_paused and pod.has_started):
         return None
     if context.is_requested and (effect := _upstream_effect(pod, context)):
@@ -41,7 +41,7 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
     return CheckFinding(DrainEffect.BLOCK, "stays while Usher is paused", "run 'usher resume'")
 
 
-def _upstream_effect(pod: DrainedPod, context: PreflightContext) -> str:
+def _upstream_effect(pod: Pod, context: PreflightContext) -> str:
     if not context.settings.is_standing_down:
         return ""
     if pod.metadata.namespace in context.ungated:

@@ -10,16 +10,16 @@ Admitted: {disruptedPods: {}}
 Refused: {disruptedPods: {db-0: "2026-07-01T12:00:00Z"}}, while a new db-0 is ready
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if pod.key not in context.behind_recent_evictions:
         return None
     return CheckFinding(

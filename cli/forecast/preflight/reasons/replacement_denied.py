@@ -14,18 +14,18 @@ Admitted: a pod with three responders, under a response-budget of 2 with warn
 Refused: the same with deny
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 from rules.admission.responders import effective_responders_pod, responder_list_error
 from rules.text.hazards import RESTARTS
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if denial := context.denied_replacements.get(pod.key):
         if not context.keeps_denied_pods:
             return CheckFinding(DrainEffect.WARN, denial.problem, denial.remedy)

@@ -11,7 +11,6 @@ Refused: one for {app: db} and one for {tier: data}, and a pod with both labels
 
 from collections.abc import Sequence
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -20,9 +19,10 @@ from cli.forecast.preflight.check import (
 )
 from cli.forecast.preflight.operators import pdb_owner
 from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     budgets = context.pdbs_of(pod)
     if len(budgets) < 2:  # noqa: PLR2004 - "several"
         return None

@@ -22,7 +22,6 @@ import math
 from collections.abc import Iterator
 
 from cli.forecast.objects.pdb_index import pdb_key
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -44,6 +43,7 @@ from drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
 from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.workload_protection import is_service, opts_out_of_surge
+from drain.objects.pod import Pod
 from rules.text.hazards import (
     IF_IT_CAN_RUN_TWICE,
     IF_IT_MAY_GO_DOWN,
@@ -51,7 +51,7 @@ from rules.text.hazards import (
 )
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     spent = find_spent_pdb(pod, context)
     if spent is None or spent.waits_for_operator:
         return None
@@ -72,8 +72,8 @@ def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
 
 
 def _explain_block(
-    pod: DrainedPod, spent: SpentPdb, context: PreflightContext
-) -> tuple[str, str, DrainedPod | None]:
+    pod: Pod, spent: SpentPdb, context: PreflightContext
+) -> tuple[str, str, Pod | None]:
     """Return the cause, the remedy, and the awaited pod if it cannot be scheduled."""
     budget, cause = spent.budget, spent.reason
     if member := spent.unready_member:
@@ -96,7 +96,7 @@ def _join_alternatives(remedies: Iterator[str]) -> str:
     return ". Or ".join(remedies).replace(". Or if ", ". Or, if ")
 
 
-def _remedies(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
+def _remedies(pod: Pod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
     budget, status = spent.budget, spent.budget.status
     is_editable = pdb_owner(budget) is None
     if budget.sync_error or status.expected_pods == 0 < status.current_healthy:
@@ -150,7 +150,7 @@ def _relax(edit: str, spent: SpentPdb, *, is_only_pod: bool) -> str:
     return remedy_for_pdb(spent.budget, edit, IF_IT_MAY_GO_DOWN)
 
 
-def _higher_maximum(pod: DrainedPod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
+def _higher_maximum(pod: Pod, spent: SpentPdb, context: PreflightContext) -> Iterator[str]:
     """Yield the remedy that lets surge open the PDB, and leaves the autoscaler's minimum alone."""
     key, status = pod.workload_key, spent.budget.status
     needs_one_pod = status.current_healthy == status.desired_healthy
@@ -159,9 +159,7 @@ def _higher_maximum(pod: DrainedPod, spent: SpentPdb, context: PreflightContext)
         yield f"raise only the maximum of {autoscaler} to {maximum + 1}, so that surge adds a pod"
 
 
-def _more_replicas(
-    pod: DrainedPod, budget: DisruptionBudget, context: PreflightContext
-) -> Iterator[str]:
+def _more_replicas(pod: Pod, budget: DisruptionBudget, context: PreflightContext) -> Iterator[str]:
     """Yield the remedy of scaling up, if there is a replica count that opens the PDB."""
     minimum = budget.spec.min_available
     if minimum is None or not is_service(pod.workload, pod.spec.restart_policy):

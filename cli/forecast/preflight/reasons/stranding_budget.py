@@ -13,7 +13,6 @@ Admitted: {maxUnavailable: 1, unhealthyPodEvictionPolicy: AlwaysAllow} for one r
 Refused: {maxUnavailable: 1} for one replica with a responder
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -25,9 +24,10 @@ from drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from drain.disruption.pdb_outlook import needs_always_allow
 from drain.disruption.pdbs import find_pdb_denial
 from drain.hold.responders import may_disrupt
+from drain.objects.pod import Pod
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     pdb_input = pod.pdb_check_input
     budgets = context.pdbs_of(pod)
     if not budgets or find_pdb_denial(pdb_input, budgets) is not None:

@@ -13,13 +13,13 @@ Refused: a responder whose name is misspelled
 
 from typing import Final
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.text.hazards import BEFORE_SURGE
@@ -29,7 +29,7 @@ _REMEDY: Final = "check their names and logs"
 _SURGE_REMEDY: Final = f"{BEFORE_SURGE} set the chart value surge.enabled=true"
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if context.heard is None:
         return None
     known = context.heard | {WAIT_RESPONDER}

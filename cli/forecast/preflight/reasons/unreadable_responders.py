@@ -12,18 +12,18 @@ Admitted: [{name: db.acme.io/failover, priority: 10000}]
 Refused: [{name: failover}]
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
     PreflightCheck,
     PreflightContext,
 )
+from drain.objects.pod import Pod
 from rules.admission.responders import effective_responders_pod, responder_list_error
 from rules.text.hazards import RESTARTS
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     problem = responder_list_error(effective_responders_pod(pod), context.now)
     if problem is None:
         return None

@@ -12,7 +12,6 @@ Admitted: a held pod whose first responder is wait.usher.dev/policy
 Refused: a held pod without responders, while Usher stands down
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -25,11 +24,12 @@ from cli.forecast.preflight.upstream import (
     why_request_skips_wait,
 )
 from cli.forecast.preflight.waits import predict_wait
+from drain.objects.pod import Pod
 from rules.model.policies import WAIT_RESPONDER
 from rules.text.hazards import RESTARTS
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     if not context.settings.is_standing_down or why_request_skips_wait(pod, context):
         return None
     if WAIT_RESPONDER in responders_in_order(pod, context) or not predict_wait(pod, context).limit:

@@ -12,7 +12,6 @@ Refused: the same pod with controller.evictionDeadline, while Usher stands down
 
 from datetime import timedelta
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -21,10 +20,11 @@ from cli.forecast.preflight.check import (
 )
 from cli.forecast.preflight.upstream import TURN_OFF_UPSTREAM, responders_in_order
 from cli.forecast.preflight.waits import predict_wait
+from drain.objects.pod import Pod
 from rules.text.times import format_duration
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     deadline = context.settings.eviction_deadline
     if not context.settings.is_standing_down or deadline == timedelta.max:
         return None

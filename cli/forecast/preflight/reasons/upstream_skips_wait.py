@@ -14,7 +14,6 @@ Admitted: a held pod whose first responder is wait.usher.dev/policy
 Refused: a held pod with only a failover responder, while Usher stands down
 """
 
-from cli.forecast.objects.pods import DrainedPod
 from cli.forecast.preflight.check import (
     CheckFinding,
     DrainEffect,
@@ -23,11 +22,12 @@ from cli.forecast.preflight.check import (
 )
 from cli.forecast.preflight.upstream import TURN_OFF_UPSTREAM, why_request_skips_wait
 from cli.forecast.preflight.waits import predict_wait
+from drain.objects.pod import Pod
 from rules.model.policies import WAIT_RESPONDER
 from rules.text.hazards import RESTARTS
 
 
-def _check(pod: DrainedPod, context: PreflightContext) -> CheckFinding | None:
+def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     cause = why_request_skips_wait(pod, context)
     if not cause or not (wait := predict_wait(pod, context)).limit:
         return None

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from cluster.key import Key
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
-from drain.disruption.tolerations import tolerates
+from drain.objects.tolerations import tolerates
 from rules.model.api import (
     MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,

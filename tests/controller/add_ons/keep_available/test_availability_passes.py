@@ -11,7 +11,7 @@ from cluster.failures import ServerFailure
 from cluster.key import Key
 from controller.add_ons.keep_available import add_on
 from controller.eviction.routing import WorkItem
-from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.model.api import PodReference
 from rules.model.decode import DecodeError
 from rules.model.hold_record import HoldSpec, Phase, Protection

@@ -12,7 +12,7 @@ from controller.add_ons.keep_available.virtual_records import (
     virtual_cluster_pods,
 )
 from controller.eviction.caches import read_pod
-from drain.disruption.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
+from drain.objects.virtual_clusters import NAMESPACE_LABEL, OWNERS_ANNOTATION
 from rules.model.decode import decode_model
 from rules.model.hold_record import EvictionHold
 

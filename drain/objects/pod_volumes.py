@@ -1,4 +1,4 @@
-"""Finds the volumes that outlive a pod: its claims, and the others that it writes to.
+"""A pod's volumes, and which of them outlive it.
 
 A volume without a claim has no access modes, so nothing says that it can take a second writer.
 Source: ``VolumeSource`` in k8s.io/api/core/v1 of Kubernetes 1.37.2.
@@ -10,7 +10,6 @@ from typing import Any
 from msgspec import field, to_builtins
 
 from rules.model.api import ApiType
-from rules.model.pod_parts import SpecWithNodeName
 
 
 class _Source(ApiType):
@@ -47,6 +46,8 @@ class _LastingSources(ApiType):
 class Volume(_LastingSources):
     name: str = ""
     persistent_volume_claim: Any = None
+    empty_dir: Any = None
+    ephemeral: Any = None
 
 
 class VolumeMount(ApiType):
@@ -54,35 +55,8 @@ class VolumeMount(ApiType):
     read_only: bool = False
 
 
-class _Container(ApiType):
-    volume_mounts: tuple[VolumeMount, ...] = ()
-
-
-class SpecWithVolumes(SpecWithNodeName):
-    volumes: tuple[Volume, ...] = ()
-    containers: tuple[_Container, ...] = ()
-    init_containers: tuple[_Container, ...] = ()
-
-    @property
-    def claim_names(self) -> set[str]:
-        claims = filter(None, (each.persistent_volume_claim for each in self.volumes))
-        return {each["claimName"] for each in claims}
-
-    @property
-    def written_volumes(self) -> set[str]:
-        """Describe each lasting volume that a container can write to, as in ``nfs volume data``."""
-        containers = (*self.init_containers, *self.containers)
-        mounts = (*each.volume_mounts for each in containers)
-        written = {mount.name for mount in mounts if not mount.read_only}
-        return {
-            f"{type_} volume {volume.name}"
-            for volume in self.volumes
-            if volume.name in written
-            for type_ in _writable_types(volume)
-        }
-
-
-def _writable_types(volume: Volume) -> Iterator[str]:
+def writable_types(volume: Volume) -> Iterator[str]:
+    """Yield the type of a volume that outlives its pod, unless it is read-only or a claim."""
     for type_, source in to_builtins(volume).items():
         if type_ in _LastingSources.__struct_encode_fields__ and not source.get("readOnly"):
             yield type_

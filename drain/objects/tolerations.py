@@ -3,10 +3,16 @@
 Source: ``ToleratesTaint`` in core/v1/toleration.go of Kubernetes 1.37.2.
 """
 
+from collections.abc import Iterable
 from typing import Protocol
 
 from rules.model.api import ApiType
-from rules.model.pod_parts import SpecWithNodeName
+
+
+class Taint(ApiType):
+    key: str = ""
+    value: str = ""
+    effect: str = ""
 
 
 class KeyedToleration(Protocol):
@@ -27,10 +33,14 @@ class Toleration(ApiType):
     operator: str = ""
     value: str = ""
     effect: str = ""
+    toleration_seconds: int | None = None
 
 
-class SpecWithTolerations(SpecWithNodeName):
-    tolerations: tuple[Toleration, ...] = ()
+def is_tolerated(taint: Taint, tolerations: Iterable[Toleration]) -> bool:
+    return any(
+        each.effect in ("", taint.effect) and tolerates(each, taint.key, taint.value)
+        for each in tolerations
+    )
 
 
 def tolerates(toleration: KeyedToleration, key: str, value: str) -> bool:
