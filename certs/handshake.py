@@ -51,7 +51,8 @@ async def fetch_certificate(
     if not trusted:
         return PresentedCertificate(leaf)
     verifying = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    verifying.verify_flags |= ssl.VERIFY_X509_STRICT
+    # Like an API server, trust an intermediate CA without its root, and skip the strict checks.
+    verifying.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     try:
         verifying.load_verify_locations(cadata=trusted.decode("ascii", errors="ignore"))
         leaf = await _handshake(address, verifying, name or address.host)

@@ -45,20 +45,15 @@ class FileModel(BaseModel):
         return value
 
 
-def load_model[ModelT: BaseModel](
-    model: type[ModelT], name: str, data: bytes, *, lenient: bool = False
-) -> ModelT:
-    """Parse and validate the content of the file ``name``. Raises FileError with all errors.
-
-    ``lenient`` tolerates YAML tags and duplicate keys.
-    """
+def load_model[ModelT: BaseModel](model: type[ModelT], name: str, data: bytes) -> ModelT:
+    """Parse and validate the content of the file ``name``. Raises FileError with all errors."""
     document = read_document(name, data)
     try:
         result = model.model_validate(document.value)
     except ValidationError as error:
         found = validation_problems(model, document, error)
         raise file_error(name, [*document.problems, *found]) from None
-    if document.problems and not lenient:
+    if document.problems:
         raise file_error(name, document.problems)
     return result
 

@@ -17,6 +17,7 @@ import pytest
 from certs.contents import StoreContents, decode
 from cli.commands.certs import command as group
 from tests.cli.conftest import Usher, usher
+from tests.cluster.authority import HOST, Signed
 from tests.fakes.certificate_cluster import START
 
 __all__ = ["usher"]
@@ -282,3 +283,17 @@ def test_inspect_accepts_non_ascii_comments_in_a_ca_bundle(usher):
         Path("bundle").write_bytes("ü".encode())
         run = usher("certs", "inspect", "--address", address, "--ca", "bundle")
         assert "must be certificates in PEM" in run.stderr
+
+
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+@pytest.mark.parametrize("trusted", ["root without key usage", "intermediate without its root"])
+def test_inspect_accepts_the_cas_that_an_api_server_accepts(usher, trusted):
+    root = Signed.make("root", is_authority=True, names_usage=False, has_identifiers=False)
+    middle = Signed.make("middle", root, is_authority=True)
+    leaf = Signed.make("webhook", middle)
+    Path("tls.crt").write_bytes(leaf.pem + middle.pem)
+    Path("tls.key").write_bytes(leaf.key_pem)
+    Path("ca.crt").write_bytes(root.pem if trusted.startswith("root") else middle.pem)
+    with _serving(".") as address:
+        run = usher("certs", "inspect", "--address", address, "--ca", "ca.crt", "--name", HOST)
+    assert (run.exit_code, run.stdout.splitlines()[-1]) == (0, "all checks passed")

@@ -10,8 +10,9 @@ import yaml
 from cluster.connection.kubeconfig import (
     ConfigurationError,
     Kubeconfig,
-    context_settings,
+    configuration_errors,
     find_kubeconfig,
+    merge_files,
     read_files,
 )
 
@@ -44,6 +45,11 @@ def write(tmp_path: Path) -> Write:
     return write
 
 
+def select(files, context):
+    with configuration_errors():
+        return merge_files(read_files(files)).select(context)
+
+
 def variable(*files: Path) -> dict[str, str]:
     return {"KUBECONFIG": ":".join(map(str, files))}
 
@@ -65,12 +71,12 @@ def test_first_file_that_defines_an_entry_wins(write: Write, tmp_path: Path) -> 
     found = find_kubeconfig(None, "", variable(first, missing, second))
     assert found == Kubeconfig((first, missing, second), "y", "db")
     assert found is not None
-    settings = context_settings(read_files(found.files), "y")
-    assert settings["clusters"][0]["cluster"]["server"] == "https://y.b/second"
+    settings = select(found.files, "y")
+    assert settings.cluster["server"] == "https://y.b/second"
     # Paths are relative to the kubeconfig that contains them.
-    assert settings["users"][0]["user"]["tokenFile"] == str(second.parent / "token")
-    settings = context_settings(read_files(found.files), "x")
-    assert settings["clusters"][0]["cluster"]["server"] == "https://x.a/first"
+    assert settings.user["tokenFile"] == str(second.parent / "token")
+    settings = select(found.files, "x")
+    assert settings.cluster["server"] == "https://x.a/first"
 
 
 def test_the_first_current_context_counts(write: Write) -> None:
@@ -85,8 +91,8 @@ def test_context_stays_the_same_when_current_context_changes(write: Write) -> No
     found = find_kubeconfig(file, "", {})
     assert found is not None
     write("config", "x", "y", current="y")
-    settings = context_settings(read_files(found.files), found.context)
-    assert settings["clusters"][0]["cluster"]["server"] == "https://x.config"
+    settings = select(found.files, found.context)
+    assert settings.cluster["server"] == "https://x.config"
 
 
 def test_service_account_is_used_only_without_a_kubeconfig(write: Write, tmp_path: Path) -> None:
@@ -100,6 +106,7 @@ def test_invalid_kubeconfig_error_names_the_cause(write: Write, tmp_path: Path) 
     file, missing = write("config", "x", "y"), tmp_path / "missing"
     (tmp_path / "broken").write_text("a: [")
     (tmp_path / "list").write_text("[]\n- 1")
+    (tmp_path / "conflict").write_text("a: b\n<<<<<<< HEAD\nc: d\n")
     (tmp_path / "nameless").write_text("contexts: [{}]")
     for named, context, environment, words in (
         (None, "", variable(missing), f"no kubeconfig ({missing})"),
@@ -110,6 +117,7 @@ def test_invalid_kubeconfig_error_names_the_cause(write: Write, tmp_path: Path) 
         (None, "z", POD, "there is no context 'z'"),
         (tmp_path / "broken", "", {}, "broken:1: must be valid YAML"),
         (tmp_path / "list", "", {}, "list:2: must be valid YAML"),
+        (tmp_path / "conflict", "", {}, "found git merge conflict markers"),
         (tmp_path / "nameless", "", {}, "nameless:1: contexts[0].name: is required"),
         (tmp_path, "", {}, "Is a directory"),
     ):
@@ -125,7 +133,7 @@ def test_context_with_a_missing_cluster_or_user_is_an_error(write: Write) -> Non
     ):
         file = write("config", "x", **context)
         with pytest.raises(ConfigurationError, match=words):
-            context_settings(read_files([file]), "x")
+            select([file], "x")
 
 
 def test_exec_plugin_path_is_relative_to_the_kubeconfig(tmp_path: Path) -> None:
@@ -136,8 +144,8 @@ def test_exec_plugin_path_is_relative_to_the_kubeconfig(tmp_path: Path) -> None:
             "users": [{"name": "x", "user": {"exec": {"command": command}}}],
         }
         (tmp_path / "config").write_text(yaml.safe_dump(content))
-        settings = context_settings(read_files([tmp_path / "config"]), "x")
-        assert settings["users"][0]["user"]["exec"]["command"] == placed
+        settings = select([tmp_path / "config"], "x")
+        assert settings.user["exec"]["command"] == placed
 
 
 def test_kubeconfig_is_found_in_windows_home_folders(write: Write, tmp_path: Path) -> None:

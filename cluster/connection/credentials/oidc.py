@@ -18,10 +18,11 @@ from urllib.parse import quote_plus
 
 import aiohttp
 import structlog
+from usher_responder._kubeconfig import Settings
 
 from cluster import clock
 from cluster.connection.chosen_proxy import choose_proxy
-from cluster.connection.kubeconfig import ConfigurationError, Settings
+from cluster.connection.kubeconfig import ConfigurationError
 from cluster.connection.tls import TlsSettings, make_connector, tls_context
 from cluster.files.content import read_file
 from cluster.responses.decoding import describe_error
