@@ -1,4 +1,4 @@
-"""Decoded lists, and reads that tolerate a missing object or permission."""
+"""Reads that tolerate a missing object or permission."""
 
 from collections.abc import Awaitable
 from typing import Any
@@ -7,7 +7,6 @@ from cluster.client import Cluster, Document
 from cluster.failures import Forbidden, NotFound, Unauthenticated
 from cluster.key import Key
 from cluster.resources import Resource
-from rules.model.api import ApiType
 
 
 async def get_or_none(
@@ -29,9 +28,3 @@ async def if_permitted[T](read: Awaitable[T], denials: list[Forbidden]) -> T | N
     except Forbidden as denied:
         denials.append(denied)
         return None
-
-
-async def list_decoded[ModelT: ApiType](
-    cluster: Cluster, resource: Resource, model: type[ModelT], namespace: str = "", **options: Any
-) -> tuple[ModelT, ...]:
-    return await cluster.list(resource, model, namespace, **options)

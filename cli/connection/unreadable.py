@@ -1,21 +1,18 @@
-"""List the objects that a command can decode, and name the others.
+"""Name the objects that a command cannot decode, so that it can go on with the others.
 
 A tenant can store values that no model accepts. Such an object must not end a command for everyone,
 and must not pass for absent either.
 """
 
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from cli.terminal.log_lines import echo_inert
 from cluster.caches.store import decode_metadata
-from cluster.client import Cluster
 from cluster.resources import Resource
-from rules.model.api import ApiType
-from rules.model.decode import DecodeError, Encoded, decode
+from rules.model.decode import DecodeError, Encoded
 from rules.text.texts import printable
 
 
@@ -69,24 +66,3 @@ def collect_unreadable() -> Iterator[list[UnreadableObject]]:
 def report_unreadable(resource: Resource, document: Encoded, error: DecodeError) -> None:
     """Let a list go on without this object, and name it: see :func:`collect_unreadable`."""
     _report.get()(_describe(resource, document, error))
-
-
-async def read_each[T](
-    cluster: Cluster,
-    resource: Resource,
-    read: Callable[[Encoded], T],
-    namespace: str = "",
-    **options: Any,
-) -> AsyncIterator[T]:
-    """Yield what ``read`` returns for each listed object, unless it raises DecodeError."""
-    listing = cluster.list(resource, read, namespace, on_unreadable=report_unreadable, **options)
-    async for each in listing:
-        yield each
-
-
-async def list_readable[ModelT: ApiType](
-    cluster: Cluster, resource: Resource, model: type[ModelT], namespace: str = "", **options: Any
-) -> tuple[ModelT, ...]:
-    """Decode what :meth:`Cluster.list` lists with these ``options``."""
-    listed = read_each(cluster, resource, partial(decode, model), namespace, **options)
-    return tuple([each async for each in listed])

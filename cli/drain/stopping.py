@@ -16,6 +16,7 @@ from cli.drain.withdrawal import MAX_CALLS, withdraw_request
 from cli.forecast.reading.targets import list_pods
 from cli.status.live import StatusCache
 from cli.status.overview import PodFilter
+from cluster.backoff import retry
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.key import Key, PodId
@@ -158,18 +159,20 @@ class DrainStop:
             with suppress(ClusterFailure):
                 await write
         key = self._spec.request_key(pod)
-        while True:
-            try:
-                async with self._calls:
-                    did_exist = await withdraw_request(self._cluster, key, DryRun.NONE)
-            except ClusterFailure as failure:
-                result.remaining[pod.key] = str(failure)
-                await asyncio.sleep(_RETRY_SECONDS)
-            else:
-                del result.remaining[pod.key]
-                if did_exist:
-                    self._withdrawn.append(pod)
-                return
+
+        async def withdraw() -> bool:
+            async with self._calls:
+                return await withdraw_request(self._cluster, key, DryRun.NONE)
+
+        def note(failure: ClusterFailure) -> None:
+            result.remaining[pod.key] = str(failure)
+
+        did_exist = await retry(
+            withdraw, on=ClusterFailure, delay=lambda *_: _RETRY_SECONDS, report=note
+        )
+        del result.remaining[pod.key]
+        if did_exist:
+            self._withdrawn.append(pod)
 
 
 def _target_of(request: EvictionRequest) -> PodId:

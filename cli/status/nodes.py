@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 from cli.connection.controller_settings import ControllerSettings
-from cli.connection.unreadable import collect_unreadable, list_readable
+from cli.connection.unreadable import collect_unreadable, report_unreadable
 from cli.forecast.objects.hold_storage import QUOTAS, REQUEST_COUNT, find_full_quotas
 from cli.forecast.objects.quotas import ResourceQuota
 from cli.forecast.preflight.check import PreflightContext
@@ -81,7 +81,9 @@ class NodeStatusCache(StatusCache[PartialPod]):
             ]
             if pods := await list_pods(cluster, nodes, "", namespace):
                 context = replace(context, holds=holds_by_pod_uid(self.holds(), pods))
-                pdbs = await list_readable(cluster, DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+                pdbs = await cluster.list(
+                    DISRUPTION_BUDGETS, DisruptionBudget, namespace, on_unreadable=report_unreadable
+                )
                 context = replace(context, budgets=pdbs)
                 context = await complete_context(cluster, context, pods, namespace, unread)
         except Forbidden as denied:
@@ -93,7 +95,9 @@ class NodeStatusCache(StatusCache[PartialPod]):
 
     async def _list_quotas(self) -> tuple[Sequence[ResourceQuota], list[str]]:
         """Return the quotas, or describe the missing permission to list them."""
-        read = list_readable(self.cluster, QUOTAS, ResourceQuota, self._selection.namespace)
+        read = self.cluster.list(
+            QUOTAS, ResourceQuota, self._selection.namespace, on_unreadable=report_unreadable
+        )
         try:
             return await read, []
         except Forbidden as denied:

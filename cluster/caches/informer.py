@@ -4,6 +4,7 @@ import asyncio
 from asyncio import sleep
 from collections.abc import Callable, Iterable
 from contextlib import aclosing, suppress
+from functools import partial
 from time import monotonic
 from typing import Any, Final
 
@@ -11,7 +12,7 @@ import structlog
 from cachetools import LRUCache
 from prometheus_client import Counter
 
-from cluster.backoff import jittered, retry_after
+from cluster.backoff import backoff_delays, jittered, retry, retry_after
 from cluster.caches.store import (
     Change,
     CompactCachedObject,
@@ -103,7 +104,7 @@ class Informer[ValueT]:
         self._errors = FailureLog()
         self._undecodable: LRUCache[tuple[Key, str], None] = LRUCache(_MAX_UNDECODABLE)
         """The key and UID of each object that has been logged as undecodable."""
-        self._backoff = _FIRST_BACKOFF
+        self._backoff = backoff_delays(_FIRST_BACKOFF, _MAX_BACKOFF)
         self._is_watchable = True
         """Whether the last watch worked. If not, relists back off."""
         self._last_logged = ""
@@ -175,16 +176,14 @@ class Informer[ValueT]:
             self._watch_timeout.reschedule(0)
 
     async def _current_version(self) -> int:
-        while True:
-            try:
-                return parse_resource_version(await self._cluster.version(self.resource))
-            except ClusterFailure as failure:
-                _log.info(
-                    "cannot get the resource version",
-                    resource=str(self.resource),
-                    error=str(failure),
-                )
-                await sleep(jittered(max(_FIRST_BACKOFF, retry_after(failure))))
+        log = _log.bind(resource=str(self.resource))
+        version = await retry(
+            partial(self._cluster.version, self.resource),
+            on=ClusterFailure,
+            delay=lambda failure, _: jittered(max(_FIRST_BACKOFF, retry_after(failure))),
+            report=lambda failure: log.info("cannot get the resource version", error=str(failure)),
+        )
+        return parse_resource_version(version)
 
     async def _wait_for_version(self, version: int) -> None:
         while self.store.synced_version < version:
@@ -343,7 +342,7 @@ class Informer[ValueT]:
         self.last_contact = monotonic()
         self._progress.set()
         if self._is_watchable:
-            self._backoff = _FIRST_BACKOFF
+            self._backoff = backoff_delays(_FIRST_BACKOFF, _MAX_BACKOFF)
         if self._last_logged:
             _log.info("the resource can be read again", resource=str(self.resource))
         self.not_ready_reason, self.stale_reason, self._last_logged = None, None, ""
@@ -357,8 +356,7 @@ class Informer[ValueT]:
             # The API may have changed, so relist. Keep the cache: an API server that has just
             # started briefly serves no custom resources.
             self._version = ""
-        await sleep(jittered(max(self._backoff, retry_after(failure))))
-        self._backoff = min(self._backoff * 2, _MAX_BACKOFF)
+        await sleep(jittered(max(next(self._backoff), retry_after(failure))))
 
     def _report(self, failure: ClusterFailure) -> None:
         self._count_failure(failure)

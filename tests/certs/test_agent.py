@@ -20,6 +20,7 @@ from certs.injection import CaBundleClient
 from certs.issue import issue_authority
 from certs.renewal import WAIT
 from certs.store import DirectoryStore, VersionedFiles
+from cluster import backoff
 from cluster.failures import Unreachable
 from tests.certs.programs import Program
 from tests.e2e.waiting import eventually
@@ -176,6 +177,7 @@ async def _pauses(agent: Agent, count: int, monkeypatch: pytest.MonkeyPatch) -> 
             raise asyncio.CancelledError
 
     patch_sleep(monkeypatch, certs.agent, sleep)
+    patch_sleep(monkeypatch, backoff, sleep)
     with suppress(asyncio.CancelledError):
         await agent.run()
     return pauses

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from cluster import backoff
 from cluster.admission.facts import MAX_CACHED, CachingStateFinder, ClusterLookupError
 from cluster.admission.lookups import LookupClient
-from cluster.backoff import retry_delay
 from cluster.failures import ClusterFailure, Forbidden, ServerFailure, TooManyRequests, Unreachable
 from cluster.responses.missing_permissions import AuthorizerFailure
 from rules.model.facts import (
@@ -29,6 +29,7 @@ from rules.model.facts import (
 )
 from rules.model.request import User
 from tests.builders.reviews import POD_UID
+from tests.fakes.virtual_time import patch_sleep
 from webhook.metrics import WebhookMetrics
 
 RESPOND = responder_permission("db.acme.io/failover", "db")
@@ -162,11 +163,10 @@ def pauses(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     """The waits before further tries, which take no time."""
     told: list[float] = []
 
-    def skip(failure: ClusterFailure, wait: float) -> float:
-        told.append(retry_delay(failure, wait))
-        return 0
+    async def skip(seconds: float) -> None:
+        told.append(seconds)
 
-    monkeypatch.setattr("cluster.admission.facts.retry_delay", skip)
+    patch_sleep(monkeypatch, backoff, skip)
     return told
 
 
