@@ -8,6 +8,7 @@ from functools import partial
 from itertools import batched
 from typing import Final
 
+from cli.connection.unreadable import UnreadableObject, collect_unreadable
 from cli.drain.arrivals import is_uncordoned, read_node
 from cli.drain.options import DryRun
 from cli.drain.planning import RemainingPod
@@ -48,6 +49,8 @@ class WithdrawalResult:
     """One entry per request that is still active."""
     callers: set[str] = field(default_factory=set)
     """The users whose held ``pods/eviction`` calls were withdrawn."""
+    unreadable: list[UnreadableObject] = field(default_factory=list)
+    """The pods that cannot be decoded. Any request for them stays active."""
 
 
 async def withdraw_requests(
@@ -59,7 +62,11 @@ async def withdraw_requests(
     ``result`` also shows what was done before a ClusterFailure.
     """
     attempt = _attempt_for(dry_run)
-    listed = await attempt(partial(list_pods, cluster, spec.nodes, spec.pod_selector, namespace))
+    with collect_unreadable() as unreadable:
+        listed = await attempt(
+            partial(list_pods, cluster, spec.nodes, spec.pod_selector, namespace)
+        )
+    result.unreadable = list(dict.fromkeys(unreadable))
     pods = {(p.metadata.namespace, p.metadata.uid): p for p in listed if spec.includes_pod(p)}
     requests = await attempt(partial(_list_unfinished_requests, cluster, pods, namespace))
     withdraw = partial(_withdraw_or_list, cluster, spec, dry_run, result)

@@ -62,6 +62,13 @@ def test_real_drain_fails_if_it_leaves_only_a_pod_that_cannot_be_decoded():
     assert play([_unreadable_pod()], [command]).violations == []
 
 
+def test_withdrawal_fails_for_a_pod_that_cannot_be_decoded():
+    arguments = (NODE, "--withdraw")
+    assert play([], [Command(drain.command, arguments, {0}, "")]).violations == []
+    command = Command(drain.command, arguments, {1}, "Not withdrawn: a/pods/odd-0")
+    assert play([_unreadable_pod()], [command]).violations == []
+
+
 def test_lease_that_rejects_the_pause_does_not_prevent_it():
     trial = play([largest("lease", "a")], [Command(pause.command, (), {1}, _PAUSED)])
     assert trial.violations == []
