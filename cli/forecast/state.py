@@ -27,9 +27,10 @@ from cluster.installation.registration.webhooks import (
     Webhook,
 )
 from cluster.key import Key
-from controller.add_ons.surge.deployments import AutoscalerObject, DeploymentObject
+from controller.add_ons.surge.deployments import AutoscalerObject
 from drain.node import Node
 from drain.objects.pod import Pod
+from drain.objects.workload import Workload
 from rules.admission.prediction import PodDenial
 from rules.field import Path
 from rules.guards.allowed_responders import EndingGrant
@@ -73,7 +74,7 @@ class ClusterState:
     """The fields that each policy's author left empty, by the policy's UID."""
     volumes: Mapping[tuple[str, str], PersistentVolume] = field(default_factory=dict)
     """The PersistentVolume of each claim, by the claim's namespace and name."""
-    deployments: Sequence[DeploymentObject] = ()
+    deployments: Sequence[Workload] = ()
     autoscalers: Sequence[AutoscalerObject] | None = None
     ordered_sets: frozenset[Key] = frozenset()
     """The StatefulSets with ``OrderedReady``, by workload. Read only if they can matter."""

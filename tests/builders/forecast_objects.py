@@ -4,7 +4,7 @@ from msgspec import structs
 
 from cli.forecast.objects.storage import PersistentVolume
 from cluster.installation.registration.webhooks import Webhook
-from controller.add_ons.surge.deployments import DeploymentObject
+from drain.objects.workload import Workload
 from rules.model.api import Condition
 from rules.model.decode import decode_model
 from tools.generate.check_scene import node
@@ -46,7 +46,7 @@ def pod_webhook(**fields):
 
 def deployment(status=None, **spec):
     document = {"metadata": {"name": "web", "namespace": "shop"}, "spec": spec}
-    return {"deployments": [decode_model(DeploymentObject, document | {"status": status or {}})]}
+    return {"deployments": [decode_model(Workload, document | {"status": status or {}})]}
 
 
 def disk(mode, **source):

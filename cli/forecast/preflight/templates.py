@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from cli.forecast.objects.fields import find_gaps
 from cli.forecast.objects.pod_fields import POD_SPEC
@@ -10,10 +10,10 @@ from cluster.resources import REPLICA_SETS, Resource
 from drain.objects.gap import Gap
 from drain.objects.pod import Pod
 from drain.objects.pod_spec import PodSpec
+from drain.objects.workload import Workload
 from rules.admission.prediction import without_policy_responders
 from rules.model import api
-from rules.model.api import ApiType, ObjectMeta
-from rules.model.decode import decode_model
+from rules.model.api import ObjectMeta
 
 _RESOURCES: Final = {
     ("apps/v1", "ReplicaSet"): REPLICA_SETS,
@@ -29,40 +29,6 @@ _CONTROLLER_LABELS: Final = (
     "statefulset.kubernetes.io/pod-name",
 )
 """The labels that these controllers add to their templates' own."""
-
-
-class _RollingUpdate(ApiType):
-    partition: int = 0
-
-
-class _UpdateStrategy(ApiType):
-    type: str = ""
-    rolling_update: _RollingUpdate | None = None
-
-
-class _Ordinals(ApiType):
-    start: int = 0
-
-
-class _OwnerSpec(ApiType):
-    template: dict[str, Any] = {}
-    replicas: int = 0
-    update_strategy: _UpdateStrategy = _UpdateStrategy()
-    ordinals: _Ordinals = _Ordinals()
-
-
-class _OwnerStatus(ApiType):
-    current_replicas: int = 0
-    current_revision: str = ""
-    update_revision: str = ""
-
-
-class PodOwner(ApiType):
-    """A ReplicaSet, StatefulSet, Job or ReplicationController."""
-
-    metadata: ObjectMeta = ObjectMeta()
-    spec: _OwnerSpec = _OwnerSpec()
-    status: _OwnerStatus = _OwnerStatus()
 
 
 class Replacement(NamedTuple):
@@ -88,18 +54,15 @@ def owner_resource(pod: Pod) -> Resource | None:
 
 
 class Templates:
-    def __init__(self, owners: Iterable[PodOwner] = ()) -> None:
+    def __init__(self, owners: Iterable[Workload] = ()) -> None:
         self._owners = {each.metadata.uid: each for each in owners}
-        running = (each for each in self._owners.values() if each.spec.replicas)
+        running = (each for each in self._owners.values() if each.spec.declared_replicas)
         self._revisions = Counter(
             (each.metadata.namespace, _deployment_uid(each)) for each in running
         )
-        self._pods = {
-            uid: decode_model(Pod, each.spec.template) for uid, each in self._owners.items()
-        }
+        self._pods = {uid: each.spec.template.as_pod() for uid, each in self._owners.items()}
         self._gaps = {
-            uid: find_gaps(POD_SPEC, each.spec.template.get("spec") or {})
-            for uid, each in self._owners.items()
+            uid: find_gaps(POD_SPEC, each.spec.template.spec) for uid, each in self._owners.items()
         }
 
     def template_of(self, pod: Pod) -> PodTemplate | None:
@@ -131,7 +94,7 @@ class Templates:
         doubt = "until its rollout has finished" if is_rolling_out else ""
         return Replacement(api.Pod(metadata, _copy_of(template).spec), doubt)
 
-    def _owner_of(self, pod: Pod) -> PodOwner | None:
+    def _owner_of(self, pod: Pod) -> Workload | None:
         owner = self._owners.get(pod.controller.uid) if pod.controller else None
         return owner if owner and owner.metadata.namespace == pod.metadata.namespace else None
 
@@ -141,19 +104,19 @@ def _copy_of(pod: Pod) -> api.Pod:
     return without_policy_responders(api.Pod(pod.metadata, spec))
 
 
-def _deployment_uid(owner: PodOwner) -> str:
+def _deployment_uid(owner: Workload) -> str:
     references = owner.metadata.owner_references
     return next((each.uid for each in references if each.kind in ("Deployment", "Rollout")), "")
 
 
-def _may_have_changed(owner: PodOwner, pod: Pod) -> bool:
+def _may_have_changed(owner: Workload, pod: Pod) -> bool:
     """A Deployment creates a ReplicaSet for each template. Other owners change theirs."""
     if revision := owner.status.update_revision:
         return pod.metadata.labels.get(_REVISION_LABEL) != revision
     return owner.metadata.generation > 1 and not _deployment_uid(owner)
 
 
-def _keeps_old_revision(owner: PodOwner, pod: Pod) -> bool:
+def _keeps_old_revision(owner: Workload, pod: Pod) -> bool:
     """Whether a StatefulSet recreates the pod from its earlier template.
 
     Source: ``newVersionedStatefulSetPod`` in Kubernetes' pkg/controller/statefulset.

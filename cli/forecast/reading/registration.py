@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
-from typing import Any, Final
+from typing import Final
 
 from cli.connection.unreadable import report_unreadable
 from cli.forecast.prediction.coverage import is_covered
@@ -22,22 +22,9 @@ from cluster.installation.registration.probe import GateAnswer
 from cluster.installation.registration.webhooks import ConfigurationKey, Webhook, find_installations
 from cluster.reads import if_permitted
 from cluster.resources import DEPLOYMENTS, MUTATING_CONFIGURATIONS, VALIDATING_CONFIGURATIONS
-from controller.add_ons.surge.deployments import DeploymentStatus
-from rules.model.api import ApiType, ObjectMeta
+from drain.objects.workload import Workload
 
 _FLAGS: Final = {"--validating": VALIDATING_CONFIGURATIONS, "--mutating": MUTATING_CONFIGURATIONS}
-
-
-class _Deployment(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-    spec: dict[str, Any] = {}
-    status: DeploymentStatus = DeploymentStatus()
-
-    @property
-    def has_old_pods(self) -> bool:
-        status = self.status
-        is_unobserved = status.observed_generation < self.metadata.generation
-        return is_unobserved or status.updated_replicas < status.replicas
 
 
 async def with_registration(
@@ -95,9 +82,9 @@ async def _read_registration(
         if any(each.belongs_to_usher for each in webhooks)
     }
     called = Registration(ours).called_services
-    deployments: list[_Deployment] = []
+    deployments: list[Workload] = []
     for namespace in sorted({state.own_namespace, *(each.namespace for each in called)} - {""}):
-        read = client.list(DEPLOYMENTS, _Deployment, namespace, on_unreadable=report_unreadable)
+        read = client.list(DEPLOYMENTS, Workload, namespace, on_unreadable=report_unreadable)
         deployments += await if_permitted(read, denials) or ()
     flags = list(_agent_flags(deployments))
     managed = list(
@@ -121,10 +108,10 @@ async def _read_registration(
     )
 
 
-def _agent_flags(deployments: Iterable[_Deployment]) -> Iterator[tuple[str, str]]:
+def _agent_flags(deployments: Iterable[Workload]) -> Iterator[tuple[str, str]]:
     """Yield the flags of each ``usher certs agent``, as ``--flag=value`` or ``--flag value``."""
     for deployment in deployments:
-        pod = deployment.spec["template"]["spec"]
+        pod = deployment.spec.template.spec
         for container in (*pod.get("initContainers", ()), *pod["containers"]):
             words = [*container.get("command", ()), *container.get("args", ())]
             if ("certs", "agent") not in pairwise(words):

@@ -25,18 +25,10 @@ from cluster.reads import if_permitted
 from cluster.resources import NODES, Resource
 from drain.hold.node import node_state
 from drain.node import Node
-from rules.model.api import ApiType, ObjectMeta
+from drain.objects.workload import Workload
+from rules.model.api import ApiType
 
 _STATEFUL_SETS: Final = Resource("apps", "v1", "statefulsets")
-
-
-class _StatefulSetSpec(ApiType):
-    pod_management_policy: str = ""
-
-
-class _StatefulSet(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-    spec: _StatefulSetSpec = _StatefulSetSpec()
 
 
 async def with_surroundings(
@@ -83,9 +75,7 @@ async def _with_stateful_sets(
     has_unready = any(pod.is_unready for pod in stateful)
     if not (has_unready or (stateful and state.context.budgets)):
         return state
-    read = cluster.list(
-        _STATEFUL_SETS, _StatefulSet, state.namespace, on_unreadable=report_unreadable
-    )
+    read = cluster.list(_STATEFUL_SETS, Workload, state.namespace, on_unreadable=report_unreadable)
     sets = {
         Key(each.metadata.namespace, f"StatefulSet/{each.metadata.name}"): each
         for each in await if_permitted(read, denials) or ()

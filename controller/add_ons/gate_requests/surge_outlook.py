@@ -11,8 +11,8 @@ from cluster.resources import DEPLOYMENTS
 from controller.workloads.claims import ClaimReader
 from drain.disruption.surge import SurgeFacts, find_opt_out, find_surge_obstacle
 from drain.disruption.workload_protection import opts_in_to_surge
-from drain.objects.pod_spec import PodSpec
-from rules.model.api import ApiType, ObjectMeta
+from drain.objects.pod import Pod
+from drain.objects.workload import Workload
 from rules.model.decode import decode
 
 _log = structlog.get_logger()
@@ -23,11 +23,6 @@ class SurgeOutlook(NamedTuple):
     """None if the workload is no Deployment, or if a read has failed."""
     obstacle: str = ""
     """Why surge starts no replacement, even if all replicas are ready."""
-
-
-class _Template(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-    spec: PodSpec = PodSpec()
 
 
 class SurgeOutlookReader:
@@ -41,25 +36,26 @@ class SurgeOutlookReader:
         if kind != "Deployment":
             return SurgeOutlook()
         try:
-            deployment = await self._cluster.get(DEPLOYMENTS, Key(namespace, name))
-            spec = deployment["spec"]
-            template = decode(_Template, spec.get("template", {}))
+            deployment = decode(
+                Workload, await self._cluster.get(DEPLOYMENTS, Key(namespace, name))
+            )
+            spec = deployment.spec
             # Several ready replicas already share their volumes.
-            pod = template if spec["replicas"] <= 1 else _Template()
-            names = sorted(set(pod.spec.claims))
+            pod = spec.template.as_pod() if spec.replicas <= 1 else Pod()
+            names = sorted(set(pod.claims))
             claims = [await self._claims.read(Key(namespace, each)) for each in names]
         except ClusterFailure as failure:  # the permissions come with surge
             _log.debug("cannot tell whether a Deployment can surge", name=name, error=str(failure))
             return SurgeOutlook()
-        strategy, is_allowed = spec.get("strategy", {}), opts_in_to_surge(pod.metadata.labels)
+        is_allowed = opts_in_to_surge(pod.metadata.labels)
         facts = SurgeFacts(
             name,
-            is_paused=spec.get("paused", False),
-            strategy=strategy.get("type", "RollingUpdate"),
-            max_surge=strategy.get("rollingUpdate", {}).get("maxSurge", "25%"),
+            is_paused=spec.paused,
+            strategy=spec.strategy.type,
+            max_surge=spec.strategy.rolling_update.max_surge,
             claims=claims,
             written_volumes=() if is_allowed else sorted(pod.spec.written_volumes),
-            opt_out=find_opt_out(decode(ObjectMeta, deployment["metadata"]), template.metadata),
+            opt_out=find_opt_out(deployment.metadata, spec.template.metadata),
         )
         obstacle = find_surge_obstacle(facts)
-        return SurgeOutlook(spec["replicas"], obstacle.message if obstacle else "")
+        return SurgeOutlook(spec.replicas, obstacle.message if obstacle else "")

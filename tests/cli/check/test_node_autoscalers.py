@@ -12,7 +12,7 @@ from cli.forecast.objects.autoscalers import (
 )
 from cli.forecast.objects.storage import PersistentVolume
 from cli.forecast.report.building import build_report
-from controller.add_ons.surge.deployments import DeploymentObject
+from drain.objects.workload import Workload
 from rules.model.decode import decode_model
 from tests.builders.forecast_objects import needs, sized
 from tests.builders.node_autoscalers import IN_POOL, autoscaler_status, node_group, node_pool
@@ -253,7 +253,7 @@ def test_status_of_a_stopped_or_unhealthy_cluster_autoscaler_does_not_count():
 def test_karpenter_that_is_too_old_for_surge_is_reported(name, version, node_labels, is_named):
     labels = {"app.kubernetes.io/name": name, "app.kubernetes.io/version": version}
     metadata = {"namespace": "kube-system", "name": name, "labels": labels}
-    deployments = [decode_model(DeploymentObject, {"metadata": metadata})]
+    deployments = [decode_model(Workload, {"metadata": metadata})]
     objects = sized("node-2"), pod(WEB, spec=needs())
     old = sized("node-1", labels=node_labels)
     report = check(karpenter(node_pool()), *objects, old=old, deployments=deployments)

@@ -2,13 +2,14 @@
 
 import pytest
 
-from cli.forecast.reading.registration import _agent_flags, _Deployment, _host_names
+from cli.forecast.reading.registration import _agent_flags, _host_names
 from cli.forecast.report.building import build_report
 from cluster.installation.registration.faults import Cause, Registration, Service, find_faults
 from cluster.installation.registration.probe import GateAnswer
 from cluster.installation.registration.webhooks import START_WEBHOOK, ConfigurationKey, Webhook
 from cluster.key import Key
 from cluster.resources import VALIDATING_CONFIGURATIONS
+from drain.objects.workload import Workload
 from rules.model.decode import decode
 from tools.generate.check_scene import cluster
 
@@ -41,7 +42,7 @@ def test_certificate_agents_flags_are_read_with_or_without_an_equals_sign():
     }
     other = {"args": ["--name=other", "--validating=other"]}
     deployment = {"spec": {"template": {"spec": {"containers": [other, agent]}}}}
-    flags = list(_agent_flags([decode(_Deployment, deployment)]))
+    flags = list(_agent_flags([decode(Workload, deployment)]))
     assert list(_host_names(flags)) == ["usher.platform.svc", "localhost"]
     assert {"--validating", "--mutating"}.isdisjoint(flag for flag, _ in flags)
 

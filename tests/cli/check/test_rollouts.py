@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from cli.forecast.report.building import build_report
-from controller.add_ons.surge.deployments import DeploymentObject, DeploymentSpec
+from drain.objects.workload import Workload, WorkloadSpec
 from rules.model.api import ObjectMeta
 from tools.generate.check_scene import cluster, node, pod, policy
 
@@ -21,7 +21,7 @@ def starting_pod(template, phase="Pending"):
 
 def named(*objects, nodes=("node-2",), min_ready_seconds=0):
     metadata = ObjectMeta(name="web", namespace="shop")
-    deployment = DeploymentObject(metadata, DeploymentSpec(min_ready_seconds=min_ready_seconds))
+    deployment = Workload(metadata, WorkloadSpec(min_ready_seconds=min_ready_seconds))
     state = cluster(*map(node, ("node-1", "node-2", "node-3")), *objects, deployments=[deployment])
     notes = build_report(state, nodes).notes
     return [name for note in notes if note.name == "unfinished-rollout" for name in note.subjects]

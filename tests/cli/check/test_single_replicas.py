@@ -5,7 +5,7 @@ import pytest
 from cli.forecast.objects.quotas import ResourceQuota, usage
 from cli.forecast.report.building import build_report
 from cli.forecast.report.ignoring import ignore
-from controller.add_ons.surge.deployments import DeploymentObject
+from drain.objects.workload import Workload
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_LABEL
 from tests.builders.forecast_objects import OPERATOR, disk
@@ -31,7 +31,7 @@ def owned(*names):
     found = (
         {"name": n, "namespace": "shop", "ownerReferences": [OPERATOR | {"name": n}]} for n in names
     )
-    return {"deployments": [decode_model(DeploymentObject, {"metadata": each}) for each in found]}
+    return {"deployments": [decode_model(Workload, {"metadata": each}) for each in found]}
 
 
 def report(*objects, **facts):

@@ -5,9 +5,10 @@ from msgspec import structs
 
 from cli.forecast.objects.pod_fields import decode_pod
 from cli.forecast.objects.storage import PersistentVolume, Storage
-from cli.forecast.preflight.templates import PodOwner, Templates
+from cli.forecast.preflight.templates import Templates
 from cli.forecast.report.as_json import report_json
 from cli.forecast.report.building import build_report
+from drain.objects.workload import Workload
 from rules.model.decode import decode_model
 from tests.builders.forecast_objects import needs, sized
 from tests.builders.realistic_cluster import claim
@@ -147,7 +148,7 @@ def from_template(template, running, *objects, is_outdated=False, nodes=("node-1
         "spec": {"template": {"spec": template}},
         "status": {"updateRevision": "2" if is_outdated else "1"},
     }
-    templates = Templates([decode_model(PodOwner, owner)])
+    templates = Templates([decode_model(Workload, owner)])
     state = cluster(sized("node-1", "16"), target, *objects, templates=templates)
     return build_report(state, nodes)
 

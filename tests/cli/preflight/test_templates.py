@@ -1,13 +1,14 @@
 """A pod's template comes only from the owners in its own namespace."""
 
-from cli.forecast.preflight.templates import PodOwner, Templates
+from cli.forecast.preflight.templates import Templates
+from drain.objects.workload import Workload
 from rules.model.decode import decode_model
 from tests.builders.drained_pods import owner, pod
 
 
 def replica_set(namespace, uid):
     metadata = {"namespace": namespace, "uid": uid, "ownerReferences": [owner("Deployment")]}
-    return decode_model(PodOwner, {"metadata": metadata, "spec": {"replicas": 1}})
+    return decode_model(Workload, {"metadata": metadata, "spec": {"replicas": 1}})
 
 
 OWN = replica_set("shop", owner()["uid"])

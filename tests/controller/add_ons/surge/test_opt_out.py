@@ -7,8 +7,8 @@ from cli.forecast.report.building import build_report
 from cluster.key import Key
 from cluster.resources import DEPLOYMENTS
 from controller.add_ons.gate_requests.surge_outlook import SurgeOutlookReader
-from controller.add_ons.surge.deployments import DeploymentObject
 from controller.add_ons.surge.model import FailureReason, ReplacementProblem
+from drain.objects.workload import Workload
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_LABEL
 from tests.controller.add_ons.surge.planner_scenes import HELD, REFUSED, converge, surging
@@ -53,7 +53,7 @@ async def test_opt_out_keeps_surge_from_starting_a_pod(place, value):
 @with_both_values
 def test_forecast_expects_an_outage_and_advises_no_second_pod(place, value):
     document = {"metadata": {"name": "web", "namespace": "shop"}, "spec": {}}
-    deployments = [decode_model(DeploymentObject, mark(document, place, value))]
+    deployments = [decode_model(Workload, mark(document, place, value))]
     keep = policy(WEB, wait={"atMost": "10m", "keepAvailable": True})
     state = cluster(node("node-1"), node("node-2"), pod(WEB), keep, deployments=deployments)
     report = build_report(state, ["node-1"])
