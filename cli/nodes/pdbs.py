@@ -7,7 +7,8 @@ from cli.forecast.objects.pdb_index import pdb_index
 from cluster.key import Key
 from controller.add_ons.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
 from controller.add_ons.node_health.planning.zones import Node
-from drain.disruption.pdbs import DisruptionBudget, find_pdb_denial, pdbs_for_pod
+from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from drain.objects.pod_status import READY
 from rules.model.lifecycle.states import is_condition_true
@@ -41,7 +42,7 @@ class PdbBlockedPod(NamedTuple):
 def find_blocked_pods(
     nodes: Mapping[str, Node],
     pods: Iterable[tuple[NodePod, PodForPdbCheck]],
-    budgets: Iterable[DisruptionBudget],
+    budgets: Iterable[Pdb],
 ) -> Iterator[PdbBlockedPod]:
     """Yield the pods that must leave an unhealthy node but are blocked by a PDB."""
     index = pdb_index(budgets)

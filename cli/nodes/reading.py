@@ -17,7 +17,7 @@ from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, req
 from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, NodeObject
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import GROUP, EvictionRequest
 from rules.model.decode import DecodeError, decode_model
@@ -49,7 +49,7 @@ class ClusterStateBuilder:
         self._without_taints: set[str] = set()
         self._requester = requester
         self._pods: list[tuple[NodePod, PodForPdbCheck]] = []
-        self._pdbs: list[DisruptionBudget] | None = None
+        self._pdbs: list[Pdb] | None = None
         self._requests: list[NodeHealthRequest] = []
 
     def add_node(self, value: Any) -> None:
@@ -64,9 +64,9 @@ class ClusterStateBuilder:
         self._pods.append((NodePod.from_pod(pod), pod.pdb_check_input))
 
     def add_pdb(self, value: Any) -> None:
-        self.mark_pdbs_listed().append(decode_model(DisruptionBudget, value))
+        self.mark_pdbs_listed().append(decode_model(Pdb, value))
 
-    def mark_pdbs_listed(self) -> list[DisruptionBudget]:
+    def mark_pdbs_listed(self) -> list[Pdb]:
         """Record that PDBs were listed, even if none exist, and return those collected so far."""
         if self._pdbs is None:
             self._pdbs = []

@@ -8,7 +8,7 @@ from functools import cache
 from cli.forecast.objects.pdb_index import pdb_index
 from cli.forecast.preflight.check import DrainEffect, PreflightContext
 from cli.forecast.preflight.results import PreflightFinding, check_pod
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import ApiType, PodReference
 
@@ -17,7 +17,7 @@ class PodsAndPdbs(ApiType):
     """PDBs, and the pods decoded with the fields that a PDB check needs."""
 
     pods: tuple[Pod, ...] = ()
-    pod_disruption_budgets: tuple[DisruptionBudget, ...] = ()
+    pod_disruption_budgets: tuple[Pdb, ...] = ()
 
 
 class Blockers:

@@ -21,8 +21,8 @@ from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import DISRUPTION_BUDGETS, NODES
-from drain.disruption.pdbs import DisruptionBudget
 from drain.node import NodeDrainState, node_drain_state
+from drain.objects.pdb import Pdb
 from rules.model.decode import decode
 
 
@@ -82,7 +82,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
             if pods := await list_pods(cluster, nodes, "", namespace):
                 context = replace(context, holds=holds_by_pod_uid(self.holds(), pods))
                 pdbs = await cluster.list(
-                    DISRUPTION_BUDGETS, DisruptionBudget, namespace, on_unreadable=report_unreadable
+                    DISRUPTION_BUDGETS, Pdb, namespace, on_unreadable=report_unreadable
                 )
                 context = replace(context, budgets=pdbs)
                 context = await complete_context(cluster, context, pods, namespace, unread)

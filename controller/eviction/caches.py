@@ -29,10 +29,10 @@ from controller.eviction.planning.snapshot import (
     TargetPodStatus,
 )
 from controller.eviction.pod_labels import MAX_LABELS, reduce_labels
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.workload_protection import PodCondition, is_ready, is_service
 from drain.hold.requests import has_old_hold, is_open
 from drain.objects.owners import workload_of
+from drain.objects.pdb import Pdb
 from rules.admission.responders import responders_of
 from rules.model.api import (
     MAX_REQUESTERS,
@@ -121,7 +121,7 @@ class InformerCaches:
             target=Index(_target_pod_key, _request_sort_key),
             open=Index(_target_if_open, _queued_first),
         )
-        self.budgets: Store[DisruptionBudget] = Store(namespace=Index(attrgetter("key.namespace")))
+        self.budgets: Store[Pdb] = Store(namespace=Index(attrgetter("key.namespace")))
         self.settled: dict[str, EvictionStatus] = {}
         """By Eviction UID, the status that the controller last wrote and need not react to."""
 
@@ -312,9 +312,9 @@ def _slim_metadata(metadata: ObjectMeta, **changes: Any) -> ObjectMeta:
     return ObjectMeta(**kept | large | changes)
 
 
-def decode_pdb(document: Encoded) -> DisruptionBudget:
+def decode_pdb(document: Encoded) -> Pdb:
     """Decode a PodDisruptionBudget for the cache. Raises DecodeError."""
-    pdb = decode(DisruptionBudget, document)
+    pdb = decode(Pdb, document)
     controllers = short_owners(each for each in pdb.metadata.owner_references if each.controller)
     return replace(pdb, metadata=replace(pdb.metadata, owner_references=controllers))
 

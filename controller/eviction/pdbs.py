@@ -2,7 +2,7 @@
 
 from cluster.caches.store import Entry
 from controller.eviction.caches import InformerCaches, PodCacheEntry
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 
 
@@ -13,5 +13,5 @@ def pod_for_pdb_check(entry: Entry[PodCacheEntry]) -> PodForPdbCheck:
     )
 
 
-def pdbs_in_namespace(view: InformerCaches, namespace: str) -> list[DisruptionBudget]:
+def pdbs_in_namespace(view: InformerCaches, namespace: str) -> list[Pdb]:
     return [entry.value for entry in view.budgets.find("namespace", namespace)]

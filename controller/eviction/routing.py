@@ -9,7 +9,7 @@ from controller.eviction.caches import InformerCaches, PodCacheEntry
 from controller.eviction.plan import EVICTOR, ReconcileKind
 from controller.eviction.planning.progression import active_evictor_status
 from controller.eviction.planning.request_deadlines import records_then_evict
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.api import EVICTOR as EVICTOR_NAME
 from rules.model.api import Eviction, EvictionRequest, OwnerReference
 from rules.model.lifecycle.current_eviction import has_ended
@@ -161,7 +161,7 @@ class ChangeRouter:
         for eviction in self._cache.evictions_of(entry.key.namespace, target_uid(entry.value)):
             yield from self._evictor_items(eviction)
 
-    def route_pdb(self, change: Change[DisruptionBudget]) -> Iterator[WorkItem]:
+    def route_pdb(self, change: Change[Pdb]) -> Iterator[WorkItem]:
         """Wake the evictor for the namespace of a changed PDB, which may now allow an eviction."""
         namespace = next(entry.key.namespace for entry in change if entry is not None)
         for entry in self._cache.evictions.find("evicting", namespace):

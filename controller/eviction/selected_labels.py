@@ -18,7 +18,7 @@ from cluster.reads import get_or_none
 from cluster.resources import PODS
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.pod_labels import PartialLabels
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.policies import LabelSelector
 
 _MAX_NAMESPACES: Final = 256
@@ -36,7 +36,7 @@ class SelectedLabels:
         cluster: Cluster,
         pods: Informer[PodCacheEntry],
         policies: PolicyCache,
-        pdbs: Store[DisruptionBudget],
+        pdbs: Store[Pdb],
     ) -> None:
         self._cluster = cluster
         self._pods = pods

@@ -6,8 +6,9 @@ from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pod_for_pdb_check
 from drain.disruption.pdb_outlook import is_healthy
-from drain.disruption.pdbs import DisruptionBudget, pdb_selects_pod, pdbs_for_pod
+from drain.disruption.pdbs import pdb_selects_pod, pdbs_for_pod
 from drain.hold.responders import has_disruption_started
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import Eviction
 
@@ -32,7 +33,7 @@ def started_pods(view: InformerCaches, eviction: Eviction) -> list[PodForPdbChec
 
 
 def reason_to_defer(
-    view: InformerCaches, eviction: Eviction, key: Key, budgets: Iterable[DisruptionBudget]
+    view: InformerCaches, eviction: Eviction, key: Key, budgets: Iterable[Pdb]
 ) -> str:
     """Return why the pod ``key`` must let started pods go first, or "" if it need not."""
     if (entry := view.pods.get(key)) is None:

@@ -12,8 +12,9 @@ from cluster.key import Key
 from controller.eviction.caches import InformerCaches
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from drain.disruption.pdb_outlook import is_healthy
-from drain.disruption.pdbs import UNGUARDED_PHASES, DisruptionBudget, pdb_selects_pod
+from drain.disruption.pdbs import UNGUARDED_PHASES, pdb_selects_pod
 from drain.objects.owners import workload_of
+from drain.objects.pdb import Pdb
 from drain.objects.virtual_clusters import host_owner_of
 
 RECHECK: Final = timedelta(seconds=2)
@@ -56,14 +57,14 @@ def find_switchover(
     return None
 
 
-def _needs_pod_of(pdb: DisruptionBudget, workload: str) -> bool:
+def _needs_pod_of(pdb: Pdb, workload: str) -> bool:
     """Whether the PDB has the pod's controller, and requires a healthy pod."""
     owner = workload_of(pdb.metadata.owner_references, {})
     is_owned = bool(workload) and owner == host_owner_of(workload)
     return is_owned and pdb.status.desired_healthy > 0
 
 
-def _has_healthy_pod(view: InformerCaches, pdb: DisruptionBudget) -> bool:
+def _has_healthy_pod(view: InformerCaches, pdb: Pdb) -> bool:
     """Read the pods, because the PDB's status may still count the one that has left."""
     namespace = pdb.metadata.namespace
     pods = (pod_for_pdb_check(each) for each in view.pods if each.key.namespace == namespace)

@@ -12,8 +12,9 @@ from controller.eviction.caches import InformerCaches, PodCacheEntry, unpack_pod
 from controller.eviction.pdbs import pdbs_in_namespace, pod_for_pdb_check
 from controller.eviction.planning.target import ResolvedTarget
 from drain.disruption.pdb_outlook import recount
-from drain.disruption.pdbs import DisruptionBudget, pdb_selects_pod
+from drain.disruption.pdbs import pdb_selects_pod
 from drain.disruption.slots import STUCK_TIME, EvictionCandidate
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import EVICTOR, EvictionRequest, PodReference
 
@@ -52,7 +53,7 @@ class PdbStatusCorrector:
         self._shrunk: dict[Key, tuple[datetime, int]] = {}
         """When a PDB's ``expectedPods`` last dropped, and its value before that."""
 
-    def pdb_changed(self, change: Change[DisruptionBudget], now: datetime) -> None:
+    def pdb_changed(self, change: Change[Pdb], now: datetime) -> None:
         """Remember when a PDB's ``status.expectedPods`` drops, and its value before that.
 
         With an absolute ``minAvailable``, a PDB expects only the pods that exist. Until a deleted
@@ -69,8 +70,8 @@ class PdbStatusCorrector:
         namespace: str,
         pods: Sequence[PodForPdbCheck],
         now: datetime,
-        listed: Sequence[DisruptionBudget] | None,
-    ) -> list[DisruptionBudget] | None:
+        listed: Sequence[Pdb] | None,
+    ) -> list[Pdb] | None:
         """Return the PDBs that select any of ``pods``, or None before the first list of PDBs.
 
         ``listed`` replaces the namespace's cached PDBs.
@@ -85,7 +86,7 @@ class PdbStatusCorrector:
         cached = list(map(pod_for_pdb_check, entries))
         return [self._expect_lost_pods(recount(pdb, cached), now) for pdb in pdbs]
 
-    def _expect_lost_pods(self, pdb: DisruptionBudget, now: datetime) -> DisruptionBudget:
+    def _expect_lost_pods(self, pdb: Pdb, now: datetime) -> Pdb:
         since, before = self._shrunk.get(Key(pdb.metadata.namespace, pdb.metadata.name), (now, 0))
         still_expected = before if now - since < _RECREATION_TIME else 0
         expected = max(pdb.status.expected_pods, still_expected)

@@ -8,7 +8,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from drain.disruption.pdbs import DisruptionBudget, pdb_selects_pod
+from drain.disruption.pdbs import pdb_selects_pod
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import TERMINAL_PHASES
 
@@ -20,7 +21,7 @@ def is_healthy(pod: PodForPdbCheck) -> bool:
     return pod.is_ready and not pod.is_deleted
 
 
-def recount(budget: DisruptionBudget, pods: Iterable[PodForPdbCheck]) -> DisruptionBudget:
+def recount(budget: Pdb, pods: Iterable[PodForPdbCheck]) -> Pdb:
     """Correct a PDB's status with its namespace's ``pods``. It never allows more disruptions.
 
     The status lags, and with an integer ``minAvailable`` it expects finished pods too.
@@ -38,9 +39,7 @@ def recount(budget: DisruptionBudget, pods: Iterable[PodForPdbCheck]) -> Disrupt
     return replace(budget, status=status)
 
 
-def is_primary(
-    budget: DisruptionBudget, workload: str, pods: Iterable[tuple[str, PodForPdbCheck]]
-) -> bool:
+def is_primary(budget: Pdb, workload: str, pods: Iterable[tuple[str, PodForPdbCheck]]) -> bool:
     """Whether the PDB selects a single pod, and ``workload`` has another one to switch over to.
 
     ``pods`` are those of the namespace, each with its workload.
@@ -54,7 +53,7 @@ def is_primary(
     return bool(workload) and selected == 1 and has_standby
 
 
-def evictable_when_unready(budget: DisruptionBudget) -> int:
+def evictable_when_unready(budget: Pdb) -> int:
     """Return how many healthy pods can turn unready and still be evicted.
 
     Without ``AlwaysAllow``, the API server evicts an unready pod only while at least one pod is
@@ -66,7 +65,7 @@ def evictable_when_unready(budget: DisruptionBudget) -> int:
     return min(status.disruptions_allowed, status.current_healthy - 1)
 
 
-def needs_always_allow(budget: DisruptionBudget, pod: PodForPdbCheck) -> bool:
+def needs_always_allow(budget: Pdb, pod: PodForPdbCheck) -> bool:
     """Whether the PDB requires no healthy pod, and yet refuses to evict ``pod`` once it is unready.
 
     The usual case is one replica under ``maxUnavailable: 1``.

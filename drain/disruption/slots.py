@@ -29,11 +29,11 @@ from drain.disruption.pdb_outlook import (
 )
 from drain.disruption.pdbs import (
     UNGUARDED_PHASES,
-    DisruptionBudget,
     allows_unhealthy_eviction,
     pdb_selects_pod,
     pdbs_for_pod,
 )
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.text.hazards import IF_IT_MAY_LOSE_A_POD
@@ -77,7 +77,7 @@ class EvictionBlocker(NamedTuple):
 def find_blocker(
     candidate: EvictionCandidate,
     started: Iterable[EvictionCandidate],
-    budgets: Iterable[DisruptionBudget],
+    budgets: Iterable[Pdb],
     *,
     surge_obstacle: str = "",
 ) -> EvictionBlocker | None:
@@ -112,7 +112,7 @@ def _workload_blocker(
 def _pdb_blocker(
     candidate: EvictionCandidate,
     started: Iterable[EvictionCandidate],
-    pdbs: Sequence[DisruptionBudget],
+    pdbs: Sequence[Pdb],
     surge_obstacle: str,
 ) -> EvictionBlocker | None:
     names = ", ".join(each.metadata.name for each in pdbs)
@@ -138,7 +138,7 @@ def _pdb_blocker(
 def _pdb_objection(
     candidate: EvictionCandidate,
     holders: Sequence[EvictionCandidate],
-    budget: DisruptionBudget,
+    budget: Pdb,
     surge_obstacle: str,
 ) -> str:
     """Return why ``budget`` has no slot for ``candidate``, or "" if it has one."""
@@ -164,15 +164,13 @@ def _pdb_objection(
     return "" if is_open else _closed_pdb_objection(candidate, budget, surge_obstacle)
 
 
-def _describe_refusal(budget: DisruptionBudget, pod: PodForPdbCheck) -> str:
+def _describe_refusal(budget: Pdb, pod: PodForPdbCheck) -> str:
     if needs_always_allow(budget, pod):
         return f"refuses to evict the pod once it is unready; {ALWAYS_ALLOW_REMEDY}"
     return "refused to evict the pod once it was unready, and needs more healthy pods"
 
 
-def _closed_pdb_objection(
-    candidate: EvictionCandidate, budget: DisruptionBudget, surge_obstacle: str
-) -> str:
+def _closed_pdb_objection(candidate: EvictionCandidate, budget: Pdb, surge_obstacle: str) -> str:
     """Return "" if the pod's responders can unblock a PDB that allows 0, or else why not."""
     status = budget.status
     if candidate.is_primary:

@@ -5,8 +5,8 @@ from datetime import timedelta
 from math import ceil
 from typing import Final
 
-from drain.disruption.pdbs import DisruptionBudget
 from drain.objects.owners import WORKERS_KIND
+from drain.objects.pdb import Pdb
 from drain.objects.pod_status import READY
 from drain.objects.virtual_clusters import parse_virtual_workload
 from rules.model.api import ApiType, EvictionResponder
@@ -78,7 +78,7 @@ def has_one_pod_per_template(workload: str, templates: Collection[Hashable]) -> 
     return replaces_early(workload) and 1 < len(templates) == len(set(templates))
 
 
-def may_leave_to_pdb(pdb: DisruptionBudget, *, may_be_single: bool = False) -> bool:
+def may_leave_to_pdb(pdb: Pdb, *, may_be_single: bool = False) -> bool:
     """Whether the PDB may decide. One for a single replica must not let that pod go.
 
     The PDB's ``expectedPods`` is what the owner wanted when Kubernetes computed the allowed

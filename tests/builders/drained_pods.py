@@ -4,7 +4,7 @@ import json
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model
@@ -45,7 +45,7 @@ def pod(name: str = "web-0", *, phase: str = "Running", **more: Any) -> Pod:
     return decode_model(Pod, value)
 
 
-def budget(name: str = "web", allowed: int = 0, **status: Any) -> DisruptionBudget:
+def budget(name: str = "web", allowed: int = 0, **status: Any) -> Pdb:
     """A PDB that requires one of two healthy pods. ``status`` overrides its fields."""
     counted = {"currentHealthy": 1, "desiredHealthy": 1, "expectedPods": 2}
     value = {
@@ -53,4 +53,4 @@ def budget(name: str = "web", allowed: int = 0, **status: Any) -> DisruptionBudg
         "spec": {"selector": {"matchLabels": {"app": "web"}}},
         "status": {**counted, "disruptionsAllowed": allowed, **status},
     }
-    return decode_model(DisruptionBudget, value)
+    return decode_model(Pdb, value)

@@ -1,8 +1,8 @@
 """Pods and PDBs as the slot table sees them."""
 
 from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.slots import EvictionCandidate
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.decode import decode_model
 
@@ -21,6 +21,4 @@ def budget(healthy, desired, name="db", policy="", *, opt_in="", **status):
     spec = {"selector": {"matchLabels": {"app": "db"}}, "unhealthyPodEvictionPolicy": policy}
     metadata = {"name": name, "namespace": "shop", "generation": 1}
     metadata["annotations"] = {UNBLOCK_ANNOTATION: opt_in}
-    return decode_model(
-        DisruptionBudget, {"metadata": metadata, "spec": spec, "status": counts | status}
-    )
+    return decode_model(Pdb, {"metadata": metadata, "spec": spec, "status": counts | status})

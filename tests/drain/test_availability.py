@@ -2,7 +2,6 @@
 
 import pytest
 
-from drain.disruption.pdbs import BudgetSpec, BudgetStatus, DisruptionBudget
 from drain.disruption.workload_protection import (
     PodCondition,
     can_surge,
@@ -30,6 +29,7 @@ from drain.hold.workload_answer import (
     wants_turn,
 )
 from drain.objects.owners import workload_of
+from drain.objects.pdb import Pdb, PdbSpec, PdbStatus
 from rules.model.api import OwnerReference, Pod
 from rules.model.facts import LivePod, PodToEvict
 from rules.model.hold_record import LastPlace, Phase, Protection, WorkloadStatus
@@ -82,15 +82,15 @@ def test_keep_available_chooses_its_method_by_workload_size_pdb_and_surge_suppor
 def test_pod_is_left_only_to_a_pdb_whose_workload_wants_several(
     workload, setting, expected_pods, templates, is_for_several
 ):
-    status = BudgetStatus(expected_pods=expected_pods)
-    pdb = DisruptionBudget(spec=BudgetSpec(**setting), status=status)
+    status = PdbStatus(expected_pods=expected_pods)
+    pdb = Pdb(spec=PdbSpec(**setting), status=status)
     may_be_single = has_one_pod_per_template(workload, templates)
     assert may_leave_to_pdb(pdb, may_be_single=may_be_single) is is_for_several
 
 
 def test_pod_is_left_to_a_pdb_that_selects_and_keeps_only_that_pod():
-    status = BudgetStatus(expected_pods=1, desired_healthy=1)
-    assert may_leave_to_pdb(DisruptionBudget(spec=BudgetSpec(min_available=1), status=status))
+    status = PdbStatus(expected_pods=1, desired_healthy=1)
+    assert may_leave_to_pdb(Pdb(spec=PdbSpec(min_available=1), status=status))
 
 
 @pytest.mark.parametrize(

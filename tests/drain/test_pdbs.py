@@ -7,7 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from drain.disruption.pdb_counts import clarify_counts
-from drain.disruption.pdbs import MOST_DISRUPTED, DisruptionBudget, find_pdb_denial, pdbs_for_pod
+from drain.disruption.pdbs import MOST_DISRUPTED, find_pdb_denial, pdbs_for_pod
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.decode import decode_model
 
@@ -26,16 +27,16 @@ NONE_HEALTHY: Final = (
 )
 
 
-def budget(name: str = "db", policy: str = "", **status: Any) -> DisruptionBudget:
+def budget(name: str = "db", policy: str = "", **status: Any) -> Pdb:
     value = {
         "metadata": {"name": name, "namespace": "db", "generation": 1},
         "spec": {"selector": {"matchLabels": {"app": "db"}}, "unhealthyPodEvictionPolicy": policy},
         "status": {**EXHAUSTED, **status},
     }
-    return decode_model(DisruptionBudget, value)
+    return decode_model(Pdb, value)
 
 
-def reason(pod: PodForPdbCheck, *budgets: DisruptionBudget) -> str | None:
+def reason(pod: PodForPdbCheck, *budgets: Pdb) -> str | None:
     refusal = find_pdb_denial(pod, pdbs_for_pod(pod, budgets))
     return refusal.reason if refusal else None
 
@@ -62,15 +63,15 @@ def test_pdb_with_a_limit_expects_no_pods_if_they_have_no_controller(limit: dict
         "spec": {"selector": {}, **limit},
         "status": {"currentHealthy": 2},
     }
-    assert reason(POD, decode_model(DisruptionBudget, value)) == (
+    assert reason(POD, decode_model(Pdb, value)) == (
         "it expects no pods, because its pods have no controller with a replica count"
     )
 
 
 def test_pdb_without_a_selector_matches_no_pod_and_an_empty_selector_all() -> None:
     metadata = {"name": "all", "namespace": "db"}
-    nobody = decode_model(DisruptionBudget, {"metadata": metadata})
-    everybody = decode_model(DisruptionBudget, {"metadata": metadata, "spec": {"selector": {}}})
+    nobody = decode_model(Pdb, {"metadata": metadata})
+    everybody = decode_model(Pdb, {"metadata": metadata, "spec": {"selector": {}}})
     assert pdbs_for_pod(POD, [nobody, everybody]) == (everybody,)
 
 
@@ -187,4 +188,4 @@ def test_satisfied_pdb_allows_evicting_an_unready_pod(
 )
 def test_pdb_is_named_with_its_setting(spec, text):
     document = {"metadata": {"name": "web"}, "spec": spec}
-    assert decode_model(DisruptionBudget, document).name_and_setting == text
+    assert decode_model(Pdb, document).name_and_setting == text

@@ -15,8 +15,8 @@ from cli.forecast.report.model import Report
 from cli.forecast.state import ClusterState
 from cluster.installation.registration.probe import GateAnswer, Probe
 from cluster.installation.registration.webhooks import Webhook
-from drain.disruption.pdbs import DisruptionBudget
 from drain.node import Node
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model
@@ -88,7 +88,7 @@ def apart(app: str, key: str = HOSTNAME, **term: Any) -> dict[str, Any]:
     return {"affinity": {"podAntiAffinity": {REQUIRED: [term]}}}
 
 
-def pdb(workload: str, healthy: int, desired: int, **spec: Any) -> DisruptionBudget:
+def pdb(workload: str, healthy: int, desired: int, **spec: Any) -> Pdb:
     """The PDB of a workload whose pods are all healthy."""
     namespace, _, name = workload.split("/", 2)
     counts = {"currentHealthy": healthy, "expectedPods": healthy, "desiredHealthy": desired}
@@ -97,7 +97,7 @@ def pdb(workload: str, healthy: int, desired: int, **spec: Any) -> DisruptionBud
         "spec": {"selector": {"matchLabels": {"app": name}}, **(spec or {"minAvailable": desired})},
         "status": {**counts, "disruptionsAllowed": healthy - desired},
     }
-    return decode_model(DisruptionBudget, document)
+    return decode_model(Pdb, document)
 
 
 def policy(workload: str, **spec: Any) -> ResponderPolicy:
@@ -120,7 +120,7 @@ def cluster(*objects: object, heard: Sequence[str] = (FAILOVER,), **changes: Any
     """A healthy installation with these nodes, pods, PDBs, policies and Services."""
     context = PreflightContext(
         NOW,
-        budgets=tuple(each for each in objects if isinstance(each, DisruptionBudget)),
+        budgets=tuple(each for each in objects if isinstance(each, Pdb)),
         policies=tuple(each for each in objects if isinstance(each, ResponderPolicy)),
         heard=frozenset(heard),
     )

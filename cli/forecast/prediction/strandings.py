@@ -21,15 +21,11 @@ from cli.forecast.scheduling.replacements import Drain, Shortage
 from cli.forecast.state import ClusterState
 from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy
-from drain.disruption.pdbs import (
-    BudgetStatus,
-    DisruptionBudget,
-    allows_unhealthy_eviction,
-    pdbs_for_pod,
-)
+from drain.disruption.pdbs import allows_unhealthy_eviction, pdbs_for_pod
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.workload_protection import can_surge
 from drain.node import Node
+from drain.objects.pdb import Pdb, PdbStatus
 from drain.objects.pod import Pod
 
 
@@ -140,7 +136,7 @@ def _doubts(
 def _strandings(
     drain: Drain,
     groups: Mapping[_Group, Sequence[Pod]],
-    statuses: Mapping[Key, BudgetStatus],
+    statuses: Mapping[Key, PdbStatus],
     per_node: PerNodePods,
     predecessors: Predecessors,
     missing: Mapping[Key, str],
@@ -190,10 +186,10 @@ def _may_block_own_replacement(group: _Group, pods: Sequence[Pod]) -> bool:
 def _behind_unready_pods(
     groups: Mapping[_Group, Sequence[Pod]],
     strandings: Mapping[Key, Stranding],
-    index: SelectorIndex[DisruptionBudget],
+    index: SelectorIndex[Pdb],
 ) -> dict[Key, Stranding]:
     """A PDB that requires no healthy pod still refuses an unready one once none is healthy."""
-    keeping: dict[Key, DisruptionBudget] = {}
+    keeping: dict[Key, Pdb] = {}
     lost: Counter[Key] = Counter()
     for group, pods in groups.items():
         if group.pdb:
@@ -222,14 +218,14 @@ def _drains(placement: Placement, selection: frozenset[str]) -> dict[frozenset[s
     return drains
 
 
-def _pdb_of(pod: Pod, index: SelectorIndex[DisruptionBudget]) -> Key | None:
+def _pdb_of(pod: Pod, index: SelectorIndex[Pdb]) -> Key | None:
     """An unready pod is not among a PDB's healthy pods, so its eviction uses up nothing."""
     own = pod.pdb_check_input
     pdbs = pdbs_for_pod(own, selecting_pdbs(index, own))
     return pdb_key(pdbs[0]) if len(pdbs) == 1 and is_healthy(own) else None
 
 
-def _judge(status: BudgetStatus, groups: Sequence[Shortage]) -> Iterator[tuple[Shortage, Outcome]]:
+def _judge(status: PdbStatus, groups: Sequence[Shortage]) -> Iterator[tuple[Shortage, Outcome]]:
     """Each replacement that stays Pending uses up one of the PDB's disruptions for good."""
     allowed = max(status.disruptions_allowed, 0)
     most = sum(each.most for each in groups)

@@ -8,9 +8,10 @@ from typing import NamedTuple
 
 from cli.connection.controller_settings import ControllerSettings
 from cluster.key import Key
-from drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from drain.disruption.pdbs import pdbs_for_pod
 from drain.disruption.surge import SurgeFacts
 from drain.hold.node import NodeState
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.hold_record import EvictionHold
 from rules.model.policies import AnyPolicy
@@ -54,7 +55,7 @@ class PreflightContext:
 
     now: datetime
     permits: AcceptedRisks = field(default_factory=AcceptedRisks)
-    budgets: tuple[DisruptionBudget, ...] = ()
+    budgets: tuple[Pdb, ...] = ()
     """All PDBs of the pods' namespaces."""
     mode: ApiMode = ApiMode.AUTO
     """Whether the API is native or served by CRDs; AUTO if unknown."""
@@ -131,7 +132,7 @@ class PreflightContext:
         """Return a namespace's labels. If they are unknown, return the one that all have."""
         return self.namespace_labels.get(namespace) or {"kubernetes.io/metadata.name": namespace}
 
-    def pdbs_of(self, pod: Pod) -> tuple[DisruptionBudget, ...]:
+    def pdbs_of(self, pod: Pod) -> tuple[Pdb, ...]:
         """Return the PDBs that apply to the pod's eviction."""
         return pdbs_for_pod(pod.pdb_check_input, self.budgets)
 

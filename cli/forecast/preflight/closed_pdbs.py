@@ -12,8 +12,8 @@ from cli.forecast.preflight.predicted_protection import with_tied_pods, with_wor
 from cli.forecast.preflight.workloads import WorkloadObjects, with_workloads
 from cluster.key import Key
 from drain.disruption.pdb_outlook import is_healthy, is_primary, recount
-from drain.disruption.pdbs import DisruptionBudget
 from drain.hold.responders import may_disrupt
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 
 
@@ -38,7 +38,7 @@ def with_sibling_pods(context: PreflightContext, pods: Iterable[Pod]) -> Preflig
         workloads[pod.workload_key].append(pod)
         for budget in selecting_pdbs(index, pod.pdb_check_input):
             selected[pdb_key(budget)].append(pod)
-    budgets: list[DisruptionBudget] = []
+    budgets: list[Pdb] = []
     delayed, queued, alone, primaries = set[Key](), set[Key](), set[Key](), set[Key]()
     for stored in context.budgets:
         members = selected[pdb_key(stored)]
@@ -98,11 +98,11 @@ def why_unscheduled(pod: Pod) -> str:
     return f"cannot be scheduled: {pod.scheduling_error}"
 
 
-def _is_closed(budget: DisruptionBudget) -> bool:
+def _is_closed(budget: Pdb) -> bool:
     return budget.status.disruptions_allowed <= 0
 
 
-def _without_recent_evictions(budget: DisruptionBudget, pods: Sequence[Pod]) -> DisruptionBudget:
+def _without_recent_evictions(budget: Pdb, pods: Sequence[Pod]) -> Pdb:
     """Count the ready pods that have the name of an evicted one, as the PDB will in two minutes."""
     status = budget.status
     if not status.disrupted_pods or not status.expected_pods or budget.sync_error:
@@ -120,7 +120,7 @@ def _without_recent_evictions(budget: DisruptionBudget, pods: Sequence[Pod]) -> 
     return structs.replace(budget, status=status)
 
 
-def _recount_expected(budget: DisruptionBudget, pods: Iterable[Pod]) -> DisruptionBudget:
+def _recount_expected(budget: Pdb, pods: Iterable[Pod]) -> Pdb:
     """Stop expecting finished pods. The other counts stay those that the API server decides by."""
     expected = recount(budget, (pod.pdb_check_input for pod in pods)).status.expected_pods
     return structs.replace(budget, status=structs.replace(budget.status, expected_pods=expected))

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from cli.forecast.preflight.check import PreflightContext
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import OwnerReference
 from rules.text.hazards import IF_IT_MAY_GO_DOWN
@@ -16,8 +16,8 @@ CNPG_ROLE: Final = "cnpg.io/instanceRole"
 
 
 class Operator(NamedTuple):
-    runs: Callable[[Pod, DisruptionBudget], bool]
-    releases: Callable[[Pod, DisruptionBudget], bool]
+    runs: Callable[[Pod, Pdb], bool]
+    releases: Callable[[Pod, Pdb], bool]
     """Whether it gets the pod past this PDB. It does nothing about most PDBs that users add."""
     behavior: str
     """What the pod waits for, worded to follow its name."""
@@ -42,11 +42,11 @@ def _is_kind(owner: OwnerReference | None, group: str, kind: str) -> bool:
     return owner is not None and owner.kind == kind and _is_in_group(owner, group)
 
 
-def _selects_one_pod(_: Pod, budget: DisruptionBudget) -> bool:
+def _selects_one_pod(_: Pod, budget: Pdb) -> bool:
     return budget.status.expected_pods == 1
 
 
-def _selects_cnpg_primary(pod: Pod, budget: DisruptionBudget) -> bool:
+def _selects_cnpg_primary(pod: Pod, budget: Pdb) -> bool:
     return _selects_one_pod(pod, budget) and pod.metadata.labels.get(CNPG_ROLE) != "replica"
 
 
@@ -110,7 +110,7 @@ def is_node_agent(pod: Pod) -> bool:
     return _is_kind(pod.controller, "longhorn.io", "InstanceManager")
 
 
-def pdb_owner(budget: DisruptionBudget) -> OwnerReference | None:
+def pdb_owner(budget: Pdb) -> OwnerReference | None:
     """Return the PDB's controller, or else any owner. Either may revert changes to the PDB."""
     owners = budget.metadata.owner_references
     return max(owners, key=lambda each: bool(each.controller), default=None)
@@ -120,11 +120,11 @@ def is_custom_resource(owner: OwnerReference | None) -> bool:
     return owner is not None and owner.api_version not in _BUILT_IN_VERSIONS
 
 
-def known_operator(pod: Pod, budget: DisruptionBudget) -> Operator | None:
+def known_operator(pod: Pod, budget: Pdb) -> Operator | None:
     return next((each for each in _KNOWN_OPERATORS if each.runs(pod, budget)), None)
 
 
-def find_operator(pod: Pod, budget: DisruptionBudget, context: PreflightContext) -> Operator | None:
+def find_operator(pod: Pod, budget: Pdb, context: PreflightContext) -> Operator | None:
     """Return who may release a pod that its PDB would otherwise keep for good.
 
     An installer that only owns the PDB moves no pod, and no operator lifts a user's own PDB.
@@ -136,7 +136,7 @@ def find_operator(pod: Pod, budget: DisruptionBudget, context: PreflightContext)
     return operator if is_needed and is_able and pod.pdb_check_input.is_ready else None
 
 
-def remedy_for_pdb(budget: DisruptionBudget, edit: str, condition: str = "") -> str:
+def remedy_for_pdb(budget: Pdb, edit: str, condition: str = "") -> str:
     """Return ``edit`` under its ``condition``, unless the PDB has an owner that would revert it."""
     prefix = f"{condition}, " if condition else ""
     if (owner := pdb_owner(budget)) is None:

@@ -8,7 +8,6 @@ from typing import Final
 from cli.forecast.objects.storage import PersistentVolume
 from cli.forecast.preflight.check import PreflightContext
 from cluster.key import Key
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.ties import is_tied
 from drain.disruption.workload_protection import (
     choose_protection,
@@ -22,6 +21,7 @@ from drain.disruption.workload_protection import (
 from drain.hold.conditions import policy_waits
 from drain.hold.pod_view import observe_pod
 from drain.hold.unready import may_be_unready_from_drain
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from drain.sizes import Sizes, compute_sizes
 from rules.model.hold_record import ConditionKind, Protection
@@ -90,7 +90,7 @@ def is_serving(pod: Pod, context: PreflightContext) -> bool:
 
 
 def predict_protection(
-    pod: Pod, context: PreflightContext, pdbs: Sequence[DisruptionBudget] | None = None
+    pod: Pod, context: PreflightContext, pdbs: Sequence[Pdb] | None = None
 ) -> Protection:
     """Return what ``keepAvailable`` would do for the pod, if a policy with it selected the pod.
 

@@ -8,7 +8,7 @@ from cli.forecast.preflight.catalog import REASONS
 from cli.forecast.preflight.check import DrainEffect, PreflightContext
 from cli.forecast.preflight.upstream import responders_in_order, why_request_skips_wait
 from cli.forecast.preflight.waits import PodWait, predict_wait
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import Eviction
 from rules.model.lifecycle.states import HEARTBEAT_DEADLINE
@@ -31,7 +31,7 @@ class PreflightResult(NamedTuple):
     remarks: tuple[PreflightFinding, ...] = ()
     responders: tuple[str, ...] = ()
     """In the order of their turns."""
-    budgets: tuple[DisruptionBudget, ...] = ()
+    budgets: tuple[Pdb, ...] = ()
     """The PDBs that apply to the pod's eviction."""
     wait: PodWait = PodWait()
     deadline: timedelta = timedelta.max

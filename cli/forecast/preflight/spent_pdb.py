@@ -11,9 +11,10 @@ from cli.forecast.preflight.operators import (
 )
 from cli.forecast.preflight.waits import gets_surge
 from drain.disruption.pdb_counts import NO_HEALTHY_POD, describe_counts
-from drain.disruption.pdbs import DisruptionBudget, find_pdb_denial
+from drain.disruption.pdbs import find_pdb_denial
 from drain.disruption.slots import EvictionCandidate, find_blocker
 from drain.disruption.workload_protection import can_surge
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.policies import SURGE_RESPONDER
 
@@ -22,7 +23,7 @@ UNREADY_REMEDY: Final = "fix its unready pods, or wait for them"
 
 
 class SpentPdb(NamedTuple):
-    budget: DisruptionBudget
+    budget: Pdb
     reason: str
     """Without a remedy, because the right one depends on the PDB's owner."""
     candidate: EvictionCandidate
@@ -85,7 +86,7 @@ def _awaited_member(pod: Pod, operator: Operator | None, context: PreflightConte
     return None if has_ready_standby and member.status.phase == "Pending" else member
 
 
-def is_always_closed(pod: Pod, budget: DisruptionBudget) -> bool:
+def is_always_closed(pod: Pod, budget: Pdb) -> bool:
     """Whether the PDB is known to allow no disruption even when its workload is whole.
 
     An integer ``minAvailable`` expects only the pods that exist, and a StatefulSet creates no
@@ -100,7 +101,7 @@ def is_always_closed(pod: Pod, budget: DisruptionBudget) -> bool:
     return budget.never_allows_disruption and not may_lack_pods
 
 
-def _surge_can_unblock_pdb(pod: Pod, budget: DisruptionBudget, context: PreflightContext) -> bool:
+def _surge_can_unblock_pdb(pod: Pod, budget: Pdb, context: PreflightContext) -> bool:
     """Whether surge would start a replacement, and the PDB would then let the pod go."""
     status, obstacle = budget.status, context.surge_obstacles.get(pod.workload_key)
     if obstacle or not can_surge(pod.workload):

@@ -54,7 +54,7 @@ from cluster.reads import if_permitted
 from cluster.resources import DISRUPTION_BUDGETS, EVICTION_REQUESTS, EVICTIONS, Resource
 from cluster.responses.decoding import RequestAttributes
 from controller.eviction.planning.deadline import deadline_failure_time
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.api import ApiType, Eviction, EvictionRequest
 from rules.model.decode import decode
 from rules.rule_parts.mutation import ApiMode
@@ -91,9 +91,7 @@ class CheckClient(RegistrationClient):
         found_leases = await attempt(search_leases(self, leases))
         leadership = _choose_leadership(found_leases) if found_leases else None
         budgets = await attempt(
-            self.list(
-                DISRUPTION_BUDGETS, DisruptionBudget, namespace, on_unreadable=report_unreadable
-            )
+            self.list(DISRUPTION_BUDGETS, Pdb, namespace, on_unreadable=report_unreadable)
         )
         policies = await list_policies(self, namespace, denials)
         context = PreflightContext(

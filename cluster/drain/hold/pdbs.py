@@ -5,15 +5,15 @@ from collections.abc import Mapping
 from cluster.client import Cluster
 from cluster.failures import ClusterFailure
 from cluster.resources import DISRUPTION_BUDGETS
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.workload_protection import may_leave_to_pdb
+from drain.objects.pdb import Pdb
 from rules.model.decode import DecodeError
 from rules.model.policies import selector_matches
 
 
-async def read_pdbs(cluster: Cluster, namespace: str) -> tuple[DisruptionBudget, ...]:
+async def read_pdbs(cluster: Cluster, namespace: str) -> tuple[Pdb, ...]:
     """Raises ClusterFailure and DecodeError."""
-    return await cluster.list(DISRUPTION_BUDGETS, DisruptionBudget, namespace)
+    return await cluster.list(DISRUPTION_BUDGETS, Pdb, namespace)
 
 
 async def read_pdb_problem(cluster: Cluster, namespace: str, labels: Mapping[str, str]) -> str:

@@ -10,7 +10,7 @@ from controller.add_ons.gate_requests.queue_reconciler import GATE_SLOTS, GateQu
 from controller.add_ons.gate_requests.reconciler import GateReconciler
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.routing import WorkItem, target_uid
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.api import Eviction, EvictionRequest
 from rules.model.decode import Encoded
 from rules.model.lifecycle.request_metadata import is_queued
@@ -70,5 +70,5 @@ class GateAddOn(AddOn):
             self._slots.enqueue_namespace(change.old.key.namespace)
             self._holds.enqueue_pod(change.old.key.namespace, change.old.uid)
 
-    def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
+    def pdb_changed(self, change: Change[Pdb]) -> None:
         self._slots.pdb_changed(change)

@@ -25,19 +25,14 @@ from controller.add_ons.gate_requests.surge_line import (
     SurgeLine,
 )
 from drain.disruption.pdb_outlook import needs_always_allow
-from drain.disruption.pdbs import (
-    DisruptionBudget,
-    PdbDenial,
-    find_pdb_denial,
-    pdb_selects_pod,
-    pdbs_for_pod,
-)
+from drain.disruption.pdbs import PdbDenial, find_pdb_denial, pdb_selects_pod, pdbs_for_pod
 from drain.disruption.slots import EvictionBlocker, EvictionCandidate, find_blocker
 from drain.hold.clock import LONGEST_SILENCE
 from drain.hold.drain import drain_of_request, give_up_cause
 from drain.hold.limits import NOT_HELD, WaitDecision
 from drain.hold.responders import may_disrupt
 from drain.node import NodeDrainState
+from drain.objects.pdb import Pdb
 from rules.model.api import EvictionRequest, Intent
 from rules.model.lifecycle.request_metadata import (
     AUTOSCALER_ANNOTATION,
@@ -150,7 +145,7 @@ class QueueSnapshot(NamedTuple):
     held: Sequence[GatedPod]
     requested: Mapping[str, EvictionCandidate]
     """By name, the pods that have an active request from another requester."""
-    budgets: Sequence[DisruptionBudget] | None
+    budgets: Sequence[Pdb] | None
     """None if the controller has not been able to list them."""
 
 

@@ -28,10 +28,11 @@ from controller.workloads.pdb_inputs import (
     to_eviction_candidate,
 )
 from drain.disruption.pdb_outlook import is_healthy, is_primary
-from drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from drain.disruption.pdbs import pdbs_for_pod
 from drain.disruption.slots import EvictionCandidate
 from drain.hold.limits import NOT_HELD, WaitDecision
 from drain.hold.node import NodeState
+from drain.objects.pdb import Pdb
 from rules.model.api import EvictionRequest
 from rules.model.decode import DecodeError
 from rules.model.lifecycle.request_metadata import (
@@ -57,7 +58,7 @@ class FreshFacts(NamedTuple):
 
     pods: Mapping[str, Entry[PodCacheEntry]]
     """By UID."""
-    pdbs: Sequence[DisruptionBudget]
+    pdbs: Sequence[Pdb]
     nodes: Mapping[str, NodeState]
     """By name."""
 
@@ -209,7 +210,7 @@ class QueueReader:
         self,
         namespace: str,
         held: list[GatedPod],
-        budgets: Sequence[DisruptionBudget],
+        budgets: Sequence[Pdb],
         outlooks: Mapping[str, SurgeOutlook],
     ) -> list[GatedPod]:
         """Add the facts that decide whether a pod's responders can unblock a PDB that allows 0."""

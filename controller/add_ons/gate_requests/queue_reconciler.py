@@ -29,8 +29,8 @@ from controller.add_ons.gate_requests.surge_line import SurgeLine
 from controller.eviction.pdbs import pdbs_in_namespace
 from controller.eviction.routing import WorkItem, target_uid
 from controller.workloads.pdb_inputs import PdbStatusCorrector
-from drain.disruption.pdbs import DisruptionBudget
 from drain.hold.drain import WithdrawalCause
+from drain.objects.pdb import Pdb
 from rules.model.api import EvictionRequest, PodReference
 from rules.model.decode import DecodeError
 from rules.model.lifecycle.request_metadata import (
@@ -107,7 +107,7 @@ class GateQueueReconciler:
             self._requests[key.namespace] = requests
         self.enqueue_namespace(key.namespace)
 
-    def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
+    def pdb_changed(self, change: Change[Pdb]) -> None:
         self._pdbs.pdb_changed(change, self._core.cluster.time.now())
         self.enqueue_namespace(next(entry.key.namespace for entry in change if entry is not None))
 

@@ -51,7 +51,7 @@ from controller.workloads.index import (
 )
 from controller.workloads.owners import Scale, scaled_objects
 from controller.workloads.turns import WorkloadTurn, last_turn_call
-from drain.disruption.pdbs import DisruptionBudget, pdbs_for_pod
+from drain.disruption.pdbs import pdbs_for_pod
 from drain.disruption.workload_protection import (
     has_one_pod_per_template,
     may_leave_to_pdb,
@@ -67,6 +67,7 @@ from drain.hold.workload_answer import (
     record_answer,
     wants_turn,
 )
+from drain.objects.pdb import Pdb
 from drain.objects.virtual_clusters import host_owner_of
 from drain.sizes import Sizes, compute_sizes, wants_several
 from rules.model.decode import DecodeError, Encoded
@@ -266,7 +267,7 @@ class AvailabilityAddOn(AddOn):
             answers[uid] = await self._with_last_place(called[uid], answer, neighbors)
         return Plan(now, workload, called, answers, turn)
 
-    async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[DisruptionBudget]:
+    async def _read_own_pdbs(self, key: Key, facts: Facts) -> list[Pdb]:
         """Return the PDBs of the called pods that may decide, and select no other workload."""
         may_be_single = has_one_pod_per_template(key.name, list(map(template_of, facts.replicas)))
         called = (p for p in facts.replicas if p.uid in facts.inputs and not self._is_leaving(p))
@@ -456,7 +457,7 @@ class AvailabilityAddOn(AddOn):
         self,
         pod: CachedPod,
         held: HeldPod,
-        pdbs: Sequence[DisruptionBudget],
+        pdbs: Sequence[Pdb],
         tie: Tie,
         now: datetime,
     ) -> Applicant:

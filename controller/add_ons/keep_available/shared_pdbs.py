@@ -7,7 +7,7 @@ from cluster.key import Key
 from cluster.resources import PODS
 from controller.add_on_base import AddOnContext
 from controller.eviction.caches import read_pod
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.api import TERMINAL_PHASES
 from rules.policy.selector_text import format_selector
 
@@ -36,7 +36,7 @@ class SharedPdbs:
         self._shared.clear()
         self._own.clear()
 
-    async def is_shared(self, workload: Key, pdb: DisruptionBudget) -> bool:
+    async def is_shared(self, workload: Key, pdb: Pdb) -> bool:
         """Raises ClusterFailure and DecodeError."""
         selector = format_selector(pdb.spec.selector) if pdb.spec.selector else ""
         selection = _Selection(selector, pdb.status.expected_pods)

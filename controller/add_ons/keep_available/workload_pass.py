@@ -7,9 +7,9 @@ from typing import NamedTuple
 from controller.add_ons.keep_available.plan import Workload
 from controller.workloads.index import CachedPod
 from controller.workloads.turns import WorkloadTurn
-from drain.disruption.pdbs import DisruptionBudget
 from drain.hold.phases import HoldInputs
 from drain.hold.workload_answer import WorkloadAnswer, needs_fresh_facts
+from drain.objects.pdb import Pdb
 from drain.sizes import Sizes
 from rules.model.hold_record import EvictionHold
 from rules.text.times import ZERO
@@ -24,7 +24,7 @@ class Facts(NamedTuple):
     """What a workload's answers rest on, besides its records."""
 
     replicas: Sequence[CachedPod]
-    pdbs: Sequence[DisruptionBudget]
+    pdbs: Sequence[Pdb]
     inputs: Mapping[str, HoldInputs]
     """By pod UID, like the mappings of a plan."""
     sizes: Sizes

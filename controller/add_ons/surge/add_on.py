@@ -5,7 +5,7 @@ from controller.add_on_base import AddOn, AddOnContext
 from controller.add_ons.surge.reconciler import SurgeReconciler, SurgeSettings
 from controller.eviction.caches import PodCacheEntry
 from controller.prompts.prompter import Prompts
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.decode import Encoded
 
 
@@ -29,7 +29,7 @@ class SurgeAddOn(AddOn):
         if change.old and not change.new:
             self._reconciler.on_pod_deleted(change.old.uid)
 
-    def pdb_changed(self, change: Change[DisruptionBudget]) -> None:
+    def pdb_changed(self, change: Change[Pdb]) -> None:
         if entry := change.new or change.old:
             versions = [each.value for each in change if each]
             self._reconciler.on_pdb_change(entry.key.namespace, versions)

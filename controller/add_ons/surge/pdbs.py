@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from controller.add_ons.surge.model import Deployment, PdbMargin
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 
 
 def violated_pdb(margins: Iterable[PdbMargin], removed: set[str]) -> str:
@@ -18,7 +18,7 @@ def violated_pdb(margins: Iterable[PdbMargin], removed: set[str]) -> str:
     return next((each.name for each in affected if len(each.healthy - removed) < each.desired), "")
 
 
-def desired_healthy(pdb: DisruptionBudget, expected: int) -> int:
+def desired_healthy(pdb: Pdb, expected: int) -> int:
     if pdb.spec.max_unavailable is not None:
         return max(expected - resolve_count(pdb.spec.max_unavailable, expected), 0)
     return resolve_count(pdb.spec.min_available or 0, expected)
@@ -29,9 +29,7 @@ def resolve_count(value: int | str, total: int) -> int:
     return value if isinstance(value, int) else -(-int(value.removesuffix("%")) * total // 100)
 
 
-def without_surge(
-    pdbs: Iterable[DisruptionBudget], deployment: Deployment, original: int
-) -> list[DisruptionBudget]:
+def without_surge(pdbs: Iterable[Pdb], deployment: Deployment, original: int) -> list[Pdb]:
     """Return the PDBs as they would be if the Deployment had its ``original`` replica count."""
     added = deployment.replicas - original
     if added <= 0:
@@ -48,7 +46,7 @@ def without_surge(
     ]
 
 
-def _with_counts(pdb: DisruptionBudget, expected: int, healthy: int) -> DisruptionBudget:
+def _with_counts(pdb: Pdb, expected: int, healthy: int) -> Pdb:
     if pdb.spec.max_unavailable is None and pdb.spec.min_available is None:
         return pdb
     desired = desired_healthy(pdb, expected)

@@ -10,7 +10,7 @@ from cli.connection.controller_settings import ControllerSettings, read_controll
 from cli.drain.as_json import preflight_json
 from cli.forecast.preflight.closed_pdbs import with_sibling_pods
 from cli.forecast.preflight.results import check_pod
-from drain.disruption.pdbs import BudgetMeta
+from drain.objects.pdb import PdbMeta
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_RESPONDER, WAIT_RESPONDER
 from rules.rule_parts.installation import Installation
@@ -97,7 +97,7 @@ def test_exhausted_pdb_blocks_a_responder_unless_it_has_the_responders_unblock_a
     standby = pod(DB, 1, labels={"app": "standby"})
     assert [each.effect for each in checked(target, closed, standby).remarks] == ["warn"]
     annotations = {"usher.dev/responders-unblock": "true"}
-    metadata = decode_model(BudgetMeta, {"namespace": "shop", "annotations": annotations})
+    metadata = decode_model(PdbMeta, {"namespace": "shop", "annotations": annotations})
     opted_in = structs.replace(closed, metadata=metadata)
     assert [each.effect for each in checked(target, opted_in).remarks] == ["warn"]
 

@@ -17,9 +17,9 @@ from controller.add_ons.gate_requests.queue_planning import (
 )
 from controller.add_ons.gate_requests.surge_line import NO_LINE
 from drain.disruption.pdb_outlook import recount
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.slots import EvictionCandidate
 from drain.node import NodeDrainState
+from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.model.decode import decode_model
@@ -237,7 +237,7 @@ class Schedule:
         pods = {pod.name: pod for pod in self.pods}
         held = [self._gated_pod(pod, requester) for pod in self.pods for requester in pod.requests]
         document = {"metadata": {"name": "db", "namespace": "db"}, "spec": self.spec}
-        budget = decode_model(DisruptionBudget, document | {"status": self.status})
+        budget = decode_model(Pdb, document | {"status": self.status})
         budget = recount(budget, [pod.for_pdb for pod in self.pods])
         now = START + timedelta(seconds=self.now)
         for update in plan_queue_updates(

@@ -18,7 +18,7 @@ from cli.forecast.preflight.check import (
     PreflightContext,
 )
 from cli.forecast.preflight.operators import pdb_owner
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 
 
@@ -34,7 +34,7 @@ def _check(pod: Pod, context: PreflightContext) -> CheckFinding | None:
     )
 
 
-def _remedy(budgets: Sequence[DisruptionBudget]) -> str:
+def _remedy(budgets: Sequence[Pdb]) -> str:
     editable = [each.metadata.name for each in budgets if pdb_owner(each) is None]
     if len(editable) == len(budgets):
         return (

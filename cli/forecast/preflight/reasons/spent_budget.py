@@ -41,8 +41,8 @@ from cli.forecast.preflight.surge_remedies import is_capped_by_autoscaler, steps
 from cli.forecast.preflight.workloads import can_add_replica, is_single_stateful_set
 from drain.disruption.pdb_counts import ALWAYS_ALLOW_REMEDY
 from drain.disruption.pdb_outlook import UNBLOCK_ANNOTATION, needs_always_allow
-from drain.disruption.pdbs import DisruptionBudget
 from drain.disruption.workload_protection import is_service, opts_out_of_surge
+from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.text.hazards import (
     IF_IT_CAN_RUN_TWICE,
@@ -130,7 +130,7 @@ def _remedies(pod: Pod, spent: SpentPdb, context: PreflightContext) -> Iterator[
         )
 
 
-def _edit_for_one_disruption(budget: DisruptionBudget) -> str:
+def _edit_for_one_disruption(budget: Pdb) -> str:
     if isinstance(budget.spec.min_available, int):
         return f"lower minAvailable to {budget.status.expected_pods - 1}"
     if budget.spec.max_unavailable is not None:
@@ -159,7 +159,7 @@ def _higher_maximum(pod: Pod, spent: SpentPdb, context: PreflightContext) -> Ite
         yield f"raise only the maximum of {autoscaler} to {maximum + 1}, so that surge adds a pod"
 
 
-def _more_replicas(pod: Pod, budget: DisruptionBudget, context: PreflightContext) -> Iterator[str]:
+def _more_replicas(pod: Pod, budget: Pdb, context: PreflightContext) -> Iterator[str]:
     """Yield the remedy of scaling up, if there is a replica count that opens the PDB."""
     minimum = budget.spec.min_available
     if minimum is None or not is_service(pod.workload, pod.spec.restart_policy):

@@ -15,7 +15,7 @@ from controller.holds.replacements import Replacements
 from controller.prompts.prompter import Prompts
 from controller.workloads import index
 from controller.workloads.causes import ReplacementCauses
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.decode import decode_model
 from rules.model.hold_record import Phase, WorkloadStatus
 from rules.rule_parts.mutation import ApiMode
@@ -158,7 +158,7 @@ class Leader(Objects, FakeLists):
             "spec": {"selector": {}} | spec,
             "status": {"expectedPods": expected_pods},
         }
-        self.pdbs = self.cached_pdbs = [decode_model(DisruptionBudget, document)]
+        self.pdbs = self.cached_pdbs = [decode_model(Pdb, document)]
 
     def call(self, uids):
         """Store the records of first eviction calls, as the gate does."""

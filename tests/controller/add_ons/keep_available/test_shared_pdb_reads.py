@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from controller.add_ons.keep_available.shared_pdbs import SharedPdbs
-from drain.disruption.pdbs import DisruptionBudget
+from drain.objects.pdb import Pdb
 from rules.model.decode import decode_model
 from rules.rule_parts.mutation import ApiMode
 from tests.fakes.lists import FakeLists, Listed
@@ -30,7 +30,7 @@ class Selected(FakeLists):
 
     async def is_shared(self, expected_pods=2, selector=SELECTOR):
         pdb = {"spec": {"selector": selector}, "status": {"expectedPods": expected_pods}}
-        return await self.pdbs.is_shared(WEB, decode_model(DisruptionBudget, pdb))
+        return await self.pdbs.is_shared(WEB, decode_model(Pdb, pdb))
 
 
 @pytest.mark.parametrize(

@@ -18,8 +18,8 @@ from controller.add_ons.surge.model import (
     TopologySpread,
 )
 from controller.add_ons.surge.pdbs import without_surge
-from drain.disruption.pdbs import DisruptionBudget
 from drain.hold.limits import WaitDecision
+from drain.objects.pdb import Pdb
 from rules.model.decode import decode_model
 from tests.controller.add_ons.surge.planner_scenes import (
     HELD,
@@ -346,7 +346,7 @@ def test_held_pods_stay_and_replica_counts_are_restored_under_random_events(seed
 def test_allowed_disruptions_are_computed_without_the_added_replica(spec, allowed, ready, expected):
     status = {"expectedPods": expected, "currentHealthy": ready}
     pods = [Replica("", "", START, is_available=True)] * ready
-    pdbs = [decode_model(DisruptionBudget, {"spec": spec, "status": status})]
+    pdbs = [decode_model(Pdb, {"spec": spec, "status": status})]
     (pdb,) = without_surge(pdbs, Deployment(4, 1, pods), original=3)
     assert pdb.status.disruptions_allowed == allowed
 
