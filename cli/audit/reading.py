@@ -70,12 +70,12 @@ class ClusterAudit:
     """An audit of one namespace, or of all if the namespace is empty."""
 
     def __init__(
-        self, cluster: Cluster, namespace: str, terms: ValidationSettings, count: Count
+        self, cluster: Cluster, namespace: str, settings: ValidationSettings, count: Count
     ) -> None:
         """Prepare an audit. ``count`` is a callback that advances the progress counter."""
         self._cluster = cluster
         self._namespace = namespace
-        self._settings = terms
+        self._settings = settings
         self._count = count
         self._reports: defaultdict[_AuditedKind, list[DocumentReport]] = defaultdict(list)
         self._reported_evicted: defaultdict[PodId, list[_TargetEvictedObject]] = defaultdict(list)

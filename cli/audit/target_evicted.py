@@ -30,7 +30,7 @@ def reported_evicted_uid(manifest: Manifest) -> str:
 
 
 def check_target_evicted(
-    manifest: Manifest, pod: NamedPod, terms: ValidationSettings
+    manifest: Manifest, pod: NamedPod, settings: ValidationSettings
 ) -> Iterator[Finding]:
     """Yield a finding if the manifest reports TargetEvicted while ``pod`` is still running."""
     claim = _decode_eviction_or_request(manifest)
@@ -39,14 +39,14 @@ def check_target_evicted(
     # The target-truth guard checks the transition to True, so simulate that transition.
     request = Request(
         operation=Operation.UPDATE,
-        now=terms.now,
+        now=settings.now,
         object=claim,
         old_object=replace(claim, status=replace(claim.status, conditions=())),
         subresource=STATUS,
         name=manifest.name.name,
         namespace=manifest.name.namespace,
     )
-    validation = Validation(request, terms.policy)
+    validation = Validation(request, settings.policy)
     facts = Facts(dict.fromkeys(validation.needed_lookups(), PodsByNameAndUid(bearer=pod)))
     for violation in validation.verdict(facts).violations:
         if violation.rule == target_truth.RULE.name:

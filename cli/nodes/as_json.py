@@ -10,7 +10,7 @@ from rules.text.times import format_time
 
 
 def render(outlook: NodeForecast) -> str:
-    plan, budgets = outlook.plan, outlook.budgets
+    plan, token_buckets = outlook.plan, outlook.token_buckets
     next_nodes = {turn.node.zone: turn.node.name for turn in plan.turns}
     document = {
         "now": format_time(outlook.now),
@@ -22,7 +22,7 @@ def render(outlook: NodeForecast) -> str:
             {
                 **_zone_json(zone),
                 **_zone_status_json(status),
-                "budget": round(budgets[zone], 4) if budgets is not None else None,
+                "budget": round(token_buckets[zone], 4) if token_buckets is not None else None,
                 "next": next_nodes.get(zone),
                 "waiting": [
                     {"node": item.node, "since": format_time(item.since)}

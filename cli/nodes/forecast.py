@@ -21,7 +21,7 @@ class NodeForecast:
     knows_pods: bool
     is_simulated: bool
     """Whether a timeline was given. Otherwise nodes keep their current state."""
-    budgets: Mapping[Zone, float] | None = None
+    token_buckets: Mapping[Zone, float] | None = None
     """Each zone's rate limit tokens at :attr:`now`, from 0 to 1. If None, 1 is assumed."""
     refusals: tuple[PdbBlockedPod, ...] | None = None
     """The pods on failed nodes that PDBs block, or None if the PDBs are unknown."""

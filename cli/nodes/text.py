@@ -46,7 +46,7 @@ def rate_text(rate: float) -> str:
 
 def _zone_table(forecast: NodeForecast) -> Iterator[str]:
     plan = forecast.plan
-    header = _HEADER if forecast.budgets is None else (*_HEADER, "BUDGET")
+    header = _HEADER if forecast.token_buckets is None else (*_HEADER, "BUDGET")
     rows: list[tuple[tuple[str, ...], ZoneState | None]] = [(header, None)]
     for zone, status in plan.status.zones.items():
         waiting = len(plan.queues[zone]) + sum(turn.node.zone == zone for turn in plan.turns)
@@ -58,8 +58,8 @@ def _zone_table(forecast: NodeForecast) -> Iterator[str]:
             rate_text(status.rate),
             str(waiting),
         )
-        if forecast.budgets is not None:
-            cells += (f"{forecast.budgets[zone]:.0%}",)
+        if forecast.token_buckets is not None:
+            cells += (f"{forecast.token_buckets[zone]:.0%}",)
         rows.append((cells, status.state))
     widths = [max(map(len, column)) for column in zip(*(cells for cells, _ in rows), strict=True)]
     for cells, state in rows:

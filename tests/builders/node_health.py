@@ -49,7 +49,7 @@ def snapshot(
     nodes: Iterable[Node],
     pods: Iterable[NodePod] | None = None,
     requests: Iterable[NodeHealthRequest] = (),
-    budgets: Mapping[Zone, ZoneBucket] | None = None,
+    token_buckets: Mapping[Zone, ZoneBucket] | None = None,
 ) -> NodeHealthSnapshot:
     """By default, each node has one pod and each zone's token bucket is full."""
     listed = list(nodes)
@@ -58,7 +58,7 @@ def snapshot(
         {node.name: node for node in listed},
         PodIndex.from_pods(pods if pods is not None else (pod(node.name) for node in listed)),
         {item.pod_uid: item for item in requests},
-        budgets if budgets is not None else {node.zone: full for node in listed},
+        token_buckets if token_buckets is not None else {node.zone: full for node in listed},
     )
 
 

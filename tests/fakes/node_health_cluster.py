@@ -71,7 +71,7 @@ class World:
             for number, name in enumerate(names)
         }
         self.requests: dict[str, Document] = {}
-        self.budgets = ""
+        self.token_buckets = ""
         self.stored_at = START
         self.arrivals: list[Arrival] = []
         self.latency: Callable[[], float] = lambda: 0.01
@@ -167,8 +167,8 @@ class Lead:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self.inherited = world.budgets
-        self.budgets: Callable[[], str | None] = lambda: None
+        self.inherited = world.token_buckets
+        self.token_buckets: Callable[[], str | None] = lambda: None
         self.until = world.now + MARGIN
 
     def leads(self) -> bool:
@@ -176,10 +176,10 @@ class Lead:
 
     async def keep(self) -> None:
         """Renew."""
-        began, budgets = self._world.now, self.budgets()
+        began, token_buckets = self._world.now, self.token_buckets()
         await self._world.arrive()
-        if budgets is not None:
-            self._world.budgets, self._world.stored_at = budgets, self._world.now
+        if token_buckets is not None:
+            self._world.token_buckets, self._world.stored_at = token_buckets, self._world.now
         await self._world.answer()
         self.until = began + MARGIN
 
@@ -222,7 +222,7 @@ class Leader:
             self.metrics,
             self.add,
         )
-        self.lead.budgets = self.reconciler.serialize_rate_limits
+        self.lead.token_buckets = self.reconciler.serialize_rate_limits
         self.reconciler.informer.not_ready_reason = None
         self._seen: dict[str, Node] = {}
         for number, pod in enumerate(world.pods.values()):

@@ -80,7 +80,7 @@ _TERMS: Final = st.builds(
     now=st.just(NOW),
     mode=st.sampled_from(["auto", "crd", "native"]),
     strict=st.booleans(),
-    standing=st.booleans(),
+    is_stored=st.booleans(),
     operation=st.sampled_from([None, Operation.CREATE, Operation.DELETE]),
     fills_uids=st.booleans(),
 )
@@ -90,13 +90,13 @@ _TERMS: Final = st.builds(
 @given(_NAMES, _CONTENT, _TERMS)
 @pytest.mark.slow
 def test_random_manifest_is_validated_without_a_crash(
-    name: tuple[str, str], content: Any, terms: ValidationSettings
+    name: tuple[str, str], content: Any, settings: ValidationSettings
 ) -> None:
     api_version, kind = name
     text = json.dumps({"apiVersion": api_version, "kind": kind, **content})
     for part in read_manifests("file.yaml", text.encode()):
         assert isinstance(part, Manifest)
-        report = validate_manifest(part, terms, alone=True)
+        report = validate_manifest(part, settings, alone=True)
         for finding in report.findings:
             assert finding.message
             assert finding.line == 1

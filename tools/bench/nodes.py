@@ -137,7 +137,9 @@ def measure(scenario: Scenario, nodes: dict[str, Node], pods: PodIndex, ticks: i
         processor.append((time.process_time() - busy) * 1000)
         writes += len(plan.withdrawals) + sum(len(turn.pods) for turn in plan.turns)
         created = {pod.uid: _request(pod) for turn in plan.turns for pod in turn.pods}
-        seen = replace(seen, budgets=plan.budgets, requests={**seen.requests, **created})
+        seen = replace(
+            seen, token_buckets=plan.token_buckets, requests={**seen.requests, **created}
+        )
         now += _TICK
     return {
         "scenario": scenario.name,

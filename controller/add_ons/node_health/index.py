@@ -122,14 +122,14 @@ class NodeHealthIndex:
     def snapshot(
         self,
         requests: Mapping[str, NodeHealthRequest],
-        budgets: Mapping[Zone, ZoneBucket],
+        token_buckets: Mapping[Zone, ZoneBucket],
         elapsed: timedelta,
         outage: Outage | None,
     ) -> NodeHealthSnapshot:
         """Return the nodes, pods and rate limits to plan from, valid until the caches change."""
         pods = PodIndex(self._pods, self._by_node)
         return NodeHealthSnapshot(
-            self.nodes, pods, requests, budgets, elapsed, outage, self._timers
+            self.nodes, pods, requests, token_buckets, elapsed, outage, self._timers
         )
 
     def _affects_plan(self, pod: NodePod) -> bool:

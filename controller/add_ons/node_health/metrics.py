@@ -86,7 +86,7 @@ class ZoneCollector(Collector):
         yield _zone_gauge(
             "zone_budget",
             "Tokens in the zone's rate limiter, from 0 to 1; from the leader.",
-            {z: b.tokens for z, b in plan.budgets.items()} if plan else {},
+            {z: b.tokens for z, b in plan.token_buckets.items()} if plan else {},
         )
         yield _zone_gauge(
             "zone_queue_length",

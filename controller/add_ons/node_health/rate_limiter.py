@@ -66,9 +66,9 @@ class ZoneRateLimiter:
             return timedelta.max
         return timedelta(seconds=monotonic() - self._updated_at)
 
-    def update(self, budgets: Mapping[Zone, ZoneBucket], outage: Outage | None) -> None:
+    def update(self, token_buckets: Mapping[Zone, ZoneBucket], outage: Outage | None) -> None:
         """Replace the zones' token buckets and the record of the last cluster-wide outage."""
-        self._buckets, self._updated_at = dict(budgets), monotonic()
+        self._buckets, self._updated_at = dict(token_buckets), monotonic()
         self.outage = outage
 
     def refund_token(self, zone: Zone, node: str) -> None:

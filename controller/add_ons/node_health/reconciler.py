@@ -147,7 +147,11 @@ class NodeReconciler:
     @property
     def plan(self) -> NodeHealthPlan | None:
         """The latest node health plan with current rate limiter state, or None on a standby."""
-        return replace(self._plan, budgets=self._limiter.current_buckets()) if self._plan else None
+        return (
+            replace(self._plan, token_buckets=self._limiter.current_buckets())
+            if self._plan
+            else None
+        )
 
     def serialize_rate_limits(self) -> str | None:
         """Encode the zones' token buckets for the Lease, or return None in a dry run."""
@@ -163,7 +167,7 @@ class NodeReconciler:
             return timedelta(seconds=STALE_CACHE_RETRY_SECONDS)
         plan = self._new_plan()
         self._requests.drop_superseded_requests(plan)
-        self._limiter.update(plan.budgets, plan.outage)
+        self._limiter.update(plan.token_buckets, plan.outage)
         planned, tainted = plan.turns, self._requests.pods_not_yet_queued(plan.tainted)
         batches, verified = await self._spend_rate_limit_tokens(planned, tainted)
         plan = replace(plan, turns=batches, tainted=verified)

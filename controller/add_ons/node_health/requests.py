@@ -71,14 +71,14 @@ class NodeRequestWriter:
         nodes: NodeHealthIndex,
         view: InformerCaches,
         writer: Writer,
-        budgets: ZoneRateLimiter,
+        limiter: ZoneRateLimiter,
         metrics: NodeMetrics,
     ) -> None:
         self._requester = requester
         self._nodes = nodes
         self._cache = view
         self._writer = writer
-        self._limiter = budgets
+        self._limiter = limiter
         self._metrics = metrics
         self.clear()
 

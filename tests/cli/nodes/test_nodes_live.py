@@ -126,11 +126,11 @@ def test_nodes_command_reads_the_controllers_rate_limit_tokens_from_its_lease(
     ) as program:
         program.wait_for_lead()
 
-        def budgets() -> list[float | None]:
+        def token_buckets() -> list[float | None]:
             return [zone["budget"] for zone in shown(usher, bed.cluster, *seen)["zones"]]
 
-        eventually(lambda: budgets()[0] is not None, "the controller tells its budgets")
-        assert all(budget is not None and 0 <= budget < 0.5 for budget in budgets())
+        eventually(lambda: token_buckets()[0] is not None, "the controller tells its budgets")
+        assert all(budget is not None and 0 <= budget < 0.5 for budget in token_buckets())
         run = run_nodes(usher, bed.cluster, *seen)
         assert run.stdout.splitlines()[0].endswith("WAITING  BUDGET")
         assert run.stderr == ""
@@ -138,7 +138,7 @@ def test_nodes_command_reads_the_controllers_rate_limit_tokens_from_its_lease(
         # The state is stored for the next leader, so it remains after the controller exits.
         program.terminate()
         eventually(program.has_ended, "the controller ends")
-    assert budgets()[0] is not None
+    assert token_buckets()[0] is not None
 
 
 def test_pods_already_requested_by_the_controller_are_not_listed(

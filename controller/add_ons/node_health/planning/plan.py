@@ -43,7 +43,7 @@ class NodeHealthSnapshot:
     pods: PodIndex
     requests: Mapping[str, NodeHealthRequest] = field(default_factory=dict)
     """Node health's EvictionRequests by pod UID."""
-    budgets: Mapping[Zone, ZoneBucket] = field(default_factory=dict)
+    token_buckets: Mapping[Zone, ZoneBucket] = field(default_factory=dict)
     """The token buckets of the previous plan or leader."""
     elapsed: timedelta = timedelta.max
     """The monotonic time since the previous plan, which caps the refill after a clock jump."""
@@ -91,7 +91,7 @@ class NodeHealthPlan:
     """The creation time of the oldest request whose pod is not terminating yet."""
     queues: Mapping[Zone, tuple[WaitingNode, ...]]
     """Each zone's remaining nodes, in eviction order."""
-    budgets: Mapping[Zone, ZoneBucket]
+    token_buckets: Mapping[Zone, ZoneBucket]
     """The updated buckets. Store them before sending the requests of :attr:`turns`."""
     outage: Outage | None
     """The updated outage record, which is stored with the buckets."""
@@ -126,7 +126,7 @@ def plan_nodes(
     batches, queues, buckets = [], {}, {}
     for zone, zone_status in status.zones.items():
         waiting = due[zone]
-        bucket = snapshot.budgets.get(zone, ZoneBucket(now)).prune_history(waiting)
+        bucket = snapshot.token_buckets.get(zone, ZoneBucket(now)).prune_history(waiting)
         bucket = bucket.refill(zone_status.rate, now, snapshot.elapsed)
         queue = bucket.sort_nodes_by_wait(waiting)
         if queue and bucket.has_token:

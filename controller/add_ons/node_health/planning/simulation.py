@@ -117,7 +117,7 @@ def with_full_token_buckets(
     snapshot: NodeHealthSnapshot, now: datetime, limits: ZoneRateLimits
 ) -> NodeHealthSnapshot:
     full = ZoneBucket(now, CAPACITY, limits.eviction_rate)
-    return replace(snapshot, budgets={node.zone: full for node in snapshot.nodes.values()})
+    return replace(snapshot, token_buckets={node.zone: full for node in snapshot.nodes.values()})
 
 
 def simulate(
@@ -167,7 +167,7 @@ class _Simulation:
         self._nodes = dict(snapshot.nodes)
         self._pods = snapshot.pods
         self._requests = dict(snapshot.requests)
-        self._buckets = snapshot.budgets
+        self._buckets = snapshot.token_buckets
         self._outage = snapshot.outage
         self._zone_statuses: dict[Zone, ZoneStatus] = {}
         self._status = ClusterStatus({}, is_down=False)
@@ -202,7 +202,7 @@ class _Simulation:
             self._status, self._agenda = plan.status, None
         else:
             plan = plan_nodes(self._next_part(now), self._status, now, self._timing)
-        self._buckets, self._outage = plan.budgets, plan.outage
+        self._buckets, self._outage = plan.token_buckets, plan.outage
         self._record_zones(plan, now)
         for node, pods in plan.turns + plan.tainted:
             for pod in pods:

@@ -129,7 +129,9 @@ class StoredBuckets(ApiType):
     """The last total outage; to be stored when it begins and when it ends."""
 
 
-def to_lease_state(budgets: Mapping[Zone, ZoneBucket], outage: Outage | None) -> StoredBuckets:
+def to_lease_state(
+    token_buckets: Mapping[Zone, ZoneBucket], outage: Outage | None
+) -> StoredBuckets:
     """Convert the zones' token buckets for the Lease, rounding towards fewer tokens."""
     return StoredBuckets(
         outage=outage,
@@ -141,7 +143,7 @@ def to_lease_state(budgets: Mapping[Zone, ZoneBucket], outage: Outage | None) ->
                 tokens=math.floor(bucket.tokens * _STEPS_PER_TOKEN) / _STEPS_PER_TOKEN,
                 rate=bucket.rate,
             )
-            for zone, bucket in sorted(budgets.items())
+            for zone, bucket in sorted(token_buckets.items())
         ),
     )
 

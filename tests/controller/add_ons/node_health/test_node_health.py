@@ -53,7 +53,9 @@ def test_at_most_one_node_is_evicted_every_10_seconds() -> None:
     assert first.queues[A] == (WaitingNode(START, "a-001"), WaitingNode(START, "a-002"))
     assert first.requeue_after == 10 * SECOND
     seen = replace(
-        seen, budgets=first.budgets, requests={"uid-of-a-000-pod-0": request(pod("a-000"))}
+        seen,
+        token_buckets=first.token_buckets,
+        requests={"uid-of-a-000-pod-0": request(pod("a-000"))},
     )
     assert requested_pods(plan_node_health(seen, START + 9 * SECOND, DEFAULTS, TIMING)) == []
     assert requested_pods(plan_node_health(seen, START + 10 * SECOND, DEFAULTS, TIMING)) == [
@@ -91,10 +93,10 @@ def test_requests_are_withdrawn_while_all_zones_are_down() -> None:
 def test_nodes_that_stay_down_are_evicted_10_seconds_after_a_total_outage_ends() -> None:
     down = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 3)])
     plan = plan_node_health(down, START, DEFAULTS, TIMING)
-    back = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 2)], budgets=plan.budgets)
+    back = snapshot([*nodes(A, 3, 3), *nodes(B, 3, 2)], token_buckets=plan.token_buckets)
     plan = plan_node_health(back, START + MINUTE, DEFAULTS, TIMING)
     assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
-    back = replace(back, budgets=plan.budgets)
+    back = replace(back, token_buckets=plan.token_buckets)
     assert requested_pods(
         plan_node_health(back, START + MINUTE + 10 * SECOND, DEFAULTS, TIMING)
     ) == ["a-000-pod-0"]
@@ -123,7 +125,7 @@ def test_failed_node_is_queued_by_the_time_its_first_pod_is_due_for_eviction() -
         pod("a-001", 0, 40 * SECOND),
     ]
     plan = plan_node_health(
-        snapshot(nodes(A, 9, 2), pods, budgets={}), START + MINUTE, DEFAULTS, TIMING
+        snapshot(nodes(A, 9, 2), pods, token_buckets={}), START + MINUTE, DEFAULTS, TIMING
     )
     assert plan.queues[A] == (
         WaitingNode(START + 20 * SECOND, "a-000"),
@@ -322,7 +324,7 @@ def test_node_with_refused_requests_does_not_block_other_nodes() -> None:
     for _ in range(4):
         plan = plan_node_health(seen, now, DEFAULTS, TIMING)
         turns += [turn.node.name for turn in plan.turns]
-        seen, now = replace(seen, budgets=plan.budgets), now + 10 * SECOND
+        seen, now = replace(seen, token_buckets=plan.token_buckets), now + 10 * SECOND
     assert turns == ["a-000", "a-001", "a-000", "a-001"]
 
 
@@ -337,11 +339,11 @@ def test_node_keeps_its_queue_position_when_it_changes_zone() -> None:
 
 def test_first_failed_node_of_a_new_zone_waits_for_the_rate_limit() -> None:
     plan = plan_node_health(
-        snapshot([*nodes(A, 9), *nodes(B, 9, 1)], budgets={}), START, DEFAULTS, TIMING
+        snapshot([*nodes(A, 9), *nodes(B, 9, 1)], token_buckets={}), START, DEFAULTS, TIMING
     )
     assert (requested_pods(plan), plan.requeue_after) == ([], 10 * SECOND)
 
 
 def test_rate_limit_state_of_a_zone_without_nodes_is_dropped() -> None:
-    seen = snapshot(nodes(A, 9), budgets={B: ZoneBucket(START)})
-    assert set(plan_node_health(seen, START, DEFAULTS, TIMING).budgets) == {A}
+    seen = snapshot(nodes(A, 9), token_buckets={B: ZoneBucket(START)})
+    assert set(plan_node_health(seen, START, DEFAULTS, TIMING).token_buckets) == {A}

@@ -101,7 +101,7 @@ class World:
     turns: list[tuple[datetime, Zone]] = field(default_factory=list)
     """For which requests have been written."""
     requests: dict[str, NodeHealthRequest] = field(default_factory=dict)
-    budgets: dict[Zone, ZoneBucket] = field(default_factory=dict)
+    token_buckets: dict[Zone, ZoneBucket] = field(default_factory=dict)
     outage: Outage | None = None
     last: datetime | None = None
     """When this leader has planned before."""
@@ -124,13 +124,13 @@ class World:
     def lead(self, document: Any, error: float = 0) -> None:
         """Start a new leader from the stored state."""
         state = decode_model(StoredBuckets, document)
-        self.budgets, self.outage = from_lease_state(state), state.outage
+        self.token_buckets, self.outage = from_lease_state(state), state.outage
         self.last, self.error = None, error * CLOCK_ERROR
 
     def plan(self) -> NodeHealthPlan:
         elapsed = timedelta.max if self.last is None else self.now - self.last
         seen = NodeHealthSnapshot(
-            self.nodes, self.pods, self.requests, self.budgets, elapsed, self.outage
+            self.nodes, self.pods, self.requests, self.token_buckets, elapsed, self.outage
         )
         plan = plan_node_health(seen, self.now - self.error, self.limits, TIMING)
         self.plans.append((self.now, plan))
@@ -141,13 +141,13 @@ class World:
         plan = self.plan()
         if until == "storing":
             return plan
-        document = lease_state_json(to_lease_state(plan.budgets, plan.outage))
+        document = lease_state_json(to_lease_state(plan.token_buckets, plan.outage))
         changed = _rates(document) != _rates(self.document) or plan.outage != self.outage
         if plan.turns or changed:
             self.document = document
         if until == "writing":
             return plan
-        self.budgets, self.outage, self.last = dict(plan.budgets), plan.outage, self.now
+        self.token_buckets, self.outage, self.last = dict(plan.token_buckets), plan.outage, self.now
         self.turns += [(self.now, turn.node.zone) for turn in plan.turns]
         left = {uid: own for uid, own in self.requests.items() if own.key not in plan.deletions}
         withdrawn = {
@@ -176,7 +176,7 @@ class World:
                 self.tick()
                 self.error = NO_TIME
                 plan = self.tick()
-                self.document = lease_state_json(to_lease_state(self.budgets, self.outage))
+                self.document = lease_state_json(to_lease_state(self.token_buckets, self.outage))
                 return plan
         return self.tick()
 
@@ -260,7 +260,7 @@ def test_long_idle_time_allows_no_burst(
     ]
     pods = PodIndex.from_pods(pod(node.name) for node in calm)
     seen = NodeHealthSnapshot({node.name: node for node in calm}, pods)
-    seen = replace(seen, budgets=plan_node_health(seen, START, limits, TIMING).budgets)
+    seen = replace(seen, token_buckets=plan_node_health(seen, START, limits, TIMING).token_buckets)
     now = START + timedelta(seconds=idle)
     seen = replace(seen, nodes={node.name: node for node in failed})
     times, rate = [], 0.0
@@ -268,7 +268,7 @@ def test_long_idle_time_allows_no_burst(
         plan = plan_node_health(seen, now, limits, TIMING)
         rate = plan.status.zones[A].rate
         asked = {each.uid: request(each) for turn in plan.turns for each in turn.pods}
-        seen = replace(seen, budgets=plan.budgets, requests={**seen.requests, **asked})
+        seen = replace(seen, token_buckets=plan.token_buckets, requests={**seen.requests, **asked})
         times += [now] * len(plan.turns)
         now += timedelta(seconds=ticks)
     for first, later in pairwise(times):
@@ -281,18 +281,18 @@ def test_following_requeue_delays_reaches_the_full_rate(
 ) -> None:
     """The limit is reached as well: no wait is longer than it has to be."""
     listed = [*nodes(A, 100, failing), *nodes(C, 9)]
-    budgets = {A: ZoneBucket(START, budget, limits.eviction_rate)}
+    token_buckets = {A: ZoneBucket(START, budget, limits.eviction_rate)}
     seen = NodeHealthSnapshot(
         {node.name: node for node in listed},
         PodIndex.from_pods(pod(node.name) for node in listed),
-        budgets=budgets,
+        token_buckets=token_buckets,
     )
     rate = plan_node_health(seen, START, limits, TIMING).status.zones[A].rate
     now, times = START, []
     for _ in range(failing + 2):
         plan = plan_node_health(seen, now, limits, TIMING)
         asked = {each.uid: request(each) for turn in plan.turns for each in turn.pods}
-        seen = replace(seen, budgets=plan.budgets, requests={**seen.requests, **asked})
+        seen = replace(seen, token_buckets=plan.token_buckets, requests={**seen.requests, **asked})
         times += [now] * len(plan.turns)
         now += plan.requeue_after or NO_TIME
     assert len(times) == (failing if rate else 0)
@@ -404,7 +404,7 @@ def test_nodes_are_evicted_in_order_of_failure(order: list[int], late: int) -> N
     }
     others = {node.name: node for node in nodes(B, 60)}
     pods = PodIndex.from_pods(pod(name) for name in listed)
-    budgets: Any = {A: ZoneBucket(START, CAPACITY, 0.1)}
+    token_buckets: Any = {A: ZoneBucket(START, CAPACITY, 0.1)}
     requests: dict[str, NodeHealthRequest] = {}
     turns = []
     for number in range(len(order)):
@@ -413,9 +413,9 @@ def test_nodes_are_evicted_in_order_of_failure(order: list[int], late: int) -> N
             for name, node in listed.items()
             if number >= late or order.index(int(name[2:])) < late
         }
-        seen = NodeHealthSnapshot({**failed, **others}, pods, requests, budgets)
+        seen = NodeHealthSnapshot({**failed, **others}, pods, requests, token_buckets)
         plan = plan_node_health(seen, START + (12 + 10 * number) * SECOND, DEFAULTS, TIMING)
-        budgets = plan.budgets
+        token_buckets = plan.token_buckets
         requests |= {each.uid: request(each) for turn in plan.turns for each in turn.pods}
         turns += [turn.node.name for turn in plan.turns]
     assert turns == [f"a-{name:03}" for name in order][: len(turns)]

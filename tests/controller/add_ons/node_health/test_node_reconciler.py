@@ -141,7 +141,7 @@ def test_a_dry_run_only_logs() -> None:
         asyncio.run(leader.run(60))
         world.turn(Health.READY, "n0")
         asyncio.run(leader.run(1))
-    assert (world.arrivals, world.requests, world.budgets, leader.events) == ([], {}, "", [])
+    assert (world.arrivals, world.requests, world.token_buckets, leader.events) == ([], {}, "", [])
     assert leader.reconciler.counters.turns.labels(*A)._value.get() == 1
     assert leader.reconciler.counters.asked.labels(*A)._value.get() == PODS_OF_A_NODE
     assert leader.reconciler.counters.withdrawn.labels(*A)._value.get() == PODS_OF_A_NODE
@@ -389,7 +389,7 @@ def test_zone_earns_no_rate_limit_tokens_while_requests_wait_to_be_sent() -> Non
         world.pass_by(30)
         plan = leader.reconciler.plan
         assert plan is not None
-        assert (len(items), plan.budgets[A].tokens) == (PODS_OF_A_NODE, 0)
+        assert (len(items), plan.token_buckets[A].tokens) == (PODS_OF_A_NODE, 0)
         asyncio.run(leader.lead.keep())
         leader._queue.clear()
         for item in items:
@@ -397,12 +397,12 @@ def test_zone_earns_no_rate_limit_tokens_while_requests_wait_to_be_sent() -> Non
         world.pass_by(5)
         plan = leader.reconciler.plan
         assert plan is not None
-        assert plan.budgets[A].tokens == pytest.approx(0.5)
+        assert plan.token_buckets[A].tokens == pytest.approx(0.5)
 
 
 def test_rate_limiter_starts_without_tokens_if_its_stored_state_is_corrupt() -> None:
     world = World()
-    world.budgets = "{"
+    world.token_buckets = "{"
     world.turn(Health.UNREACHABLE, "n0")
     lead(world, 9.5)
     assert world.arrivals == []
@@ -483,7 +483,7 @@ class LeaderSequence:
         else:
             if step["end"] == "released":
                 self.leader.reconciler.stop()
-                world.budgets = self.leader.reconciler.serialize_rate_limits() or ""
+                world.token_buckets = self.leader.reconciler.serialize_rate_limits() or ""
                 self.leader = Leader(world, self._settings)
             elif step["end"] == "killed":
                 self._replace(step["late"])

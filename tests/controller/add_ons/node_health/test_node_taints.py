@@ -121,10 +121,10 @@ def test_terminating_mirror_and_daemon_pods_are_not_evicted(metadata: dict[str, 
 def test_taint_evictions_are_not_rate_limited() -> None:
     """The user who sets the taints chooses the pace. Zone rates apply only to unhealthy nodes."""
     listed = [tainted(TAINT, of=node) for node in nodes(A, 20, 5)]
-    seen = snapshot(listed, budgets={})
+    seen = snapshot(listed, token_buckets={})
     found = plan_node_health(seen, START, DEFAULTS, TIMING)
     assert len(found.tainted) == 20
-    assert (found.turns, found.budgets[A].tokens) == ((), 0)
+    assert (found.turns, found.token_buckets[A].tokens) == ((), 0)
 
 
 def test_tainted_and_unhealthy_node_is_evicted_once() -> None:
@@ -177,7 +177,7 @@ def test_simulation_includes_tainted_nodes() -> None:
     listed = [tainted(TAINT, of=node) if node.name == "a-003" else node for node in nodes(A, 9)]
     failure = NodeChange(START + 5 * SECOND, ("a-001",), Health.UNREACHABLE)
     found = simulate(
-        snapshot(listed, budgets={}),
+        snapshot(listed, token_buckets={}),
         [failure],
         START,
         timedelta(hours=1),

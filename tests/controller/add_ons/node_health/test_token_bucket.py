@@ -124,11 +124,11 @@ def test_wait_for_a_token_is_capped_at_a_year() -> None:
 
 
 def test_stored_tokens_are_rounded_down() -> None:
-    budgets = {
+    token_buckets = {
         B: ZoneBucket(START + 0.3 * SECOND, 0.1234567, 0.1),
         A: ZoneBucket(START, CAPACITY, 0.01),
     }
-    document = lease_state_json(to_lease_state(budgets, outage=None))
+    document = lease_state_json(to_lease_state(token_buckets, outage=None))
     assert document == {
         "zones": [
             {

@@ -37,103 +37,107 @@ def clocks(monkeypatch: pytest.MonkeyPatch) -> Clocks:
 
 
 @pytest.fixture
-def budgets(clocks: Clocks) -> ZoneRateLimiter:
+def token_buckets(clocks: Clocks) -> ZoneRateLimiter:
     made = ZoneRateLimiter(clocks.now, MARGIN)
     made.update({zone: ZoneBucket(START, 0, RATE) for zone in (A, B)}, None)
     return made
 
 
-def inherited(budgets: ZoneRateLimiter, clocks: Clocks) -> ZoneRateLimiter:
+def inherited(token_buckets: ZoneRateLimiter, clocks: Clocks) -> ZoneRateLimiter:
     """Return the buckets that the next leader restores."""
     made = ZoneRateLimiter(clocks.now, MARGIN)
-    made.restore(budgets.serialize())
+    made.restore(token_buckets.serialize())
     return made
 
 
-def test_zone_earns_rate_limit_tokens_over_time(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_zone_earns_rate_limit_tokens_over_time(
+    token_buckets: ZoneRateLimiter, clocks: Clocks
+) -> None:
     clocks.pass_by(5)
-    assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
+    assert token_buckets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
 def test_clock_jump_earns_tokens_only_for_elapsed_time(
-    budgets: ZoneRateLimiter, clocks: Clocks
+    token_buckets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     clocks.pass_by(5)
     clocks.time += timedelta(hours=1)
-    assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
+    assert token_buckets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
 def test_request_in_flight_stops_refill_of_its_zone_only(
-    budgets: ZoneRateLimiter, clocks: Clocks
+    token_buckets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
-    budgets.begin_request(A)
+    token_buckets.begin_request(A)
     clocks.pass_by(5)
-    assert budgets.buckets_before_refill(clocks.now())[A] == ZoneBucket(clocks.now(), 0, RATE)
-    found = budgets.current_buckets()
+    assert token_buckets.buckets_before_refill(clocks.now())[A] == ZoneBucket(clocks.now(), 0, RATE)
+    found = token_buckets.current_buckets()
     assert (found[A].tokens, found[B].tokens) == (0, pytest.approx(0.5))
-    budgets.end_request(A, has_arrived=True)
+    token_buckets.end_request(A, has_arrived=True)
     clocks.pass_by(2)
-    found = budgets.current_buckets()
+    found = token_buckets.current_buckets()
     assert (found[A].tokens, found[B].tokens) == (pytest.approx(0.2), pytest.approx(0.7))
 
 
 def test_zone_keeps_earning_rate_limit_tokens_if_a_request_never_reached_the_api_server(
-    budgets: ZoneRateLimiter, clocks: Clocks
+    token_buckets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
     clocks.pass_by(5)
-    budgets.begin_request(A)
-    budgets.end_request(A, has_arrived=False)
-    assert budgets.current_buckets()[A].tokens == pytest.approx(0.5)
+    token_buckets.begin_request(A)
+    token_buckets.end_request(A, has_arrived=False)
+    assert token_buckets.current_buckets()[A].tokens == pytest.approx(0.5)
 
 
 def test_refunding_a_rate_limit_token_restores_it_and_the_nodes_queue_position(
-    budgets: ZoneRateLimiter,
+    token_buckets: ZoneRateLimiter,
 ) -> None:
-    budgets.update({A: ZoneBucket(START, CAPACITY, RATE, {"n1": START}).spend_token("n2")}, None)
-    budgets.refund_token(A, "n2")
-    assert budgets.buckets_before_refill(START)[A] == ZoneBucket(
+    token_buckets.update(
+        {A: ZoneBucket(START, CAPACITY, RATE, {"n1": START}).spend_token("n2")}, None
+    )
+    token_buckets.refund_token(A, "n2")
+    assert token_buckets.buckets_before_refill(START)[A] == ZoneBucket(
         START, CAPACITY, RATE, {"n1": START}
     )
 
 
-def test_next_leader_inherits_the_tokens(budgets: ZoneRateLimiter, clocks: Clocks) -> None:
+def test_next_leader_inherits_the_tokens(token_buckets: ZoneRateLimiter, clocks: Clocks) -> None:
     clocks.pass_by(5)
-    heir = inherited(budgets, clocks)
+    heir = inherited(token_buckets, clocks)
     found = heir.buckets_before_refill(clocks.now())[A]
     assert (found.tokens, found.time) == (pytest.approx(0.5), clocks.now() + CLOCK_ERROR)
     assert heir.time_since_update == timedelta.max
-    assert heir.serialize() == budgets.serialize()  # until it has planned itself
+    assert heir.serialize() == token_buckets.serialize()  # until it has planned itself
 
 
 def test_next_leader_waits_for_requests_that_may_be_in_flight(
-    budgets: ZoneRateLimiter, clocks: Clocks
+    token_buckets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
-    budgets.begin_request(A)
+    token_buckets.begin_request(A)
     clocks.pass_by(5)
-    found = inherited(budgets, clocks).buckets_before_refill(clocks.now())[A]
+    found = inherited(token_buckets, clocks).buckets_before_refill(clocks.now())[A]
     assert (found.tokens, found.time) == (0, clocks.now() + MARGIN + CLOCK_ERROR)
 
 
 @pytest.mark.parametrize("is_over", [False, True])
 def test_next_leader_inherits_the_last_outage(
-    budgets: ZoneRateLimiter, clocks: Clocks, *, is_over: bool
+    token_buckets: ZoneRateLimiter, clocks: Clocks, *, is_over: bool
 ) -> None:
     """The time is rounded up to whole seconds, which is the safe direction."""
     seen = START + timedelta(milliseconds=1)
-    budgets.update(budgets.current_buckets(), Outage(seen=seen, is_over=is_over))
-    assert inherited(budgets, clocks).outage == Outage(seen=START + SECOND, is_over=is_over)
+    token_buckets.update(token_buckets.current_buckets(), Outage(seen=seen, is_over=is_over))
+    assert inherited(token_buckets, clocks).outage == Outage(seen=START + SECOND, is_over=is_over)
 
 
 def test_next_leader_inherits_no_total_outage_if_none_was_stored(
-    budgets: ZoneRateLimiter, clocks: Clocks
+    token_buckets: ZoneRateLimiter, clocks: Clocks
 ) -> None:
-    assert "outage" not in budgets.serialize()
-    assert inherited(budgets, clocks).outage is None
+    assert "outage" not in token_buckets.serialize()
+    assert inherited(token_buckets, clocks).outage is None
 
 
 @pytest.mark.parametrize("inherited", ["{", "[]", '{"zones": [{"tokens": 2}]}'])
 def test_unreadable_stored_state_restores_no_buckets(
-    budgets: ZoneRateLimiter, inherited: str
+    token_buckets: ZoneRateLimiter, inherited: str
 ) -> None:
-    budgets.restore(inherited)
-    assert budgets.buckets_before_refill(START) == {}
+    token_buckets.restore(inherited)
+    assert token_buckets.buckets_before_refill(START) == {}

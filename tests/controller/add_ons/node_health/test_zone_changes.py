@@ -39,7 +39,7 @@ def turns(*stages: tuple[int, Iterable[Node]]) -> list[tuple[int, str]]:
             for node, asked in plan.turns:
                 requests |= {each.uid: request(each) for each in asked}
                 found.append((second, node.name))
-            seen = replace(seen, requests=requests, budgets=plan.budgets)
+            seen = replace(seen, requests=requests, token_buckets=plan.token_buckets)
     return found
 
 
