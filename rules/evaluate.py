@@ -25,7 +25,7 @@ from rules.rule_parts.installation import WITHOUT_CHART, Installation
 
 
 @dataclass(frozen=True, slots=True)
-class Policy:
+class EnforcementPolicy:
     """The settings that decide whether a rule violation is denied, warned about or audited."""
 
     enforcement: Mapping[str, Enforcement] = field(default_factory=dict)
@@ -99,7 +99,9 @@ _RULE_SLOTS: Final = {
 _RESPONDERS: Final = next(each for each in fields_of(PodSpec) if each.name == "evictionResponders")
 
 
-def evaluate(request: Request, policy: Policy = Policy(), facts: Facts = NO_FACTS) -> Verdict:
+def evaluate(
+    request: Request, policy: EnforcementPolicy = EnforcementPolicy(), facts: Facts = NO_FACTS
+) -> Verdict:
     """Validate ``request``. Deterministic, and never raises.
 
     Rules cover the main resource and ``/status``. Other subresources are admitted.
@@ -110,7 +112,7 @@ def evaluate(request: Request, policy: Policy = Policy(), facts: Facts = NO_FACT
 class Validation:
     """Validates one request in two steps: list the cluster lookups it needs, then decide."""
 
-    def __init__(self, request: Request, policy: Policy) -> None:
+    def __init__(self, request: Request, policy: EnforcementPolicy) -> None:
         self._request = request
         self._policy = policy
         self._user = request.user or User()

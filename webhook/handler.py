@@ -15,7 +15,7 @@ from aiohttp import web
 
 from cluster.admission.facts import ClusterLookupError, ClusterStateFinder
 from cluster.recorder import Record
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.decode import DecodeError
 from rules.model.facts import NO_FACTS, Facts
 from rules.mutate import MutationPolicy
@@ -55,7 +55,7 @@ class ReviewHandlers:
         self,
         *,
         settings: WebhookSettings,
-        policy: Policy,
+        policy: EnforcementPolicy,
         metrics: WebhookMetrics,
         clock: Callable[[], datetime],
         finder: ClusterStateFinder,

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from rules.admission.ignored_responders import ignored_responders
 from rules.admission.rollouts import rollout_warnings
-from rules.evaluate import Policy, Verdict, Violation
+from rules.evaluate import EnforcementPolicy, Verdict, Violation
 from rules.model.api import Pod
 from rules.model.decode import DecodeError
 from rules.model.policies import AnyPolicy
@@ -25,7 +25,7 @@ from rules.warnings.policies import (
 from webhook.review import Review
 
 
-def with_effectiveness(verdict: Verdict, review: Review, policy: Policy) -> Verdict:
+def with_effectiveness(verdict: Verdict, review: Review, policy: EnforcementPolicy) -> Verdict:
     """Return ``verdict`` with any further warnings, or with the denial of ignored responders."""
     request = review.request
     if request is None or request.subresource or review.is_partial:
@@ -47,7 +47,9 @@ def with_effectiveness(verdict: Verdict, review: Review, policy: Policy) -> Verd
     return replace(verdict, violations=(*verdict.violations, *denied_pods, *added))
 
 
-def _policy_warnings(review: Review, subject: AnyPolicy, policy: Policy) -> Iterator[FieldWarning]:
+def _policy_warnings(
+    review: Review, subject: AnyPolicy, policy: EnforcementPolicy
+) -> Iterator[FieldWarning]:
     try:
         empty_fields = find_empty_fields(review.raw)
     except DecodeError:  # such as a huge number, which no API server sends

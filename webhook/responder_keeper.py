@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 from cluster.event import Event, pod_reference
 from cluster.recorder import Record
 from rules.admission.kept_responders import keep_stored_responders
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import PodReference
 from rules.mutate import MutationResult
 from rules.text.hazards import RESTARTS, TEMPLATE_DOCS
@@ -23,7 +23,7 @@ class KeptResponders(NamedTuple):
 
 
 class ResponderKeeper:
-    def __init__(self, policy: Policy, record: Record | None) -> None:
+    def __init__(self, policy: EnforcementPolicy, record: Record | None) -> None:
         """``record`` is None without a cluster. It limits the repeats of an Event."""
         self._policy = policy
         self._record = record

@@ -3,13 +3,13 @@
 An HTTP error would leave it to ``failurePolicy``, which admits policies.
 """
 
-from rules.evaluate import MAX_VIOLATIONS, Policy, Verdict, Violation
+from rules.evaluate import MAX_VIOLATIONS, EnforcementPolicy, Verdict, Violation
 from rules.model.partial_decoding import FIELD_TYPES
 from rules.rule import DenialReason, Enforcement
 from webhook.review import Review
 
 
-def type_error_verdict(review: Review, policy: Policy) -> Verdict:
+def type_error_verdict(review: Review, policy: EnforcementPolicy) -> Verdict:
     """Report only the review's type errors: other rules would find those fields missing."""
     enforcement = Enforcement.AUDIT if policy.audit_only else Enforcement.DENY
     errors = review.type_errors[:MAX_VIOLATIONS]

@@ -11,7 +11,7 @@ from typing import Final
 from rules.admission.status import has_status, not_among, status_violations
 from rules.admission.unchanged import unchanged_violations
 from rules.catalog import GUARDS
-from rules.evaluate import Policy, Verdict, Violation
+from rules.evaluate import EnforcementPolicy, Verdict, Violation
 from rules.model.api import GROUP, ApiType, Eviction, EvictionRequest
 from rules.model.decode import KIND_SCHEMAS, DecodeError, read
 from rules.model.policies import POLICY_GROUP
@@ -19,7 +19,7 @@ from rules.model.request import STATUS, Operation, Request
 from rules.rule import Enforcement
 from webhook.review import Review, resource_plural
 
-_BUILT_IN_RULES: Final = Policy(dict.fromkeys(GUARDS, Enforcement.OFF))
+_BUILT_IN_RULES: Final = EnforcementPolicy(dict.fromkeys(GUARDS, Enforcement.OFF))
 _OWN_GROUPS: Final = (GROUP, POLICY_GROUP)
 _UNCHANGED: Final = "not judged, because oldObject has it too"
 

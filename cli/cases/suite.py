@@ -13,11 +13,11 @@ from cli.terminal.exits import CLEAN, VIOLATIONS, InputError
 from cli.terminal.log_lines import inert, inert_with_position
 from cli.terminal.xml_reports import junit_report
 from cluster import clock
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.text.texts import pluralize, printable
 
 
-def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
+def run_suite(files: Sequence[str], policy: EnforcementPolicy, output: str) -> int:
     """Run ``usher test`` and return its exit code."""
     try:
         results = _run_files(files, policy)
@@ -31,7 +31,7 @@ def run_suite(files: Sequence[str], policy: Policy, output: str) -> int:
     return VIOLATIONS if failed else CLEAN
 
 
-def _run_files(files: Sequence[str], policy: Policy) -> dict[str, list[Result]]:
+def _run_files(files: Sequence[str], policy: EnforcementPolicy) -> dict[str, list[Result]]:
     tables = find_case_tables(files)
     inputs = SharedInputs(tables, clock.now())
     return {

@@ -7,7 +7,7 @@ from typing import Annotated, Final, Literal
 from cli.command_line.durations import Duration
 from cli.command_line.model import Option, Options
 from cli.command_line.policy_options import PolicyOptions
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.rule_parts.installation import Installation
 
 _CHART: Final = Installation()
@@ -81,7 +81,7 @@ class InstallationOptions(FeatureOptions, PolicyOptions):
         Option("The gate's mode in the cluster. Unless it holds, a policy's wait gets a warning."),
     ] = "hold"
 
-    def policy(self) -> Policy:
+    def policy(self) -> EnforcementPolicy:
         assumed = _ASSUMABLE - self.model_fields_set
         installation = replace(self.installation(self.gate), assumed=assumed)
         return replace(super().policy(), installation=installation)

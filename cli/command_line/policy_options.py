@@ -10,7 +10,7 @@ from cli.command_line.model import Option, Options
 from cli.command_line.responder_tables import parse_allowed_responder, parse_grant
 from cli.terminal.suggestions import did_you_mean
 from rules.catalog import GUARDS, RULES
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.mutate import MUTATIONS
 from rules.rule import DEFAULT_RESPONSE_BUDGET, Enforcement
 from rules.rule_parts.grants import Grants
@@ -126,8 +126,8 @@ class PolicyOptions(Options):
         ),
     ] = ()
 
-    def policy(self) -> Policy:
-        return Policy(
+    def policy(self) -> EnforcementPolicy:
+        return EnforcementPolicy(
             self._enforcement(),
             audit_only=self.audit_only,
             response_budget=self.response_budget,

@@ -18,15 +18,13 @@ from cluster.connection.kubeconfig import Kubeconfig
 Find = Callable[[Cluster], Awaitable[Targets]]
 
 
-def run_drain(
-    kubeconfig: Kubeconfig | None, find: Find, course: DrainRun, *, withdraw: bool
-) -> int:
+def run_drain(kubeconfig: Kubeconfig | None, find: Find, drain: DrainRun, *, withdraw: bool) -> int:
     """Evict the targets that ``find`` returns, or withdraw their requests. Return the exit code."""
 
     async def connect_and_run() -> int:
-        async with DrainClient(kubeconfig, course.leases) as cluster:
-            action = course.withdraw if withdraw else course.run
-            return await action(cluster, await course.attempt(partial(find, cluster)))
+        async with DrainClient(kubeconfig, drain.leases) as cluster:
+            action = drain.withdraw if withdraw else drain.run
+            return await action(cluster, await drain.attempt(partial(find, cluster)))
 
     async def run_and_report() -> int:
         work = asyncio.create_task(connect_and_run())
@@ -34,9 +32,9 @@ def run_drain(
             try:
                 return await work
             finally:
-                if not (withdraw or course.is_dry_run):
+                if not (withdraw or drain.is_dry_run):
                     with suppress(OSError):  # the terminal or the pipe may be closed
-                        for line in describe_stop(course, is_interrupted=work.cancelled()):
+                        for line in describe_stop(drain, is_interrupted=work.cancelled()):
                             echo_inert(line, err=True)
 
     return run(run_and_report(), page="docs/draining.md")

@@ -17,21 +17,21 @@ _SCOPE: Final = {"namespace", "selector", "pod_selector", *ClusterOptions.model_
 """The options that choose the cluster, the identity and the pods."""
 
 
-def describe_stop(course: DrainRun, *, is_interrupted: bool) -> Iterator[str]:
-    yield from describe_departures(course.unreported)
-    if course.has_written:
-        yield from _describe_own_requests(course)
-    elif course.earlier_requests:
+def describe_stop(drain: DrainRun, *, is_interrupted: bool) -> Iterator[str]:
+    yield from describe_departures(drain.unreported)
+    if drain.has_written:
+        yield from _describe_own_requests(drain)
+    elif drain.earlier_requests:
         yield "\nThese pods can still be evicted, because an earlier run's requests are open:"
-        yield from _pod_lines(course.earlier_requests)
+        yield from _pod_lines(drain.earlier_requests)
         yield f"To stop: {_withdraw_command()}"
-    elif course.earlier_requests is None and is_interrupted:
+    elif drain.earlier_requests is None and is_interrupted:
         yield "\nNothing was changed. If an earlier run has left requests, their evictions go on."
         yield f"To stop: {_withdraw_command()}"
 
 
-def _describe_own_requests(course: DrainRun) -> Iterator[str]:
-    stopped, is_cut_short = course.stopped, not course.is_finished
+def _describe_own_requests(drain: DrainRun) -> Iterator[str]:
+    stopped, is_cut_short = drain.stopped, not drain.is_finished
     if stopped.gone:
         yield "\nThese pods went before the command had stopped:"
         yield from _pod_lines(stopped.gone)
@@ -40,7 +40,7 @@ def _describe_own_requests(course: DrainRun) -> Iterator[str]:
         for pod, cause in stopped.remaining.items():
             yield printable(f"  {'/'.join(pod)}: {cause}")
         yield f"To stop: {_withdraw_command()}"
-    elif is_cut_short and course.keeps_requests:
+    elif is_cut_short and drain.keeps_requests:
         yield "\nThe evictions already requested will still happen."
         yield "To keep waiting and start queued pods, run the same command again."
         yield f"To stop: {_withdraw_command()}"

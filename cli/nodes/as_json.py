@@ -14,7 +14,7 @@ def render(outlook: NodeForecast) -> str:
     next_nodes = {turn.node.zone: turn.node.name for turn in plan.turns}
     document = {
         "now": format_time(outlook.now),
-        "until": format_time(outlook.course.end),
+        "until": format_time(outlook.simulation.end),
         "isDown": plan.status.is_down,
         "isPaused": outlook.is_paused,
         "podsKnown": outlook.knows_pods,
@@ -43,10 +43,10 @@ def render(outlook: NodeForecast) -> str:
                 **_zone_json(change.zone),
                 **_zone_status_json(change.status),
             }
-            for change in outlook.course.zone_changes
+            for change in outlook.simulation.zone_changes
         ],
-        "evictions": [_eviction_json(item) for item in outlook.course.departures],
-        "withdrawals": [_eviction_json(item) for item in outlook.course.withdrawals],
+        "evictions": [_eviction_json(item) for item in outlook.simulation.departures],
+        "withdrawals": [_eviction_json(item) for item in outlook.simulation.withdrawals],
     }
     return json.dumps(document, indent=2)
 

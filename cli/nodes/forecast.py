@@ -17,7 +17,7 @@ class NodeForecast:
     now: datetime
     plan: NodeHealthPlan
     """The plan at :attr:`now`."""
-    course: SimulationResult
+    simulation: SimulationResult
     knows_pods: bool
     is_simulated: bool
     """Whether a timeline was given. Otherwise nodes keep their current state."""

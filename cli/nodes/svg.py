@@ -57,7 +57,7 @@ class _ChartScale(NamedTuple):
 
 
 def render(outlook: NodeForecast) -> Iterator[str]:
-    simulation = outlook.course
+    simulation = outlook.simulation
     zones = sorted({change.zone for change in simulation.zone_changes})
     height = _TOP + len(zones) * (_PANEL + _GAP)
     start, end = format_time(simulation.start), format_time(simulation.end)

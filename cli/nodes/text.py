@@ -27,14 +27,14 @@ _STATE_COLUMN: Final = 1
 def render(outlook: NodeForecast) -> Iterator[str]:
     """Yield the zone table and upcoming evictions, or a simulation's events, as colored lines."""
     if outlook.is_simulated:
-        yield from _simulation_event_lines(outlook.course)
+        yield from _simulation_event_lines(outlook.simulation)
         yield ""
-        yield from _simulation_summary(outlook.course)
+        yield from _simulation_summary(outlook.simulation)
     else:
         yield from _zone_table(outlook)
         yield from _pdb_blocked_lines(outlook.refusals or ())
         if not outlook.is_paused:
-            yield from _next_evictions(outlook.course)
+            yield from _next_evictions(outlook.simulation)
 
 
 def rate_text(rate: float) -> str:

@@ -30,7 +30,7 @@ from cli.validation.objects.rbac.options import RbacOptions
 from cli.validation.objects.rbac.reading import RbacManifests
 from cli.validation.report.skipped_guards import RBAC, USER, explain_skipped_guards
 from cluster import clock
-from rules.evaluate import ADMITTED, Policy, Validation
+from rules.evaluate import ADMITTED, EnforcementPolicy, Validation
 from rules.model.decode import DecodeError
 from rules.model.facts import Facts
 from rules.rule_parts.installation import WITHOUT_CHART
@@ -143,7 +143,7 @@ class _ReplayedLine(NamedTuple):
 
 def _replay_line(
     line: JsonLine,
-    policy: Policy,
+    policy: EnforcementPolicy,
     authorizer: Authorizer | None,
     now: datetime,
     counts: _ReplayCounts,

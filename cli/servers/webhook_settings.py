@@ -17,7 +17,7 @@ from cli.command_line.values import HealthBind, HealthPort, Port, Size
 from cli.connection.clients import ClusterOptions
 from cli.connection.leases import LeaseOptions
 from cli.servers.policy_settings import ResponderPolicyOptions
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.mutate import MUTATIONS
 from rules.mutations import register_responders
 from rules.rule_parts.mutation import ApiMode
@@ -141,7 +141,7 @@ class ServeOptions(
         if self.offline and self.gate not in (None, GateMode.OFF):
             yield f"--gate {self.gate} needs a cluster; remove --offline or --gate"
 
-    def policy(self) -> Policy:
+    def policy(self) -> EnforcementPolicy:
         installation = self.installation(self._gate_mode())
         if self.offline or register_responders.MUTATION.name not in self.mutations:
             installation = replace(installation, pod_policies=False, is_offline=self.offline)

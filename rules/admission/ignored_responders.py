@@ -5,7 +5,7 @@ Its pods would be evicted without them, and a warning does not stop an automated
 
 from typing import Final
 
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.field import FieldError, Path, forbidden
 from rules.model.policies import AnyPolicy
 from rules.model.request import Request
@@ -17,7 +17,7 @@ _DETAIL: Final = (
 )
 
 
-def ignored_responders(request: Request, policy: Policy) -> FieldError | None:
+def ignored_responders(request: Request, policy: EnforcementPolicy) -> FieldError | None:
     """Return the error that denies a write that sets or changes such responders.
 
     The controller is exempt: it can get its new settings before every webhook replica has them.

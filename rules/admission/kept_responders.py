@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec import to_builtins
 
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.api import RESPONDERS_ANNOTATION, Pod
 from rules.model.request import STATUS, Request
 from rules.mutate import UNCHANGED, AppliedMutation, MutationResult
@@ -20,7 +20,7 @@ _SERVICE_ACCOUNT_PREFIX: Final = "system:serviceaccount:"
 _RULES: Final = (fixed_pod_responders.RULE.name, readable_annotation.RULE.name)
 
 
-def keep_stored_responders(request: Request, policy: Policy) -> MutationResult:
+def keep_stored_responders(request: Request, policy: EnforcementPolicy) -> MutationResult:
     """Return the patch that restores each list whose change ``policy`` denies."""
     new, old, user = request.object, request.old_object, request.user
     if not (isinstance(new, Pod) and isinstance(old, Pod)) or request.root:

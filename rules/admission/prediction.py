@@ -13,7 +13,7 @@ from msgspec import json, structs, to_builtins
 
 from rules import catalog
 from rules.admission.responders import responders_of
-from rules.evaluate import Policy, Violation, evaluate
+from rules.evaluate import EnforcementPolicy, Violation, evaluate
 from rules.field import Path
 from rules.model.api import RESPONDERS_ANNOTATION, Pod
 from rules.model.decode import decode_model
@@ -30,19 +30,19 @@ from rules.text.hazards import RESTARTS
 
 _GUARDS: Final = tuple(rule for rule in catalog.POD if rule.guard)
 _ALL_DENY: Final = {guard.name: Enforcement.DENY for guard in _GUARDS}
-STRICTEST: Final = Policy(
+STRICTEST: Final = EnforcementPolicy(
     _ALL_DENY, response_budget=0, installation=Installation(pod_policies=True)
 )
 """Every installation admits a pod that these settings admit."""
 
 
-def has_denying_guard(policy: Policy, namespace: str) -> bool:
+def has_denying_guard(policy: EnforcementPolicy, namespace: str) -> bool:
     """Whether a pod with a valid list of responders can be denied in the namespace."""
     modes = (policy.enforcement_for(each, namespace=namespace) for each in _GUARDS)
     return Enforcement.DENY in modes
 
 
-def pod_settings_digest(policy: Policy) -> str:
+def pod_settings_digest(policy: EnforcementPolicy) -> str:
     """Return a digest of the pod guards' settings, which do not fit the gate's answer."""
     modes = [
         (policy.enforcement_for(each), policy.namespace_enforcement.get(each.name, {}))
@@ -102,7 +102,7 @@ class PodDenial(NamedTuple):
         return remedy
 
 
-def predict_denial(new: NewPod, policy: Policy, now: datetime) -> PodDenial | None:
+def predict_denial(new: NewPod, policy: EnforcementPolicy, now: datetime) -> PodDenial | None:
     """Return why the webhook would deny the pod's creation, or None if it would admit it."""
 
     def denied(pod: Pod) -> tuple[Violation, ...]:

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from rules.admission.status import not_among
 from rules.catalog import GUARDS
-from rules.evaluate import Policy, Violation, evaluate
+from rules.evaluate import EnforcementPolicy, Violation, evaluate
 from rules.field import Path
 from rules.model.decode import DecodeError, Encoded, decode
 from rules.model.policies import ResponderPolicy
@@ -28,7 +28,7 @@ _POLICY_CONSEQUENCE: Final = "new pods that this policy selects will be denied, 
 
 
 def rollout_warnings(
-    request: Request, policy: Policy, new: Encoded, old: Encoded
+    request: Request, policy: EnforcementPolicy, new: Encoded, old: Encoded
 ) -> list[Violation]:
     """Return a warning for each cause that denies or warns of an admitted update's new pods.
 

@@ -10,7 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from rules.catalog import RULES
-from rules.evaluate import Policy, Violation, evaluate
+from rules.evaluate import EnforcementPolicy, Violation, evaluate
 from rules.eviction import (
     expected_completion_times,
     heartbeat_times,
@@ -35,7 +35,7 @@ def has_status(decoded: ValidatedObject | None) -> bool:
     )
 
 
-def status_violations(request: Request, policy: Policy) -> list[Violation]:
+def status_violations(request: Request, policy: EnforcementPolicy) -> list[Violation]:
     """Validate the object's status as an update of the old object, if any, and by itself."""
     if not has_status(request.object):
         return []
@@ -46,7 +46,7 @@ def status_violations(request: Request, policy: Policy) -> list[Violation]:
 
 
 def with_stored_status(
-    of_update: Sequence[Violation], request: Request, policy: Policy
+    of_update: Sequence[Violation], request: Request, policy: EnforcementPolicy
 ) -> list[Violation]:
     """Add the violations of the status by itself to those of its update.
 
@@ -57,7 +57,7 @@ def with_stored_status(
     return [*of_update, *(each for each in stored if each.rule not in explained)]
 
 
-def validate_stored_status(request: Request, policy: Policy) -> Iterator[Violation]:
+def validate_stored_status(request: Request, policy: EnforcementPolicy) -> Iterator[Violation]:
     """Validate a status without its previous version.
 
     Rules about transitions and the current time cannot apply. What remains are field limits, the
@@ -79,7 +79,9 @@ def validate_stored_status(request: Request, policy: Policy) -> Iterator[Violati
             yield _rule_violation(rule, error, policy)
 
 
-def target_responder_violations(status: EvictionStatus, policy: Policy) -> Iterator[Violation]:
+def target_responder_violations(
+    status: EvictionStatus, policy: EnforcementPolicy
+) -> Iterator[Violation]:
     """Validate ``targetResponders`` alone.
 
     As in Kubernetes, the rules skip a responder that has no entry in ``status.responders``, and
@@ -106,7 +108,7 @@ def as_status_update(request: Request, old: ValidatedObject) -> Request:
     )
 
 
-def _rule_violation(name: str, error: FieldError, policy: Policy) -> Violation:
+def _rule_violation(name: str, error: FieldError, policy: EnforcementPolicy) -> Violation:
     rule = RULES[name]
     return Violation(name, error, policy.enforcement_for(rule), rule.outcome)
 

@@ -5,11 +5,11 @@ lock stored objects. A person who wrote both objects still expects to hear of th
 """
 
 from rules.admission.status import not_among, validate_stored_status
-from rules.evaluate import Policy, Violation, evaluate
+from rules.evaluate import EnforcementPolicy, Violation, evaluate
 from rules.model.request import Operation, Request, ValidatedObject
 
 
-def unchanged_violations(request: Request, policy: Policy) -> list[Violation]:
+def unchanged_violations(request: Request, policy: EnforcementPolicy) -> list[Violation]:
     """Return the violations that both objects of an update have, each judged by itself."""
     if request.operation != Operation.UPDATE:
         return []
@@ -21,7 +21,7 @@ def unchanged_violations(request: Request, policy: Policy) -> list[Violation]:
 
 
 def _violations_of(
-    subject: ValidatedObject | None, request: Request, policy: Policy
+    subject: ValidatedObject | None, request: Request, policy: EnforcementPolicy
 ) -> list[Violation]:
     creation = request._replace(
         operation=Operation.CREATE, subresource="", object=subject, old_object=None, user=None

@@ -1,7 +1,7 @@
 """The settings of an installation that decide what a policy can do.
 
 The webhook, the controller and every command use this type. With the guards' settings, it is part
-of :class:`rules.evaluate.Policy`.
+of :class:`rules.evaluate.EnforcementPolicy`.
 """
 
 from dataclasses import dataclass, field

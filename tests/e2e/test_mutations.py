@@ -14,7 +14,7 @@ from cli.cases.inputs import SharedInputs
 from cli.cases.running import run_cases
 from cli.cases.schema import CaseTable
 from cli.manifests.sources import Source
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.policies import POLICY_API_VERSION
 from tests.cli.policies.drawing import draw_labels, draw_pod, draw_policies
@@ -120,7 +120,7 @@ def test_usher_test_predicts_the_responders_of_random_pods(
         mode = "native" if mutating.is_native else "crd"
         table = CaseTable.model_validate({"mode": mode, "policies": given, "cases": cases})
         inputs = SharedInputs({Source("cases.yaml"): table}, datetime.now(UTC))
-        results = run_cases(table, Path(), Policy(), inputs)
+        results = run_cases(table, Path(), EnforcementPolicy(), inputs)
         return [each for each in results if each.faults]
 
     assert failures(policies) == []

@@ -10,7 +10,7 @@ from controller.eviction.ownership import MANAGER
 from controller.eviction.planning.snapshot import Snapshot
 from controller.eviction.planning.writes import EVICTION_REQUESTS, EVICTIONS, Write
 from rules.catalog import GUARDS
-from rules.evaluate import Policy, Validation, Verdict
+from rules.evaluate import EnforcementPolicy, Validation, Verdict
 from rules.model.api import Eviction, EvictionRequest, PodReference
 from rules.model.decode import decode_model
 from rules.model.facts import (
@@ -41,7 +41,7 @@ _KEYS: Final = {
     "webhooks": "name",
 }
 CONTROLLER: Final = User("system:serviceaccount:usher-system:usher-controller")
-POLICY: Final = Policy(
+POLICY: Final = EnforcementPolicy(
     dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER.name})
 )
 _SHAPES: Final[dict[str, type[Eviction | EvictionRequest]]] = {
@@ -224,7 +224,7 @@ class Store:
             now=self.now,
             user=user,
         )
-        inquiry = Validation(request, POLICY if user else Policy())
+        inquiry = Validation(request, POLICY if user else EnforcementPolicy())
         known = {each: self._answer(each) for each in inquiry.needed_lookups()} if user else {}
         return inquiry.verdict(Facts(known))
 

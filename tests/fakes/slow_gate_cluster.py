@@ -11,7 +11,7 @@ import pytest
 from cluster.admission.lookups import LookupClient
 from cluster.key import Key
 from cluster.resources import NODES, PODS, POLICIES
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION
 from tests.builders.reviews import NOW, review
 from tests.builders.webhook import wire_webhook
@@ -81,7 +81,9 @@ class Replica:
             leases=LEASES,
             wait_probes=True,
         )
-        self._handlers, self.gate, _ = wire_webhook(settings, Policy(), LookupClient(world))
+        self._handlers, self.gate, _ = wire_webhook(
+            settings, EnforcementPolicy(), LookupClient(world)
+        )
 
     async def evict(self, pod):
         """Call both of the chart's webhooks. Return the denial's message, or "" if both admit."""

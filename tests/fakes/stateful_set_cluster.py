@@ -11,7 +11,7 @@ from cluster.failures import Conflict
 from cluster.key import Key
 from cluster.resources import EVENTS, LEASES
 from cluster.responses.listing import ListQuery
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.text.times import format_time
 from tests.builders import served_objects
 from tests.builders.reviews import review
@@ -258,7 +258,7 @@ class Replica:
         settings = WebhookSettings(
             certificate=Path(), key=Path(), gate=GateMode.HOLD, leases=(LEASE,), **options
         )
-        policy = Policy(controllers=frozenset({controller}))
+        policy = EnforcementPolicy(controllers=frozenset({controller}))
         handlers, self.gate, _ = wire_webhook(settings, policy, lookups)
         routes = handlers.application().router.routes()
         self._handle = next(each.handler for each in routes if each.resource.canonical == GATE_PATH)

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rules.catalog import GUARDS
-from rules.evaluate import Policy, Validation, Violation
+from rules.evaluate import EnforcementPolicy, Validation, Violation
 from rules.model.decode import KIND_SCHEMAS, decode_object, load
 from rules.model.facts import (
     EvictPermissionLookup,
@@ -54,16 +54,20 @@ CALLERS: Final = st.builds(
     User, st.sampled_from(_NAMES), st.sampled_from([(), ("devs",), (ONCALL,), (SUPERUSERS,)])
 )
 POLICIES: Final = st.builds(
-    lambda enforcement: Policy(
+    lambda enforcement: EnforcementPolicy(
         enforcement, controllers=frozenset({OURS}), break_glass=frozenset({ONCALL})
     ),
     st.dictionaries(st.sampled_from(list(GUARDS)), st.sampled_from(Enforcement)),
 )
-STRICT: Final = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({OURS}))
+STRICT: Final = EnforcementPolicy(
+    dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({OURS})
+)
 PODS: Final = st.none() | st.builds(LivePod, st.sampled_from(UIDS[:2]), st.booleans())
 
 
-def validations(chance: random.Random, user: User, policy: Policy) -> Iterator[Validation]:
+def validations(
+    chance: random.Random, user: User, policy: EnforcementPolicy
+) -> Iterator[Validation]:
     """Random writes and deletions of ``user``."""
     for case in Generator(chance).cases(_WRITES):
         yield Validation(_request(case, chance, user), policy)
@@ -119,7 +123,7 @@ def rules_and_fields(violations: tuple[Violation, ...]) -> set[tuple[str, str]]:
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
 def test_guards_declare_exactly_the_lookups_they_need(
-    chance: random.Random, user: User, policy: Policy, pod: LivePod | None
+    chance: random.Random, user: User, policy: EnforcementPolicy, pod: LivePod | None
 ) -> None:
     for inquiry in validations(chance, user, policy):
         facts = answered(inquiry.needed_lookups(), chance, pod)
@@ -136,7 +140,7 @@ def test_guards_declare_exactly_the_lookups_they_need(
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
 def test_only_lookups_of_denying_guards_are_required(
-    chance: random.Random, user: User, policy: Policy, pod: LivePod | None
+    chance: random.Random, user: User, policy: EnforcementPolicy, pod: LivePod | None
 ) -> None:
     for inquiry in validations(chance, user, policy):
         needed = [question for question, must in inquiry.needed_lookups().items() if must]
@@ -147,7 +151,7 @@ def test_only_lookups_of_denying_guards_are_required(
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
 def test_additional_permission_never_causes_a_denial(
-    chance: random.Random, user: User, policy: Policy, pod: LivePod | None
+    chance: random.Random, user: User, policy: EnforcementPolicy, pod: LivePod | None
 ) -> None:
     for inquiry in validations(chance, user, policy):
         facts = answered(inquiry.needed_lookups(), chance, pod)
@@ -173,7 +177,7 @@ def test_no_identity_guard_refuses_a_superuser(
 
 @given(CHANCE, CALLERS, POLICIES, PODS)
 def test_no_guard_denies_a_break_glass_user(
-    chance: random.Random, user: User, policy: Policy, pod: LivePod | None
+    chance: random.Random, user: User, policy: EnforcementPolicy, pod: LivePod | None
 ) -> None:
     member = user._replace(groups=(*user.groups, ONCALL))
     for inquiry in validations(chance, member, policy):

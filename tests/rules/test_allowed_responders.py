@@ -7,7 +7,7 @@ import pytest
 from rules.admission.prediction import NewPod, predict_denial
 from rules.admission.reapplied import with_own_count
 from rules.admission.rollouts import rollout_warnings
-from rules.evaluate import Policy, Validation, evaluate
+from rules.evaluate import EnforcementPolicy, Validation, evaluate
 from rules.model.api import Pod
 from rules.model.decode import decode_model, decode_object
 from rules.model.facts import CLUSTER_POLICIES, PoliciesLookup
@@ -31,7 +31,7 @@ BANDS = {
     "platform.acme.io/logs": PriorityRange(1000, 2000),
     "*": PriorityRange(1000, 49999),
 }
-STRICT = Policy({GUARD: Enforcement.DENY}, allowed_responders=BANDS)
+STRICT = EnforcementPolicy({GUARD: Enforcement.DENY}, allowed_responders=BANDS)
 ONLY_DB = replace(STRICT, allowed_responders={"db.acme.io/*": PriorityRange(1000, 49999)})
 MESH = ("mesh.acme.io/drain", 90000)
 
@@ -92,7 +92,10 @@ def test_missing_priority_is_left_to_the_built_in_rule():
 
 
 def test_guard_warns_by_default_and_a_namespace_can_have_another_mode():
-    asked, default = request("Pod", annotated(entry(*MESH))), Policy(allowed_responders=BANDS)
+    asked, default = (
+        request("Pod", annotated(entry(*MESH))),
+        EnforcementPolicy(allowed_responders=BANDS),
+    )
     exempt = replace(STRICT, namespace_enforcement={GUARD: {NAMESPACE: Enforcement.OFF}})
     assert [each.enforcement for each in evaluate(asked, default).violations] == [Enforcement.WARN]
     assert not evaluate(asked, exempt).violations

@@ -3,14 +3,14 @@
 import pytest
 
 from rules.catalog import RULES
-from rules.evaluate import Policy, Validation
+from rules.evaluate import EnforcementPolicy, Validation
 from tests.cases import Case, Wanted, case_files
 from tests.rules.case_requests import CASES, as_request, facts_for
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.id)
 def test_each_case_gives_its_expected_violations(case: Case) -> None:
-    inquiry = Validation(as_request(case), Policy())
+    inquiry = Validation(as_request(case), EnforcementPolicy())
     verdict = inquiry.verdict(facts_for(case, inquiry))
     found = {
         Wanted(v.error.type.value, str(v.error.field), v.rule, v.enforcement.value)

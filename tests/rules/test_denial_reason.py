@@ -3,7 +3,7 @@
 import pytest
 
 from rules.admission.denial_reason import denial_reason
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.decode import decode_object
 from rules.model.request import Operation, Request
 from rules.rule import DenialReason, Enforcement
@@ -11,7 +11,7 @@ from tests.builders.policy_manifests import BACKUP, FAILOVER, workload
 from tests.builders.reviews import NOW, eviction_request, metadata
 from tests.builders.rollouts import KINDS, RESERVED, schema_of, template_of
 
-STRICT = Policy({"response-budget": Enforcement.DENY}, response_budget=1)
+STRICT = EnforcementPolicy({"response-budget": Enforcement.DENY}, response_budget=1)
 GROUP = {"schedulingGroup": {"podGroupName": "training"}}
 
 

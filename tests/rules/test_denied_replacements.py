@@ -14,7 +14,7 @@ from rules.admission.prediction import (
     without_policy_responders,
 )
 from rules.admission.responders import responders_of
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION, EvictionRequest, Pod, PodReference
 from rules.model.decode import decode_model
 from rules.model.hold_record import RELEASE_ANNOTATION, new_hold
@@ -27,7 +27,7 @@ from tests.builders.reviews import NOW, POD_UID, eviction_request
 from tests.builders.rollouts import RESERVED
 
 BUDGET = "response-budget"
-STRICT = Policy({BUDGET: Enforcement.DENY}, response_budget=1)
+STRICT = EnforcementPolicy({BUDGET: Enforcement.DENY}, response_budget=1)
 
 
 def pod(text=None, own=None, **spec):
@@ -48,7 +48,7 @@ def test_unreadable_list_stays_in_the_replacement():
 
 
 def test_guard_denies_only_in_its_namespaces():
-    policy = Policy(namespace_enforcement={BUDGET: {"shop": Enforcement.DENY}})
+    policy = EnforcementPolicy(namespace_enforcement={BUDGET: {"shop": Enforcement.DENY}})
     assert has_denying_guard(policy, "shop")
     assert not has_denying_guard(policy, "other")
 

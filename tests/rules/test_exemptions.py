@@ -5,13 +5,13 @@ from typing import Final
 
 import pytest
 
-from rules.evaluate import Policy, Validation
+from rules.evaluate import EnforcementPolicy, Validation
 from rules.model.request import User
 from tests.rules.case_requests import CASES, as_request, facts_for
 
 SYSTEM: Final = "system:serviceaccount:kube-system"
 LISTED: Final = "system:serviceaccount:usher-system:usher"
-POLICY: Final = Policy(controllers={LISTED})
+POLICY: Final = EnforcementPolicy(controllers={LISTED})
 USERS: Final = {
     "superuser": User("root", ("system:authenticated", "system:masters")),
     "manager": User("system:kube-controller-manager"),

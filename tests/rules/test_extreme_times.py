@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from rules.evaluate import Policy, Validation
+from rules.evaluate import EnforcementPolicy, Validation
 from tests.cases import change
 from tests.rules.case_requests import CASES, as_request, facts_for
 
@@ -14,7 +14,7 @@ TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 
 
 def violated_rules(case, new):
-    validation = Validation(as_request(replace(case, object=new)), Policy())
+    validation = Validation(as_request(replace(case, object=new)), EnforcementPolicy())
     return {each.rule for each in validation.verdict(facts_for(case, validation)).violations}
 
 

@@ -6,7 +6,7 @@ from typing import Final
 
 import pytest
 
-from rules.evaluate import Policy, Validation, Verdict, Violation
+from rules.evaluate import EnforcementPolicy, Validation, Verdict, Violation
 from rules.model.api import MAX_REQUESTERS
 from rules.model.facts import (
     EvictPermissionLookup,
@@ -32,7 +32,9 @@ FORBIDDING: Final = [
 ]
 
 
-def violations(case: Case, policy: Policy = Policy()) -> tuple[Violation, ...]:
+def violations(
+    case: Case, policy: EnforcementPolicy = EnforcementPolicy()
+) -> tuple[Violation, ...]:
     validation = Validation(as_request(case), policy)
     return validation.verdict(facts_for(case, validation)).violations
 
@@ -41,13 +43,13 @@ def violations(case: Case, policy: Policy = Policy()) -> tuple[Violation, ...]:
 @pytest.mark.parametrize("mode", [Enforcement.DENY, Enforcement.WARN])
 def test_guard_has_the_reason_forbidden_and_the_configured_mode(name, mode):
     case = BY_ID[name]
-    (violation,) = violations(case, Policy({case.rule: mode}))
+    (violation,) = violations(case, EnforcementPolicy({case.rule: mode}))
     assert (violation.outcome, violation.enforcement) == (DenialReason.FORBIDDEN, mode)
 
 
 @pytest.mark.parametrize("name", FORBIDDING)
 def test_break_glass_covers_only_the_members_of_its_group(name):
-    case, policy = BY_ID[name], Policy(break_glass={"oncall"})
+    case, policy = BY_ID[name], EnforcementPolicy(break_glass={"oncall"})
     users = {
         case.user._replace(groups=("devs", "oncall")): Enforcement.AUDIT,
         case.user._replace(groups=("devs", "oncall-trainees")): Enforcement.DENY,
@@ -91,7 +93,7 @@ def test_message_names_the_cause_or_the_narrowest_remedy(name, text):
 def test_shared_lookup_is_required_if_any_of_its_guards_denies(denying, warning):
     request = as_request(BY_ID["target-exists: a pod that runs"])
     for mode, is_required in ((Enforcement.DENY, True), (Enforcement.WARN, False)):
-        policy = Policy({denying: mode, warning: Enforcement.WARN})
+        policy = EnforcementPolicy({denying: mode, warning: Enforcement.WARN})
         ((lookup, required),) = Validation(request, policy).needed_lookups().items()
         assert (type(lookup), required) == (TargetLookup, is_required)
 
@@ -99,7 +101,9 @@ def test_shared_lookup_is_required_if_any_of_its_guards_denies(denying, warning)
 def test_guard_with_only_one_of_its_two_answers_is_reported_as_skipped():
     request = as_request(BY_ID["responder-identity: two entries, one of them another's"])
     facts = Facts({responder_permission("db.acme.io/failover", "default"): True})
-    assert Validation(request, Policy()).verdict(facts).unanswered == ("responder-identity",)
+    assert Validation(request, EnforcementPolicy()).verdict(facts).unanswered == (
+        "responder-identity",
+    )
 
 
 @pytest.mark.parametrize(
@@ -145,7 +149,7 @@ def test_full_list_may_drop_requesters_only_for_new_ones(added, warnings):
 
 def test_guards_look_up_pods_and_permissions_in_the_namespace_of_the_write():
     for case in CASES:
-        validation = Validation(as_request(case)._replace(namespace="shop"), Policy())
+        validation = Validation(as_request(case)._replace(namespace="shop"), EnforcementPolicy())
         for lookup in validation.needed_lookups():
             scoped = lookup.target if isinstance(lookup, EvictPermissionLookup) else lookup
             assert scoped.namespace == "shop", case.id
@@ -162,7 +166,9 @@ def test_only_a_hold_on_the_gates_request_needs_the_permission_in_all_namespaces
     name = gate_request_name(case.object["spec"]["target"]["pod"]["uid"])
     old = change(case.old_object, {"metadata.name": name, "spec.requester": GATE_REQUESTER})
     new = change(old, {f"metadata.annotations[usher.dev/{annotation}]": NOW})
-    validation = Validation(as_request(replace(case, object=new, old_object=old)), Policy())
+    validation = Validation(
+        as_request(replace(case, object=new, old_object=old)), EnforcementPolicy()
+    )
     assert validation.needed_lookups() == {requester_permission(GATE_REQUESTER, namespace): True}
 
 
@@ -172,7 +178,7 @@ def test_only_a_hold_on_the_gates_request_needs_the_permission_in_all_namespaces
 )
 def test_guard_is_reported_as_skipped_if_it_needs_the_unknown_user(name, skipped):
     request = as_request(BY_ID[f"controller-objects: {name}"])._replace(user=None)
-    assert Validation(request, Policy()).verdict() == Verdict(unanswered=skipped)
+    assert Validation(request, EnforcementPolicy()).verdict() == Verdict(unanswered=skipped)
 
 
 @pytest.mark.parametrize(

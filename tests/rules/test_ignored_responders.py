@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from rules.admission.ignored_responders import ignored_responders
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.decode import decode_model
 from rules.model.policies import ClusterResponderPolicy, ResponderPolicy
 from rules.model.request import Operation, Request, User
@@ -13,7 +13,7 @@ from rules.rule_parts.installation import Installation
 from tests.builders.policy_manifests import BACKUP, FAILOVER
 from tests.builders.reviews import NOW
 
-OFF = Policy(installation=Installation(pod_policies=False))
+OFF = EnforcementPolicy(installation=Installation(pod_policies=False))
 
 
 def error_of(new, old=None, settings=OFF, model=ResponderPolicy):
@@ -41,8 +41,8 @@ def test_absent_removed_or_unchanged_responders_are_admitted(new, old):
 @pytest.mark.parametrize(
     "settings",
     [
-        Policy(),
-        Policy(installation=Installation(pod_policies=False, is_offline=True)),
+        EnforcementPolicy(),
+        EnforcementPolicy(installation=Installation(pod_policies=False, is_offline=True)),
         replace(OFF, audit_only=True),
         replace(OFF, controllers={"jane"}),
     ],

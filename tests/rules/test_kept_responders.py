@@ -5,7 +5,7 @@ import json
 import pytest
 
 from rules.admission.kept_responders import keep_stored_responders
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.request import User
 from rules.mutate import UNCHANGED
 from rules.rule_parts.patch import render
@@ -29,7 +29,7 @@ def update(new, old, subresource="", user=OPERATOR):
 
 
 def patched(new, old, subresource=""):
-    result = keep_stored_responders(update(new, old, subresource), Policy())
+    result = keep_stored_responders(update(new, old, subresource), EnforcementPolicy())
     return apply_patch(new, render(result.steps))
 
 
@@ -53,7 +53,9 @@ def test_annotation_is_restored_and_the_result_is_admitted(stored, written, subr
     result = patched(new, old, subresource)
     assert result == pod(stored, team="shop")
     assert evaluate(update(result, old, subresource)).allowed
-    assert keep_stored_responders(update(result, old, subresource), Policy()) == UNCHANGED
+    assert (
+        keep_stored_responders(update(result, old, subresource), EnforcementPolicy()) == UNCHANGED
+    )
 
 
 def test_annotation_is_restored_if_it_was_the_pods_only_one():
@@ -87,16 +89,18 @@ def test_both_lists_are_restored_together():
     ],
 )
 def test_stored_responders_are_not_restored_for_other_kinds_of_pod_writes(write):
-    assert keep_stored_responders(write, Policy()) == UNCHANGED
+    assert keep_stored_responders(write, EnforcementPolicy()) == UNCHANGED
 
 
 def test_stored_responders_are_not_restored_in_audit_only_mode():
     write = update(pod(TEXT), pod())
-    assert keep_stored_responders(write, Policy(audit_only=True)) == UNCHANGED
+    assert keep_stored_responders(write, EnforcementPolicy(audit_only=True)) == UNCHANGED
 
 
 def test_denial_of_a_persons_update_names_mutating_webhooks_only_for_the_annotation():
-    denied = evaluate(update(pod(TEXT, FIRST), pod(), user=User("jane")), Policy()).denied
+    denied = evaluate(
+        update(pod(TEXT, FIRST), pod(), user=User("jane")), EnforcementPolicy()
+    ).denied
     native, annotated = (each.error.detail for each in denied)
     assert native == "field is immutable"
     assert annotated.startswith("field is immutable; if a mutating webhook sets this annotation")

@@ -12,7 +12,7 @@ from rules.admission.prediction import (
     pod_settings_digest,
     predict_denial,
 )
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.api import Pod
 from rules.model.decode import decode_model
 from rules.model.policies import ResponderPolicy
@@ -26,10 +26,16 @@ from tests.rules.revising import policy, request
 NOW = datetime(2026, 7, 1, tzinfo=UTC)
 GUARDS = ("response-budget", "managing-priority")
 POLICIES = [
-    Policy(),
-    Policy(dict.fromkeys(GUARDS, Enforcement.DENY), audit_only=True),
-    *(Policy({guard: mode}, response_budget=1) for guard in GUARDS for mode in Enforcement),
-    Policy({"allowed-responders": Enforcement.DENY}, allowed_responders={"*": PriorityRange(1, 2)}),
+    EnforcementPolicy(),
+    EnforcementPolicy(dict.fromkeys(GUARDS, Enforcement.DENY), audit_only=True),
+    *(
+        EnforcementPolicy({guard: mode}, response_budget=1)
+        for guard in GUARDS
+        for mode in Enforcement
+    ),
+    EnforcementPolicy(
+        {"allowed-responders": Enforcement.DENY}, allowed_responders={"*": PriorityRange(1, 2)}
+    ),
 ]
 NEW_PODS = [each.object for each in load_cases() if (each.object or {}).get("kind") == "Pod"]
 
@@ -47,21 +53,23 @@ def test_predicted_pod_denial_equals_the_webhooks_decision_for_every_sample_pod(
 
 def test_digest_differs_for_each_setting_that_decides_about_pods():
     different = [
-        Policy(),
-        Policy({"response-budget": Enforcement.DENY}),
-        Policy(audit_only=True),
-        Policy(response_budget=0),
-        Policy(responder_grants=Grants([Grant("a", ("shop",), {"*": PriorityRange(1000, 2000)})])),
-        Policy(allowed_responders={"*": PriorityRange(1000, 2000)}),
-        Policy(allowed_responders={"*": PriorityRange(1000, 2001)}),
-        Policy(namespace_enforcement={"response-budget": {"team-a": Enforcement.DENY}}),
+        EnforcementPolicy(),
+        EnforcementPolicy({"response-budget": Enforcement.DENY}),
+        EnforcementPolicy(audit_only=True),
+        EnforcementPolicy(response_budget=0),
+        EnforcementPolicy(
+            responder_grants=Grants([Grant("a", ("shop",), {"*": PriorityRange(1000, 2000)})])
+        ),
+        EnforcementPolicy(allowed_responders={"*": PriorityRange(1000, 2000)}),
+        EnforcementPolicy(allowed_responders={"*": PriorityRange(1000, 2001)}),
+        EnforcementPolicy(namespace_enforcement={"response-budget": {"team-a": Enforcement.DENY}}),
     ]
     assert len(set(map(pod_settings_digest, different))) == len(different)
 
 
 def test_digest_ignores_order_defaults_and_settings_that_do_not_judge_pods():
     table = {f"team-{number}.acme.io/*": PriorityRange(1000, 2000) for number in range(100)}
-    running = Policy(allowed_responders=table)
+    running = EnforcementPolicy(allowed_responders=table)
     published = replace(
         running,
         allowed_responders=dict(reversed(table.items())),
@@ -73,7 +81,7 @@ def test_digest_ignores_order_defaults_and_settings_that_do_not_judge_pods():
 
 
 def test_gates_answer_carries_the_digest_as_a_field():
-    digest = pod_settings_digest(Policy())
+    digest = pod_settings_digest(EnforcementPolicy())
     answer = f'299 - "{format_gate_answer("hold", "valid", digest)}"'
     without_digest = "Usher's gate answered: no such pod (mode=hold secret=valid)"
     of_0_16 = f"{without_digest}. Usher validates pods (settings=4b349983fa40)"
@@ -86,7 +94,7 @@ def test_responders_added_by_policies_count_toward_a_pods_response_budget(build,
     def predict(*entries, added=ADDED, adds_responders=True):
         policies = [decode_model(ResponderPolicy, policy("mesh", added))]
         new = NewPod(decode_model(Pod, build(*entries)), policies, is_native=is_native)
-        settings = Policy({"response-budget": Enforcement.DENY}, response_budget=1)
+        settings = EnforcementPolicy({"response-budget": Enforcement.DENY}, response_budget=1)
         installation = Installation(pod_policies=adds_responders)
         return predict_denial(new, replace(settings, installation=installation), NOW)
 

@@ -12,7 +12,7 @@ import pytest
 from msgspec.structs import replace
 
 from rules import catalog
-from rules.evaluate import Policy, Validation
+from rules.evaluate import EnforcementPolicy, Validation
 from rules.model.api import ApiType
 from rules.model.changes import PARTS, changed_fields
 from rules.model.decode import load
@@ -71,7 +71,7 @@ class Look:
 
     def found(self, rule: Rule[Any]) -> list[str]:
         """What the rule asks, and what it says with every answer against the caller."""
-        context = Validation(self.request, Policy())._context
+        context = Validation(self.request, EnforcementPolicy())._context
         context.facts = Facts(Answers())
         new, old = self.request.object, self.request.old_object
         asked = rule.asks(new, old=old, context=context) if rule.asks is not None else ()

@@ -7,7 +7,7 @@ import pytest
 
 from rules import catalog
 from rules.admission.rollouts import rollout_warnings
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_object
 from rules.model.request import Operation, Request, User
@@ -25,7 +25,7 @@ from tests.builders.rollouts import (
 
 INVALID = workload("StatefulSet", own=RESERVED)
 BUDGET = "response-budget"
-STRICT = Policy({BUDGET: Enforcement.DENY}, response_budget=1)
+STRICT = EnforcementPolicy({BUDGET: Enforcement.DENY}, response_budget=1)
 TWO = [FAILOVER, BACKUP]
 
 
@@ -36,7 +36,7 @@ def update(new, old):
     return Request(Operation.UPDATE, NOW, *objects, namespace="shop", root=schema.root, user=user)
 
 
-def warned_rules(new, old, policy=Policy()):
+def warned_rules(new, old, policy=EnforcementPolicy()):
     """Also check that the update is admitted, and that its pod gets the causes of the warnings."""
     request = update(new, old)
     assert evaluate(request, policy).allowed
@@ -111,14 +111,17 @@ def test_other_updates_get_no_warning(new):
     ],
 )
 def test_guard_counts_only_if_it_denies_the_controllers_pods(settings, rules):
-    policy, old = Policy(response_budget=1, **settings), workload(own=[FAILOVER, BACKUP])
+    policy, old = EnforcementPolicy(response_budget=1, **settings), workload(own=[FAILOVER, BACKUP])
     assert warned_rules(with_new_image(old), old, policy) == rules
 
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("modes", [{}, {BUDGET: {"other": Enforcement.DENY}}])
 def test_guard_that_warns_does_so_once_for_each_change_to_the_template(kind, modes):
-    policy, old = Policy(response_budget=1, namespace_enforcement=modes), workload(kind, own=TWO)
+    policy, old = (
+        EnforcementPolicy(response_budget=1, namespace_enforcement=modes),
+        workload(kind, own=TWO),
+    )
 
     def warnings(new, old):
         request = update(new, old)
@@ -166,7 +169,7 @@ def test_every_rule_for_new_pods_also_judges_updates():
 
 
 def test_webhook_that_only_audits_denies_no_pod():
-    assert warned_rules(with_new_image(INVALID), INVALID, Policy(audit_only=True)) == []
+    assert warned_rules(with_new_image(INVALID), INVALID, EnforcementPolicy(audit_only=True)) == []
 
 
 def test_pods_creations_and_status_updates_get_no_warning():
@@ -175,10 +178,10 @@ def test_pods_creations_and_status_updates_get_no_warning():
     new = with_new_image(INVALID)
     for change in ({"operation": Operation.CREATE}, {"subresource": "status"}):
         request = update(new, INVALID)._replace(**change)
-        assert rollout_warnings(request, Policy(), new, INVALID) == []
+        assert rollout_warnings(request, EnforcementPolicy(), new, INVALID) == []
 
 
 def test_template_that_cannot_be_compared_counts_as_changed():
     text = json.dumps(INVALID).encode()
     huge = text.replace(b'"image": "c"', b'"image": 1e999')
-    assert len(rollout_warnings(update(INVALID, INVALID), Policy(), huge, text)) == 1
+    assert len(rollout_warnings(update(INVALID, INVALID), EnforcementPolicy(), huge, text)) == 1

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from cli.crd import policy_definitions
-from rules.evaluate import Policy, Validation
+from rules.evaluate import EnforcementPolicy, Validation
 from rules.field import FieldError
 from rules.meta.conditions import MAX_MESSAGE_BYTES
 from rules.model.api import MAX_CONDITIONS
@@ -44,7 +44,7 @@ def errors_of(new: Object, old: Object | None = None) -> list[FieldError]:
         if old is not None:
             document["metadata"]["resourceVersion"] = "1"
     case = Case("size-limits", "", "UPDATE" if old else "CREATE", "", new, old, frozenset())
-    verdict = Validation(as_request(case), Policy()).verdict(Facts({}))
+    verdict = Validation(as_request(case), EnforcementPolicy()).verdict(Facts({}))
     return [violation.error for violation in verdict.violations]
 
 

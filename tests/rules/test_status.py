@@ -5,7 +5,7 @@ import yaml
 
 from rules.admission.status import status_violations, validate_stored_status
 from rules.admission.unchanged import unchanged_violations
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from tests.cases import change
 from tests.examples.shell import ROOT
 from tests.rules.revising import request
@@ -23,7 +23,7 @@ EARLY = "2026-07-01T11:00:00Z"
 
 def violations(changes, old=None):
     write = request("Eviction", change(VALID, changes), old)
-    return [(each.rule, each.error.field) for each in status_violations(write, Policy())]
+    return [(each.rule, each.error.field) for each in status_violations(write, EnforcementPolicy())]
 
 
 @pytest.mark.parametrize(
@@ -66,11 +66,11 @@ def test_status_is_also_validated_as_an_update_of_the_old_object():
 
 def test_status_of_a_request_is_validated():
     write = request("EvictionRequest", {"status": {"observedGeneration": 0}})
-    assert "minimum-values" in {each.rule for each in status_violations(write, Policy())}
+    assert "minimum-values" in {each.rule for each in status_violations(write, EnforcementPolicy())}
 
 
 def test_object_without_a_status_has_no_stored_violation():
-    assert list(validate_stored_status(request("Pod", {}), Policy())) == []
+    assert list(validate_stored_status(request("Pod", {}), EnforcementPolicy())) == []
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_object_without_a_status_has_no_stored_violation():
 def test_violation_is_unchanged_only_if_both_objects_have_it(subresource, expected):
     def unchanged(new, old):
         write = request("Eviction", new, old, subresource=subresource)._replace(namespace="db")
-        return [each.rule for each in unchanged_violations(write, Policy())]
+        return [each.rule for each in unchanged_violations(write, EnforcementPolicy())]
 
     invalid = change(VALID, {f"{FIRST}.priority": 200000, "spec.target.pod.uid": "1234"})
     assert unchanged(invalid, invalid) == expected

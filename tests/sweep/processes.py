@@ -28,7 +28,7 @@ from controller.add_ons.surge.reconciler import SurgeSettings
 from controller.app import Controller, Settings
 from controller.metrics import Metrics
 from rules.catalog import GUARDS
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.rule import Enforcement
 from tests.builders.webhook import wire_webhook
 from tests.fakes.gate_cluster import FAILOVER
@@ -70,7 +70,9 @@ def connected_to(network):
 async def run_webhook(admission, ready, gate_mode=GateMode.HOLD):
     """Answer reviews from the first readiness on. A fault is too short to fail enough probes."""
     settings = WebhookSettings(certificate=Path(), key=Path(), gate=gate_mode, leases=(LEASE,))
-    policy = Policy(dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER}))
+    policy = EnforcementPolicy(
+        dict.fromkeys(GUARDS, Enforcement.DENY), controllers=frozenset({CONTROLLER})
+    )
     async with open_lookup_client(None, {}) as lookups, asyncio.TaskGroup() as group:
         reviews, gate, jobs = wire_webhook(settings, policy, lookups)
         for job in jobs:

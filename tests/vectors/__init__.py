@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from rules.catalog import GUARDS
-from rules.evaluate import Policy, Verdict
+from rules.evaluate import EnforcementPolicy, Verdict
 from rules.model.api import GROUP, VERSION
 from rules.model.decode import KIND_SCHEMAS, decode_object, load
 from rules.model.request import Operation, Request
@@ -15,7 +15,7 @@ from rules.text.times import parse_time
 
 ADMISSION: Final = Path(__file__).parent / "admission.jsonl.gz"
 
-BUILT_IN_ONLY: Final = Policy(enforcement=dict.fromkeys(GUARDS, Enforcement.OFF))
+BUILT_IN_ONLY: Final = EnforcementPolicy(enforcement=dict.fromkeys(GUARDS, Enforcement.OFF))
 """Usher's own guards are off: what is left must equal the native verdicts."""
 
 

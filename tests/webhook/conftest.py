@@ -8,7 +8,7 @@ import pytest
 from aiohttp import web
 
 from cli.terminal import logs
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from tests.builders.reviews import NOW, encoded
 from tests.builders.webhook import wire_webhook
 from tests.webhook.running import JSON, Answer, Running, running
@@ -25,7 +25,7 @@ async def client(aiohttp_client):
         return await handler(request)
 
     settings = WebhookSettings(certificate=Path(), key=Path())
-    wiring = wire_webhook(settings, Policy(), None, lambda: NOW)
+    wiring = wire_webhook(settings, EnforcementPolicy(), None, lambda: NOW)
     app = wiring.handlers.application()
     app.middlewares.append(whole_body)
     return await aiohttp_client(app)

@@ -22,7 +22,7 @@ from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
 from cluster.admission.lookups import LookupClient
 from cluster.failures import NotFound
 from cluster.process.listening import listen
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from tests.builders.reviews import NOW, encoded
 from tests.patience import PATIENCE
 from webhook.app import Server, Shutdown, serve_health
@@ -187,7 +187,7 @@ def trusting(authority: Authority) -> ssl.SSLContext:
 def running(
     folder: Path,
     *,
-    policy: Policy = Policy(),
+    policy: EnforcementPolicy = EnforcementPolicy(),
     clock: Callable[[], datetime] = lambda: NOW,
     authority: Authority | None = None,
     ready: int = 200,

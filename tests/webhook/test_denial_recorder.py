@@ -6,7 +6,7 @@ import json
 import pytest
 
 from cluster.failures import NotFound
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.facts import Facts, Permission
 from rules.model.lifecycle.denied_reports import DENIED_REPORT_ANNOTATION
 from rules.rule import Enforcement
@@ -28,7 +28,9 @@ class Bench:
         self._failure = failure
         self._metrics = metrics = WebhookMetrics()
         self._recorder = DenialRecorder(self, self._record, metrics.events)
-        self._endpoint = ValidatingEndpoint(Policy({GUARD: mode}), metrics, self._recorder)
+        self._endpoint = ValidatingEndpoint(
+            EnforcementPolicy({GUARD: mode}), metrics, self._recorder
+        )
 
     async def merge(self, _resource, key, changes):
         self.patches.append((key, changes["metadata"]))

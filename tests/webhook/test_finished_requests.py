@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from rules.catalog import GUARDS
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.facts import LivePod
 from rules.rule import Enforcement
 from tests.builders.reviews import POD_UID, by, creation, finished_eviction_request, review
@@ -36,7 +36,9 @@ def is_admitted_silently(answer):
 
 @pytest.mark.parametrize("mode", Enforcement)
 def test_write_is_admitted_with_the_warning_in_every_mode(tmp_path, cluster, mode):
-    with running(tmp_path, cluster=cluster, policy=Policy(dict.fromkeys(GUARDS, mode))) as site:
+    with running(
+        tmp_path, cluster=cluster, policy=EnforcementPolicy(dict.fromkeys(GUARDS, mode))
+    ) as site:
         response = site.call(reapplication()).response
     (warning,) = response["warnings"]
     assert WARNING in warning
@@ -61,7 +63,9 @@ def test_user_who_may_not_create_the_request_learns_nothing(tmp_path, cluster):
 
 
 def test_controllers_write_costs_no_lookup(tmp_path, cluster):
-    with running(tmp_path, cluster=cluster, policy=Policy(controllers={"usher"})) as site:
+    with running(
+        tmp_path, cluster=cluster, policy=EnforcementPolicy(controllers={"usher"})
+    ) as site:
         assert is_admitted_silently(site.call(by("usher", reapplication())))
     assert (cluster.lookups, cluster.reviews) == ([], [])
 

@@ -7,7 +7,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from rules.admission.prediction import pod_settings_digest
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from tests.builders.reviews import review
 from tests.e2e.waiting import eventually
 from tests.fakes.gate_cluster import FAILOVER, World, gated
@@ -172,6 +172,6 @@ def test_dry_run_for_the_probe_pod_reports_the_gate_state(tmp_path, settings, ta
             response = site.call(call, target=target).response
             assert response["allowed"]
             (warning,) = response["warnings"]
-            digest = pod_settings_digest(Policy())
+            digest = pod_settings_digest(EnforcementPolicy())
             assert warning == f"Usher's gate answered: no such pod ({state} settings={digest})"
         assert "warnings" not in site.call(_probe(), target=target).response

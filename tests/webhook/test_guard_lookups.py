@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.facts import LivePod
 from rules.model.request import User
 from rules.rule import Enforcement
@@ -123,7 +123,7 @@ def test_guards_in_warn_mode_use_cached_lookups(
         monkeypatch.setattr(f"cluster.admission.facts.{limit}", PATIENCE)
     cluster.granted = {"drain.acme.io/node-upgrade"}
     cluster.pods = {"web-0": LivePod(POD_UID, is_daemon=True)}
-    policy = Policy(dict.fromkeys(("target-pair", "eviction-right"), Enforcement.OFF))
+    policy = EnforcementPolicy(dict.fromkeys(("target-pair", "eviction-right"), Enforcement.OFF))
     with running(tmp_path, cluster=cluster, policy=policy) as site:
         for _ in range(2):
             response = site.call(by("drainer", creation())).response
@@ -147,7 +147,7 @@ def test_evict_permission_is_checked_for_the_pod_with_the_target_uid(
 ) -> None:
     cluster.granted = {"drain.acme.io/node-upgrade", "web-0"}
     cluster.pods = {"web-0": LivePod("another"), "db-0": LivePod(POD_UID)}
-    policy = Policy({"target-pair": Enforcement.OFF})
+    policy = EnforcementPolicy({"target-pair": Enforcement.OFF})
     with running(tmp_path, cluster=cluster, policy=policy) as site:
         response = site.call(by("drainer", creation())).response
         assert "may not evict pod 'db-0', whose UID this is," in response["status"]["message"]
@@ -205,7 +205,7 @@ def test_failed_lookup_skips_a_warning_guard_and_records_that(
     cluster.broken = True
     if deaf:
         cluster.answering.clear()
-    policy = Policy(
+    policy = EnforcementPolicy(
         {
             "requester-identity": Enforcement.AUDIT,
             "eviction-right": Enforcement.OFF,
@@ -230,11 +230,14 @@ def test_failed_lookup_skips_a_warning_guard_and_records_that(
 
 @pytest.mark.parametrize(
     ("policy", "groups"),
-    [(Policy(audit_only=True), ()), (Policy(break_glass={"breakers"}), ("breakers",))],
+    [
+        (EnforcementPolicy(audit_only=True), ()),
+        (EnforcementPolicy(break_glass={"breakers"}), ("breakers",)),
+    ],
     ids=["audit only", "break glass"],
 )
 def test_audit_only_and_break_glass_admit_even_if_lookups_fail(
-    tmp_path: Path, cluster: FakeCluster, policy: Policy, groups: tuple[str, ...]
+    tmp_path: Path, cluster: FakeCluster, policy: EnforcementPolicy, groups: tuple[str, ...]
 ) -> None:
     with running(tmp_path, cluster=cluster, policy=policy) as site:
         refused = site.call(by("jane", heartbeat(), *groups)).response

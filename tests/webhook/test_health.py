@@ -11,7 +11,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 from certs.issue import issue_authority, issue_serving
 from cluster.failures import Unreachable
 from rules.catalog import GUARDS
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.rule import Enforcement
 from tests.builders.reviews import creation, eviction, eviction_request, heartbeat, pod, review
 from tests.needs import needs_linux
@@ -123,7 +123,7 @@ def test_decisions_and_broken_rules_are_counted(tmp_path: Path) -> None:
 
 
 def test_in_audit_mode_nothing_is_denied_and_all_is_counted(tmp_path: Path) -> None:
-    with running(tmp_path, policy=Policy(audit_only=True)) as site:
+    with running(tmp_path, policy=EnforcementPolicy(audit_only=True)) as site:
         response = site.call(review("CREATE", eviction_request(intent="x"))).response
         assert response["allowed"] is True
         assert "warnings" not in response
@@ -136,7 +136,7 @@ def test_in_audit_mode_nothing_is_denied_and_all_is_counted(tmp_path: Path) -> N
 @pytest.mark.parametrize("enforcement", list(Enforcement))
 def test_guards_are_enforced_as_the_policy_says(tmp_path: Path, enforcement: Enforcement) -> None:
     kind = ("lifecycle.k8s.io", "v1alpha1", "Eviction")
-    policy = Policy(dict.fromkeys(GUARDS, enforcement))
+    policy = EnforcementPolicy(dict.fromkeys(GUARDS, enforcement))
     soon = review(
         "UPDATE", eviction("2026-07-01T12:00:00Z"), eviction("2026-07-01T11:59:55Z"),
         kind=kind, subresource="status",

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from tests.builders.reviews import UID, creation, encoded, eviction_request, pod, review
 from tests.fakes.gate_cluster import World, gated
 from tests.webhook.running import JSON, answer, head, running
@@ -55,7 +55,7 @@ def test_other_bodies_are_left_to_the_failure_policy(site, document):
 
 
 def test_audit_only_denies_nothing(tmp_path):
-    with running(tmp_path, policy=Policy(audit_only=True)) as site:
+    with running(tmp_path, policy=EnforcementPolicy(audit_only=True)) as site:
         assert send_start(site, creation()).status == 413
 
 

@@ -17,7 +17,7 @@ from cryptography.x509.oid import NameOID
 
 from certs.issue import Authority, PemKeyPair, issue_authority, issue_serving
 from cli.terminal import logs
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from tests.builders.reviews import creation, encoded
 from tests.webhook.running import (
     HOST,
@@ -201,7 +201,11 @@ def test_emptied_key_pair_is_rejected_only_if_it_stays_empty(authority, tmp_path
     write_pair(tmp_path, issued(authority))
     settings = WebhookSettings(certificate=tmp_path / "tls.crt", key=tmp_path / "tls.key")
     server = Server(
-        settings, Policy(), ServingCertificate(settings), connect=nullcontext, clock=today
+        settings,
+        EnforcementPolicy(),
+        ServingCertificate(settings),
+        connect=nullcontext,
+        clock=today,
     )
     for empty_seconds, rejections in ((15, 0), (15, 0), (30, 1)):
         write_pair(tmp_path, PemKeyPair(b"", b""))

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from cluster.resources import EVICTION_REQUESTS
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.lifecycle.request_metadata import GATE_REQUESTER, QUEUED_ANNOTATION
 from tests.builders.reviews import (
     POD_UID,
@@ -95,7 +95,7 @@ async def test_write_that_changes_no_intent_leaves_no_trail(post, log, document)
 
 
 def test_invalid_request_that_audit_only_admits_has_a_bounded_trail(tmp_path, log):
-    with running(tmp_path, policy=Policy(audit_only=True)) as site:
+    with running(tmp_path, policy=EnforcementPolicy(audit_only=True)) as site:
         answer = site.call(review("CREATE", eviction_request(requester="\x1b" * 9000, target={})))
     trail = trail_of(answer)
     assert (trail["action"], trail["user"], trail["pod"]) == ("created", "jane", "")

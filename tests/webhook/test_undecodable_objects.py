@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.facts import NO_FACTS
 from tests.builders.reviews import NOW, encoded, review
 from webhook.endpoints import ValidatingEndpoint
@@ -26,7 +26,7 @@ def policy(port, at_most="1h", **metadata):
     }
 
 
-def respond(operation, new, old=None, settings=Policy(), **request):
+def respond(operation, new, old=None, settings=EnforcementPolicy(), **request):
     call = review(operation, new, old, kind=KIND)
     call["request"] |= request
     pending = ValidatingEndpoint(settings, WebhookMetrics(), None).start_review(
@@ -54,7 +54,7 @@ def test_deep_managed_fields_do_not_hide_the_error():
 
 
 def test_audit_only_admits_and_audits_it():
-    response = respond("CREATE", policy(HUGE), settings=Policy(audit_only=True))
+    response = respond("CREATE", policy(HUGE), settings=EnforcementPolicy(audit_only=True))
     assert response["allowed"] is True
     assert response["auditAnnotations"]["rules"] == "field-types"
 

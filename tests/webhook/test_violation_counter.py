@@ -4,7 +4,7 @@ from msgspec.structs import replace
 from prometheus_client import CollectorRegistry
 
 from cluster.process.metrics import MAX_SERIES, OTHER_NAMESPACES, MetricFactory, NamespaceCounter
-from rules.evaluate import Policy, Verdict, Violation
+from rules.evaluate import EnforcementPolicy, Verdict, Violation
 from rules.field import Path, required
 from rules.rule import DenialReason, Enforcement
 from tests.builders.reviews import NOW, encoded, eviction_request, review
@@ -31,7 +31,7 @@ def counted(namespaces):
 
 def test_guards_are_counted_in_every_mode_that_checks_them(tmp_path):
     modes = {f"team-{mode}": mode for mode in Enforcement}
-    policy = Policy(response_budget=0, namespace_enforcement={GUARD: modes})
+    policy = EnforcementPolicy(response_budget=0, namespace_enforcement={GUARD: modes})
     pod = {"spec": {"evictionResponders": [{"name": "acme.io/drain", "priority": 1000}]}}
     with running(tmp_path, policy=policy) as site:
         for namespace, mode in modes.items():

@@ -12,7 +12,7 @@ from typing import Final
 
 import structlog
 
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from webhook.endpoints import PendingReview
 from webhook.gate.admitted import label_if_admitted
 from webhook.gate.decision import GateMode
@@ -36,7 +36,7 @@ class GateAuthenticator:
         gate: Gate | DisabledGate,
         settings: WebhookSettings,
         metrics: WebhookMetrics,
-        policy: Policy,
+        policy: EnforcementPolicy,
     ) -> None:
         self._gate = gate
         self._policy = policy

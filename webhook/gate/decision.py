@@ -14,7 +14,7 @@ from rules.admission.responders import (
     responder_list_error,
     responders_of,
 )
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import EvictionResponder
 from rules.model.facts import PodToEvict
 from rules.model.request import User
@@ -184,7 +184,7 @@ def decide(
     return Decision(Answer.WARN if is_denied and is_warning else answer, reason)
 
 
-def classify_caller_kind(user: User, policy: Policy) -> CallerKind:
+def classify_caller_kind(user: User, policy: EnforcementPolicy) -> CallerKind:
     if classify_caller(user, policy.controllers).is_evictor:
         return CallerKind.EVICTOR
     is_exempt = not policy.break_glass.isdisjoint(user.groups)

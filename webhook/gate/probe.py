@@ -3,7 +3,7 @@
 from cluster.client import PROBE
 from cluster.installation.registration.probe import format_gate_answer
 from rules.admission.prediction import pod_settings_digest
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import ApiType
 from rules.model.decode import read
 from rules.model.lifecycle.delete_options import DeleteOptions
@@ -24,7 +24,9 @@ def is_probe(review: Review) -> bool:
     return review.dry_run or bool(read(_Eviction, review.raw).delete_options.dry_run)
 
 
-def answer_probe(review: Review, mode: GateMode, secret: str, policy: Policy) -> PendingReview:
+def answer_probe(
+    review: Review, mode: GateMode, secret: str, policy: EnforcementPolicy
+) -> PendingReview:
     """Admit the dry run, with a warning that has the gate's state and a digest of its settings."""
     text = format_gate_answer(mode, secret, pod_settings_digest(policy))
     return PendingReview({}, lambda _: encode(review, Decision(Answer.WARN, "probe"), text))

@@ -13,7 +13,7 @@ from rules.admission.prediction import (
     predict_denial,
     without_policy_responders,
 )
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import ObjectMeta, Pod
 from rules.model.facts import PodToEvict
 from rules.model.policies import AnyPolicy
@@ -25,7 +25,11 @@ from webhook.gate.pod_webhook import PodWebhookReader
 
 class ReplacementPredictor:
     def __init__(
-        self, policy: Policy, mode: ApiMode, policies: PolicyCache, webhook: PodWebhookReader
+        self,
+        policy: EnforcementPolicy,
+        mode: ApiMode,
+        policies: PolicyCache,
+        webhook: PodWebhookReader,
     ) -> None:
         self._policy = policy
         self._mode = mode

@@ -35,7 +35,7 @@ def _is_covered(check: PreflightCheck, pod: Pod) -> bool:
 def _missing_flag(check: PreflightCheck, forecast: Forecast) -> Iterator[Occurrence]:
     """Name the pods for which ``kubectl drain`` refuses to start without the check's flag."""
     for pod in forecast.pods:
-        is_checked = not pod.has_ended and (check.ends_look or not pod.stays_on_node)
+        is_checked = not pod.has_ended and (check.skips_later_checks or not pod.stays_on_node)
         if is_checked and (found := check.look(pod, forecast.state.context)):
             yield Occurrence(subject_of(pod), found.text, found.remedy)
 

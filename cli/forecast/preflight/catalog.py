@@ -46,4 +46,4 @@ REASONS: Final[tuple[PreflightCheck, ...]] = (
     upstream_ignores_deadline.REASON,
     paused.REASON,
 )
-"""Checks that skip all later ones (``ends_look``) come first."""
+"""Checks that skip all later ones (``skips_later_checks``) come first."""

@@ -159,7 +159,7 @@ class PreflightCheck:
     effects: tuple[DrainEffect, ...]
     """Every effect that ``look`` can report."""
     look: Callable[[Pod, PreflightContext], CheckFinding | None]
-    ends_look: bool = False
+    skips_later_checks: bool = False
     """Whether a result skips all later checks. Only these checks run on terminating pods."""
     is_note: bool = False
     """Whether it leaves the exit code of ``usher check`` at 0."""

@@ -14,7 +14,7 @@ from drain.disruption.selector_index import SelectorIndex
 from drain.objects.pod import Pod
 from rules.admission.prediction import STRICTEST, NewPod, PodDenial, predict_denial
 from rules.admission.responders import responders_of
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model import api
 from rules.model.policies import AnyPolicy, policy_selects_pod
 from rules.policy.validation import is_invalid_policy
@@ -23,7 +23,7 @@ from rules.rule_parts.mutation import ApiMode
 
 _CHART_CONDITION: Final = "declares-responders"
 """It matches every new pod that a rule can deny."""
-ONLY_RULES: Final = Policy(installation=Installation())
+ONLY_RULES: Final = EnforcementPolicy(installation=Installation())
 """Stands for unknown settings. By default, no guard denies a pod."""
 UNKNOWN_SETTINGS: Final = (
     f"the annotation {ADMISSION_SETTINGS} of Usher's webhook configuration is missing, invalid, "
@@ -114,7 +114,7 @@ def _has_custom_conditions(webhook: Webhook) -> bool:
 
 
 def find_denials(
-    candidates: Iterable[Candidate], admission: Policy | None, context: PreflightContext
+    candidates: Iterable[Candidate], admission: EnforcementPolicy | None, context: PreflightContext
 ) -> dict[Key, DeniedReplacement]:
     """Without the webhook's settings, find only the violations of rules, which are not guards."""
     found, settings = {}, admission or ONLY_RULES
@@ -147,7 +147,7 @@ def _describe(denial: PodDenial, doubt: str) -> str:
 
 
 def find_gate_denials(
-    copies: Iterable[Candidate], admission: Policy | None, context: PreflightContext
+    copies: Iterable[Candidate], admission: EnforcementPolicy | None, context: PreflightContext
 ) -> dict[Key, str]:
     """Return why the gate holds pods. It reads no template, and judges ``copies`` of the pods."""
     if admission is None:

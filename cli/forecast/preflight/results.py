@@ -84,7 +84,7 @@ def check_pod(pod: Pod, surroundings: PreflightContext) -> PreflightResult:
 
 def _run_checks(pod: Pod, context: PreflightContext) -> Iterator[PreflightFinding]:
     for check in REASONS:
-        if pod.is_terminating and not check.ends_look:
+        if pod.is_terminating and not check.skips_later_checks:
             return
         finding = check.look(pod, context)
         if finding is not None:
@@ -93,7 +93,7 @@ def _run_checks(pod: Pod, context: PreflightContext) -> Iterator[PreflightFindin
             yield PreflightFinding(
                 check.name, finding.effect, text, finding.remedy, summary, finding.keeps_pod
             )
-            if check.ends_look:
+            if check.skips_later_checks:
                 return
 
 

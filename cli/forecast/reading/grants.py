@@ -15,7 +15,7 @@ from cluster.failures import Forbidden
 from cluster.installation.registration.webhooks import POD_WEBHOOK, WebhookConfiguration
 from cluster.reads import if_permitted
 from rules.admission.prediction import NewPod, with_policy_responders
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.guards.allowed_responders import EndingGrant
 from rules.model.api import Pod
 from rules.model.request import Operation, Request
@@ -30,7 +30,7 @@ async def with_ending_grants(
 ) -> ClusterState:
     """This makes no request unless a grant is ending. Add missing permissions to ``denials``."""
     published, context = published_settings(configurations), state.context
-    policy = published.policy() if published else Policy()
+    policy = published.policy() if published else EnforcementPolicy()
     namespaces = policy.responder_grants.ending_namespaces(context.now)
     if not namespaces:
         return state
@@ -57,7 +57,7 @@ def _next_pods(state: ClusterState, cron_jobs: Iterable[CronJob]) -> Iterator[tu
         yield each.subject, each.next_pod()
 
 
-def _grant_warnings(new: NewPod, policy: Policy, now: datetime) -> list[EndingGrant]:
+def _grant_warnings(new: NewPod, policy: EnforcementPolicy, now: datetime) -> list[EndingGrant]:
     pod = with_policy_responders(new)[0] if policy.installation.pod_policies else new.pod
     namespace = pod.metadata.namespace
     request = Request(Operation.CREATE, now, pod, namespace=namespace, has_controller=True)

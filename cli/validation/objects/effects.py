@@ -10,7 +10,7 @@ from cli.validation.report import checks
 from cli.validation.report.findings import Finding, Severity
 from cli.validation.report.reporting import field_finding, field_warning
 from rules.admission.ignored_responders import ignored_responders
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.field import Path
 from rules.model.api import Pod
 from rules.model.policies import POLICY_GROUP, AnyPolicy
@@ -75,7 +75,7 @@ def _policy_warnings(
 
 
 def deny_ignored_responders(
-    findings: list[Finding], manifest: Manifest, request: Request, policy: Policy
+    findings: list[Finding], manifest: Manifest, request: Request, policy: EnforcementPolicy
 ) -> list[Finding]:
     """Replace the warning about a policy's responders with the webhook's denial, if it denies."""
     error = ignored_responders(request, policy)

@@ -7,7 +7,7 @@ from cli.validation.report.findings import Finding, Severity
 from cli.validation.report.reporting import field_finding
 from rules.admission.status import not_among, target_responder_violations
 from rules.admission.unchanged import unchanged_violations
-from rules.evaluate import Policy, Violation
+from rules.evaluate import EnforcementPolicy, Violation
 from rules.model.api import Eviction
 from rules.model.lifecycle.reports import responder_lists_match
 from rules.model.request import Request
@@ -23,7 +23,7 @@ def ignored_status_warnings(
 
 
 def status_update_warnings(
-    manifest: Manifest, request: Request, policy: Policy, reported: Sequence[Violation]
+    manifest: Manifest, request: Request, policy: EnforcementPolicy, reported: Sequence[Violation]
 ) -> Iterator[Finding]:
     """Yield a warning for each violation in the status that is not among the ``reported`` ones."""
     new = request.object

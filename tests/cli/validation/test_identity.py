@@ -10,7 +10,7 @@ import yaml
 from cli.explain.reference import rule_docs
 from cli.validation.report.skipped_guards import NEEDS
 from rules.catalog import GUARDS
-from rules.evaluate import Policy, Validation
+from rules.evaluate import EnforcementPolicy, Validation
 from rules.model.decode import KIND_SCHEMAS, decode_object
 from rules.model.facts import Facts, LivePod, Lookup, LookupResult
 from rules.model.request import Operation, Request, User
@@ -256,7 +256,7 @@ def _violations(new: str, old: str | None, **pods: LivePod) -> list[str]:
         namespace="db",
         user=User("root", ("system:masters",)),
     )
-    inquiry = Validation(request, Policy())
+    inquiry = Validation(request, EnforcementPolicy())
     answers: dict[Lookup, LookupResult] = {
         question: fact_about(question, pods, lambda _: True)
         for question in inquiry.needed_lookups()

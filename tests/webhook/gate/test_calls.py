@@ -13,7 +13,7 @@ from cluster.admission.facts import PREFETCH_THRESHOLD
 from cluster.failures import Forbidden, TooManyRequests, Unreachable
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS, EVICTIONS, LEASES, NODES
-from rules.evaluate import Policy, evaluate
+from rules.evaluate import EnforcementPolicy, evaluate
 from rules.model.api import EVICTOR, EvictionRequest, PodReference
 from rules.model.decode import decode_model
 from rules.model.facts import EVICT_ONLY_ANNOTATION
@@ -73,7 +73,7 @@ def test_deleted_or_replaced_pod_is_admitted(world: World, site: Running) -> Non
 
 def test_evictors_and_break_glass_users_are_admitted(world: World, tmp_path: Path) -> None:
     world.put_pod(FAILOVER)
-    policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
+    policy = EnforcementPolicy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     with gated(tmp_path, world, policy=policy) as site:
         assert not hold_message(call(site, userInfo={"username": "usher"}))
         assert world.asked == []

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION, EvictionResponder, ObjectMeta, Pod, PodSpec
 from rules.model.facts import LivePod, PodToEvict
 from rules.model.request import User
@@ -141,7 +141,7 @@ def test_api_mode_decides_which_responder_list_counts(
 
 
 def test_caller_is_classified_as_evictor_break_glass_or_ordinary() -> None:
-    policy = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
+    policy = EnforcementPolicy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
     evictor = "system:serviceaccount:kube-system:imperative-eviction-responder-controller"
     assert classify_caller_kind(User("usher"), policy) is CallerKind.EVICTOR
     assert classify_caller_kind(User(evictor), policy) is CallerKind.EVICTOR

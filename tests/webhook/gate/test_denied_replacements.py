@@ -7,7 +7,7 @@ import pytest
 
 from cli.command_line.policy_options import PolicyOptions
 from cluster.resources import NAMESPACES, POLICIES, VALIDATING_CONFIGURATIONS
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.hold_record import RELEASE_ANNOTATION
 from rules.model.lifecycle.request_metadata import SKIP_REPLACEMENT_CHECK
@@ -23,7 +23,7 @@ from webhook.gate.decision import GateMode
 BUDGET = "response-budget"
 OWNER = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "web", "controller": True}
 OWNED = {"ownerReferences": [OWNER]}
-STRICT = Policy({BUDGET: Enforcement.DENY}, response_budget=1, controllers={"usher"})
+STRICT = EnforcementPolicy({BUDGET: Enforcement.DENY}, response_budget=1, controllers={"usher"})
 EVICTOR = {"username": "usher"}
 
 
@@ -52,8 +52,8 @@ def test_pod_is_held_with_the_remedy_until_its_hold_is_annotated(world, tmp_path
         ({}, {}),
         ({"metadata": OWNED, "status": {"phase": "Failed"}}, {}),
         ({"metadata": OWNED}, {"gate": GateMode.WARN}),
-        ({"metadata": OWNED}, {"policy": Policy(audit_only=True)}),
-        ({"metadata": OWNED}, {"policy": Policy(break_glass={"on-call"})}),
+        ({"metadata": OWNED}, {"policy": EnforcementPolicy(audit_only=True)}),
+        ({"metadata": OWNED}, {"policy": EnforcementPolicy(break_glass={"on-call"})}),
         ({"metadata": OWNED}, {"gate_excluded_namespaces": ("default",)}),
     ],
     ids=["bare", "finished", "gate=warn", "audit-only", "break-glass", "skipped"],

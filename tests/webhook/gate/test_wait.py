@@ -18,7 +18,7 @@ from cluster.resources import (
     NODES,
     POLICIES,
 )
-from rules.evaluate import Policy
+from rules.evaluate import EnforcementPolicy
 from rules.model.api import EVICTOR, RESPONDERS_ANNOTATION
 from rules.model.hold_record import RELEASE_ANNOTATION
 from rules.model.lifecycle import old_hold_format
@@ -34,7 +34,7 @@ from webhook.gate.decision import GateMode
 
 BUSY = {"while": {"matchLabels": {"busy": "true"}}}
 USHER = {"username": "usher"}
-POLICY = Policy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
+POLICY = EnforcementPolicy(controllers=frozenset({"usher"}), break_glass=frozenset({"on-call"}))
 
 
 @pytest.fixture

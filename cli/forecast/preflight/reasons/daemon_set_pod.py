@@ -38,7 +38,7 @@ REASON = PreflightCheck(
     __doc__,
     (DrainEffect.LEAVE, DrainEffect.REFUSE),
     _check,
-    ends_look=True,
+    skips_later_checks=True,
     is_note=True,
     flag="--ignore-daemonsets",
 )

@@ -26,4 +26,4 @@ def _check(pod: Pod, _: PreflightContext) -> CheckFinding | None:
     return None
 
 
-REASON = PreflightCheck("ended-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)
+REASON = PreflightCheck("ended-pod", __doc__, (DrainEffect.LEAVE,), _check, skips_later_checks=True)

@@ -19,4 +19,6 @@ def _check(pod: Pod, _: PreflightContext) -> CheckFinding | None:
     return CheckFinding(DrainEffect.LEAVE, "is a static pod") if pod.is_static else None
 
 
-REASON = PreflightCheck("mirror-pod", __doc__, (DrainEffect.LEAVE,), _check, ends_look=True)
+REASON = PreflightCheck(
+    "mirror-pod", __doc__, (DrainEffect.LEAVE,), _check, skips_later_checks=True
+)
