@@ -28,7 +28,7 @@ from cluster.installation.registration.webhooks import (
 )
 from cluster.key import Key
 from controller.add_ons.surge.deployments import AutoscalerObject
-from drain.node import Node
+from drain.objects.node import Node
 from drain.objects.pod import Pod
 from drain.objects.workload import Workload
 from rules.admission.prediction import PodDenial

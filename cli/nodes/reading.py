@@ -16,7 +16,8 @@ from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import NodeHealthSnapshot, request_name
 from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, from_lease_state
-from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node, NodeObject
+from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node
+from drain.objects.node import Node as NodeObject
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import GROUP, EvictionRequest

@@ -21,7 +21,7 @@ from cluster.failures import Forbidden
 from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import DISRUPTION_BUDGETS, NODES
-from drain.node import NodeDrainState, node_drain_state
+from drain.objects.node import Node, NodeDrainState
 from drain.objects.pdb import Pdb
 from rules.model.decode import decode
 
@@ -105,7 +105,7 @@ class NodeStatusCache(StatusCache[PartialPod]):
 
     async def _is_cordoned(self, name: str) -> bool:
         node = await get_or_none(self.cluster, NODES, Key("", name))
-        return node is not None and node_drain_state(node) is not NodeDrainState.NONE
+        return node is not None and decode(Node, node).drain_state is not NodeDrainState.NONE
 
 
 def _unstored_holds(quotas: Sequence[ResourceQuota]) -> list[str]:

@@ -12,7 +12,7 @@ from cluster.resources import EVICTION_REQUESTS
 from controller.eviction.caches import InformerCaches, read_request
 from controller.eviction.verification import CacheUpdater, StaleCacheError
 from controller.evictor.started_pods import reason_to_defer, started_pods
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import Eviction, EvictionRequest
 from rules.model.lifecycle.request_metadata import allows_default_evictor, node_cordoned_by_command
 

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import NamedTuple
 
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest
 from rules.model.lifecycle.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
 from rules.text.times import format_duration

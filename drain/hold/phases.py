@@ -20,7 +20,7 @@ from drain.hold.clock import (
 from drain.hold.conditions import unmet_conditions
 from drain.hold.limits import WaitDecision, decide_wait
 from drain.hold.node import TOLERATE_ALL, NodeState
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from drain.objects.tolerations import Toleration
 from drain.time_limits import truncate_keeping_limit
 from rules.model.hold_record import (

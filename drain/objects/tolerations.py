@@ -6,13 +6,14 @@ Source: ``ToleratesTaint`` in core/v1/toleration.go of Kubernetes 1.37.2.
 from collections.abc import Iterable
 from typing import Protocol
 
-from rules.model.api import ApiType
+from rules.model.api import ApiType, ServedTime
 
 
 class Taint(ApiType):
     key: str = ""
     value: str = ""
     effect: str = ""
+    time_added: ServedTime | None = None
 
 
 class KeyedToleration(Protocol):

@@ -8,7 +8,7 @@ from drain.hold.node import NodeState
 from drain.hold.phases import Attempt, HoldInputs, Source, Step, decide_hold, record_attempt
 from drain.hold.probes import ProbeResult, record_probe
 from drain.hold.review import Observation, OpenRequests, review_hold
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import PodReference
 from rules.model.decode import decode_model
 from rules.model.hold_record import RELEASE_ANNOTATION, new_hold

@@ -10,7 +10,7 @@ from structlog.testing import capture_logs
 
 from cluster.drain.hold.nodes import LABEL_SECONDS, NodeReader
 from cluster.failures import Forbidden, ServerFailure
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.text.times import format_time
 from tests.builders.reviews import NOW
 from tests.fakes import virtual_time

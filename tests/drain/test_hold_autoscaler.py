@@ -14,7 +14,7 @@ from drain.hold.autoscaler import (
 )
 from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs, Step, decide_hold
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest
 from rules.model.decode import decode_model
 from rules.model.hold_record import OWNER_ANNOTATION

@@ -10,7 +10,7 @@ from drain.hold.drain import (
     drain_of_request,
     give_up_cause,
 )
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest, ObjectMeta
 from rules.model.lifecycle.request_metadata import AUTOSCALER_ANNOTATION, CORDONED_NODE_ANNOTATION
 from tests.builders.holds import PATIENCE, at

@@ -8,7 +8,7 @@ from drain.hold.order import has_pod_to_await, held_neighbor, plan_last_place
 from drain.hold.phases import Step, decide_hold
 from drain.hold.responders import has_surge_ended
 from drain.hold.workload_answer import WorkloadAnswer, record_answer, wants_turn
-from drain.node import Node, NodeDrainState
+from drain.objects.node import Node, NodeDrainState
 from drain.objects.tolerations import Toleration
 from rules.model.api import Eviction, EvictionRequest, PodReference
 from rules.model.decode import decode_model

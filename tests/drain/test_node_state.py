@@ -3,7 +3,7 @@
 import pytest
 
 from drain.hold.node import TOLERATE_ALL, node_state
-from drain.node import Node
+from drain.objects.node import Node
 from drain.objects.tolerations import Toleration
 from rules.model.decode import decode_model
 

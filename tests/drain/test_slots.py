@@ -10,9 +10,10 @@ from drain.disruption.pdb_outlook import (
     recount,
 )
 from drain.disruption.slots import find_blocker
-from drain.node import NodeDrainState, node_drain_state
+from drain.objects.node import Node, NodeDrainState
 from drain.objects.owners import workload_of
 from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta, OwnerReference
+from rules.model.decode import decode_model
 from rules.model.lifecycle.delete_options import DeleteOptions, encode_options, requested_options
 from rules.model.lifecycle.request_metadata import (
     GATE_REQUESTER,
@@ -169,9 +170,8 @@ def test_replica_sets_of_one_deployment_are_one_workload():
     ],
 )
 def test_node_drain_state_follows_the_cordon_and_taints(cordoned, taint, drain):
-    assert (
-        node_drain_state({"spec": {"unschedulable": cordoned, "taints": [{"key": taint}]}}) is drain
-    )
+    node = decode_model(Node, {"spec": {"unschedulable": cordoned, "taints": [{"key": taint}]}})
+    assert node.drain_state is drain
 
 
 def request(annotations, requester=GATE_REQUESTER, intent="Eviction"):

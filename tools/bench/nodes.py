@@ -43,8 +43,8 @@ from controller.add_ons.node_health.planning.zones import (
     ZONE_LABEL,
     Health,
     Node,
-    NodeObject,
 )
+from drain.objects.node import Node as NodeObject
 from rules.model.decode import decode_model
 from rules.text.times import format_time
 

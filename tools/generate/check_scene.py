@@ -15,7 +15,7 @@ from cli.forecast.report.model import Report
 from cli.forecast.state import ClusterState
 from cluster.installation.registration.probe import GateAnswer, Probe
 from cluster.installation.registration.webhooks import Webhook
-from drain.node import Node
+from drain.objects.node import Node
 from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import RESPONDERS_ANNOTATION

@@ -13,7 +13,7 @@ from drain.hold.autoscaler import (
     SCALE_DOWN_DISABLED,
     scale_down_remedy,
 )
-from drain.node import Node
+from drain.objects.node import Node
 from rules.model.hold_record import OWNER_ANNOTATION
 
 FINDINGS: Final = Findings()

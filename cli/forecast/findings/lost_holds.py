@@ -9,7 +9,7 @@ from cli.forecast.prediction.platform_drains import doubtful_holds
 from cli.forecast.prediction.platforms import Autoscaler, autoscaler_of, find_skips
 from cli.forecast.prediction.pods import PodForecast
 from cli.forecast.scheduling.pools import EXPENDABLE_BELOW
-from drain.node import Node
+from drain.objects.node import Node
 from rules.text.hazards import RESTARTS
 
 _SPOT_LABELS: Final = {

@@ -24,7 +24,7 @@ from drain.disruption.pdb_outlook import is_healthy
 from drain.disruption.pdbs import allows_unhealthy_eviction, pdbs_for_pod
 from drain.disruption.selector_index import SelectorIndex
 from drain.disruption.workload_protection import can_surge
-from drain.node import Node
+from drain.objects.node import Node
 from drain.objects.pdb import Pdb, PdbStatus
 from drain.objects.pod import Pod
 

@@ -24,7 +24,7 @@ from cluster.key import Key
 from cluster.reads import if_permitted
 from cluster.resources import NODES, Resource
 from drain.hold.node import node_state
-from drain.node import Node
+from drain.objects.node import Node
 from drain.objects.workload import Workload
 from rules.model.api import ApiType
 

@@ -24,7 +24,7 @@ from cli.forecast.scheduling.filters import (
     meets,
     read_node,
 )
-from drain.node import Node
+from drain.objects.node import Node
 from drain.objects.pod import Pod
 from drain.objects.tolerations import Taint
 from rules.model.policies import LabelRequirement

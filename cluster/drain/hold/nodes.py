@@ -15,7 +15,7 @@ from cluster.key import Key
 from cluster.resources import NODES
 from cluster.responses.missing_permissions import is_refusal_final
 from drain.hold.node import DELETED_NODE, TOLERATE_ALL, NodeState, node_state
-from drain.node import Node, NodeDrainState
+from drain.objects.node import Node, NodeDrainState
 from drain.objects.tolerations import Toleration
 from rules.model.decode import DecodeError, decode_model
 from rules.model.lifecycle.states import CLOCK_SKEW

@@ -9,7 +9,7 @@ import structlog
 
 from cluster.key import Key
 from controller.add_on_base import AddOn, AddOnContext
-from controller.add_ons.cluster_autoscaler.nodes import Node, NodeMarker
+from controller.add_ons.cluster_autoscaler.nodes import NodeMarker, is_owned
 from controller.eviction.routing import WorkItem
 from controller.reads.held_pods import read_pod
 from drain.hold.autoscaler import (
@@ -18,10 +18,12 @@ from drain.hold.autoscaler import (
     end_pause,
     is_node_paused,
     is_scale_down_denied,
+    is_set_by_others,
     keeps_taint,
     record_pause,
 )
 from drain.hold.phases import HoldInputs
+from drain.objects.node import Node
 from rules.model.hold_record import EvictionHold
 from rules.rule_parts.installation import Installation
 
@@ -105,7 +107,7 @@ class AutoscalerAddOn(AddOn):
         if node is None:
             self._forget(name)
             return False
-        if not should_pause or node.is_set_by_others:
+        if not should_pause or is_set_by_others(node.metadata.annotations):
             await self._resume(node)
             return False
         self._marked.add(name)
@@ -116,13 +118,12 @@ class AutoscalerAddOn(AddOn):
 
     async def _resume(self, node: Node) -> None:
         name = node.metadata.name
-        if node.is_owned:
+        if is_owned(node):
             self._resumed[name] = monotonic()
             node = await self._nodes.remove_annotations(node)
             _log.info("resumed the scale-down", node=name)
-        if not keeps_taint(
-            node.metadata.annotations, node.taint_keys, self._time_since_pause(name)
-        ):
+        taint_keys = [taint.key for taint in node.spec.taints]
+        if not keeps_taint(node.metadata.annotations, taint_keys, self._time_since_pause(name)):
             await self._nodes.remove_taint(node)
             self._forget(name)
 

@@ -3,6 +3,8 @@
 from collections.abc import AsyncIterator
 from typing import Any, Final
 
+from msgspec import to_builtins
+
 from cluster.key import Key
 from cluster.reads import get_or_none
 from cluster.resources import NODES
@@ -12,37 +14,22 @@ from drain.hold.autoscaler import (
     SCALE_DOWN_DISABLED,
     is_set_by_others,
 )
-from rules.model.api import ApiType, ObjectMeta
+from drain.objects.node import Node
+from drain.objects.tolerations import Taint
 from rules.model.decode import decode
 from rules.model.hold_record import OWNER_ANNOTATION
 
 _FIELD_MANAGER: Final = "usher-autoscaler"
 _ANNOTATIONS: Final = {SCALE_DOWN_DISABLED: "true", OWNER_ANNOTATION: "true"}
+_PAUSE_TAINT: Final = decode(Taint, PAUSE_TAINT)
 
 
-class _NodeSpec(ApiType):
-    taints: tuple[dict[str, Any], ...] = ()
+def is_owned(node: Node) -> bool:
+    return OWNER_ANNOTATION in node.metadata.annotations
 
 
-class Node(ApiType):
-    metadata: ObjectMeta = ObjectMeta()
-    spec: _NodeSpec = _NodeSpec()
-
-    @property
-    def is_owned(self) -> bool:
-        return OWNER_ANNOTATION in self.metadata.annotations
-
-    @property
-    def is_tainted(self) -> bool:
-        return PAUSE_TAINT in self.spec.taints
-
-    @property
-    def taint_keys(self) -> list[str]:
-        return [taint["key"] for taint in self.spec.taints]
-
-    @property
-    def is_set_by_others(self) -> bool:
-        return is_set_by_others(self.metadata.annotations)
+def _is_tainted(node: Node) -> bool:
+    return _PAUSE_TAINT in node.spec.taints
 
 
 class NodeMarker:
@@ -54,7 +41,7 @@ class NodeMarker:
 
     async def list_marked(self) -> AsyncIterator[str]:
         async for node in self._cluster.list(NODES, Node):
-            if node.is_owned or node.is_tainted:
+            if is_owned(node) or _is_tainted(node):
                 yield node.metadata.name
 
     async def read(self, name: str) -> Node | None:
@@ -64,8 +51,8 @@ class NodeMarker:
     async def mark(self, node: Node) -> bool:
         """Add what is missing, and return whether anything was."""
         before = node
-        if not node.is_tainted:  # first, because the annotation removes the autoscaler's taint
-            node = await self._set_taints(node, [*node.spec.taints, PAUSE_TAINT])
+        if not _is_tainted(node):  # first, because the annotation removes the autoscaler's taint
+            node = await self._set_taints(node, [*node.spec.taints, _PAUSE_TAINT])
         if not _ANNOTATIONS.items() <= node.metadata.annotations.items():
             node = await self._apply_annotations(node, _ANNOTATIONS)
         return node is not before
@@ -73,18 +60,22 @@ class NodeMarker:
     async def remove_annotations(self, node: Node) -> Node:
         """An annotation stays if another field manager has also applied it."""
         node = await self._apply_annotations(node, {})
-        if node.is_owned:  # a restore from backup drops field managers
-            keys = [OWNER_ANNOTATION] if node.is_set_by_others else _ANNOTATIONS
+        if is_owned(node):  # a restore from backup drops field managers
+            keys = (
+                [OWNER_ANNOTATION] if is_set_by_others(node.metadata.annotations) else _ANNOTATIONS
+            )
             node = await self._merge(node, metadata={"annotations": dict.fromkeys(keys)}, spec={})
         return node
 
     async def remove_taint(self, node: Node) -> None:
-        if node.is_tainted:
-            await self._set_taints(node, [each for each in node.spec.taints if each != PAUSE_TAINT])
+        if _is_tainted(node):
+            await self._set_taints(
+                node, [each for each in node.spec.taints if each != _PAUSE_TAINT]
+            )
 
-    async def _set_taints(self, node: Node, taints: list[dict[str, Any]]) -> Node:
+    async def _set_taints(self, node: Node, taints: list[Taint]) -> Node:
         """Taints are an atomic list, so an apply would take them from their other owners."""
-        return await self._merge(node, metadata={}, spec={"taints": taints or None})
+        return await self._merge(node, metadata={}, spec={"taints": to_builtins(taints) or None})
 
     async def _merge(self, node: Node, metadata: dict[str, Any], spec: dict[str, Any]) -> Node:
         version = {"resourceVersion": node.metadata.resource_version}

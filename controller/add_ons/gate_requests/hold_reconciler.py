@@ -19,7 +19,7 @@ from drain.hold.node import NodeState
 from drain.hold.phases import HoldInputs
 from drain.hold.requests import awaits_responders, has_old_hold, is_open
 from drain.hold.review import Observation, OpenRequests, may_have_missed_cordon, review_hold
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import TERMINAL_PHASES, EvictionRequest
 from rules.model.hold_record import EvictionHold, Phase
 from rules.model.lifecycle import old_hold_format

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from controller.eviction.planning.expired_requests import has_missed_deadline
 from drain.hold.drain import WithdrawalCause, drain_of_request, give_up_cause
 from drain.hold.requests import is_open
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest
 from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,

@@ -31,7 +31,7 @@ from drain.hold.clock import LONGEST_SILENCE
 from drain.hold.drain import drain_of_request, give_up_cause
 from drain.hold.limits import NOT_HELD, WaitDecision
 from drain.hold.responders import may_disrupt
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from drain.objects.pdb import Pdb
 from rules.model.api import EvictionRequest, Intent
 from rules.model.lifecycle.request_metadata import (

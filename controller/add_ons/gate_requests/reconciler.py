@@ -25,7 +25,7 @@ from controller.eviction.routing import GATE_REQUEST, WorkItem, target_uid
 from controller.metrics import PREFIX
 from controller.workloads.pdb_inputs import cached_target_pod
 from drain.hold.drain import WithdrawalCause, describe_withdrawal
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest, Intent, PodReference
 from rules.model.lifecycle.request_metadata import (
     CORDONED_NODE_ANNOTATION,

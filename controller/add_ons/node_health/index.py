@@ -21,9 +21,10 @@ from controller.add_ons.node_health.planning.pods import (
 )
 from controller.add_ons.node_health.planning.timers import PodOnNode, updated_timer
 from controller.add_ons.node_health.planning.token_bucket import ZoneBucket
-from controller.add_ons.node_health.planning.zones import Node, NodeObject, Zone
+from controller.add_ons.node_health.planning.zones import Node, Zone
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.planning.events import object_reference
+from drain.objects.node import Node as NodeObject
 from rules.model.api import EvictionRequest
 from rules.model.decode import Encoded, decode
 from rules.rule_parts.mutation import ApiMode

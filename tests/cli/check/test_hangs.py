@@ -6,7 +6,7 @@ from cli.forecast.preflight.closed_pdbs import with_sibling_pods
 from cli.forecast.report.building import build_report
 from cli.status.remaining import remaining_pods
 from controller.add_ons.surge.deployments import AutoscalerObject
-from drain.node import Node
+from drain.objects.node import Node
 from rules.model.decode import decode_model
 from rules.model.policies import SURGE_RESPONDER
 from tests.builders.forecast_objects import (

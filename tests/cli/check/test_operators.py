@@ -8,7 +8,7 @@ from cli.forecast.preflight.closed_pdbs import with_sibling_pods
 from cli.forecast.report.building import build_report
 from cli.status.remaining import remaining_pods
 from cluster.installation.registration.webhooks import Webhook, WebhookRule
-from drain.node import Node
+from drain.objects.node import Node
 from rules.model.decode import decode_model
 from rules.model.policies import LabelSelector, ResponderPolicy
 from tests.builders.forecast_objects import unschedulable, with_counts, with_status

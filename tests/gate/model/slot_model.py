@@ -18,7 +18,7 @@ from controller.add_ons.gate_requests.queue_planning import (
 from controller.add_ons.gate_requests.surge_line import NO_LINE
 from drain.disruption.pdb_outlook import recount
 from drain.disruption.slots import EvictionCandidate
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
 from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta

@@ -17,7 +17,7 @@ from cluster.drain.hold.nodes import NodeReader
 from cluster.failures import ClusterFailure, Conflict, Rejected
 from cluster.key import Key
 from cluster.resources import EVICTION_REQUESTS
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest
 from rules.model.decode import DecodeError, Encoded, decode
 from rules.model.facts import PodToEvictLookup

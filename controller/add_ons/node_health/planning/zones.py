@@ -10,8 +10,8 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from rules.model.api import ApiType, Condition, ConditionStatus, Time
-from rules.model.lifecycle.states import condition_of
+from drain.objects.node import Node as NodeObject
+from rules.model.api import Condition, ConditionStatus
 
 EVICTION_RATE: Final = 0.1
 """Nodes per second, in a zone where most nodes are healthy (``--node-eviction-rate``)."""
@@ -29,7 +29,6 @@ EXCLUDED_LABEL: Final = "node.kubernetes.io/exclude-disruption"
 """Excludes a node from its zone's state, whatever the value (node_lifecycle_controller.go,
 ``labelNodeDisruptionExclusion``). Meant for control plane nodes, which stay ready in a
 partition."""
-READY: Final = "Ready"
 NO_EXECUTE: Final = "NoExecute"
 
 
@@ -71,36 +70,6 @@ class Zone(NamedTuple):
         return "/".join(filter(None, self)) or "(no zone)"
 
 
-class NodeMeta(ApiType):
-    name: str = ""
-    labels: dict[str, str] = {}
-
-
-class Taint(ApiType):
-    """``core/v1 Taint``."""
-
-    key: str = ""
-    value: str = ""
-    effect: str = ""
-    time_added: Time | None = None
-
-
-class NodeSpec(ApiType):
-    taints: tuple[Taint, ...] = ()
-
-
-class NodeStatus(ApiType):
-    conditions: tuple[Condition, ...] = ()
-
-
-class NodeObject(ApiType):
-    """The fields of a node that node health reads."""
-
-    metadata: NodeMeta = NodeMeta()
-    spec: NodeSpec = NodeSpec()
-    status: NodeStatus = NodeStatus()
-
-
 @dataclass(frozen=True, slots=True)
 class Node:
     """A node's zone, health and taints, precomputed because each plan reads all nodes."""
@@ -123,7 +92,7 @@ class Node:
     def from_api_object(cls, node: NodeObject) -> Node:
         labels = node.metadata.labels
         zone = Zone(labels.get(REGION_LABEL, ""), labels.get(ZONE_LABEL, ""))
-        ready = condition_of(node.status.conditions, READY)
+        ready = node.ready_condition
         health = _node_health(ready)
         times = [
             taint.time_added

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from cli.connection.leadership import read_leader_status
 from cli.forecast.report.building import build_report
-from drain.node import Node
+from drain.objects.node import Node
 from rules.model.decode import decode_model
 from tools.generate.check_scene import cluster
 from tools.generate.status_scene import LEASE, NOW, lease

@@ -25,7 +25,7 @@ from controller.eviction.caches import InformerCaches, request_cache_entry
 from controller.eviction.planning.writes import Write
 from controller.eviction.routing import GATE_REQUEST, WorkItem
 from drain.hold.drain import describe_withdrawal
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest, PodReference
 from rules.model.decode import decode_model
 from rules.model.lifecycle.request_metadata import (

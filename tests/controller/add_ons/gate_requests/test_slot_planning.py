@@ -14,7 +14,7 @@ from controller.add_ons.gate_requests.queue_planning import (
 from controller.add_ons.gate_requests.surge_limiter import SurgeLimiter
 from controller.add_ons.gate_requests.surge_line import MAX_OFFERS, NO_LINE, SurgeLine
 from drain.hold.limits import WaitDecision
-from drain.node import NodeDrainState
+from drain.objects.node import NodeDrainState
 from rules.model.api import EvictionRequest, EvictionRequestSpec, ObjectMeta
 from rules.model.lifecycle.request_metadata import GATE_REQUESTER
 from rules.model.policies import SURGE_RESPONDER

@@ -17,13 +17,13 @@ from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
     Health,
     Node,
-    NodeObject,
     Zone,
     ZoneRateLimits,
     ZoneState,
     assess_zones,
 )
 from controller.eviction.planning.writes import EVICTION_REQUESTS
+from drain.objects.node import Node as NodeObject
 from rules.model.decode import decode_model
 from rules.text.times import format_time
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, snapshot, writes

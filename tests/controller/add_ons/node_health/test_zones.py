@@ -12,12 +12,12 @@ from controller.add_ons.node_health.planning.zones import (
     CustomTaint,
     Health,
     Node,
-    NodeObject,
     Zone,
     ZoneRateLimits,
     ZoneState,
     assess_zones,
 )
+from drain.objects.node import Node as NodeObject
 from rules.model.decode import decode_model
 from rules.text.times import format_time
 from tests.builders.node_health import START, A, B, C, nodes

@@ -1,6 +1,5 @@
 """The model of a Node, and whether it is being drained."""
 
-from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
@@ -43,27 +42,21 @@ class Node(ApiType):
     status: _NodeStatus = _NodeStatus()
 
     @property
+    def ready_condition(self) -> Condition | None:
+        return condition_of(self.status.conditions, "Ready")
+
+    @property
     def not_ready(self) -> Condition | None:
         """Its ``Ready`` condition, if that is False or Unknown."""
-        ready = condition_of(self.status.conditions, "Ready")
+        ready = self.ready_condition
         return ready if ready and ready.status != "True" else None
 
     @property
     def drain_state(self) -> NodeDrainState:
-        is_cordoned = self.spec.unschedulable or self.metadata.deletion_timestamp is not None
-        return _drain_state({taint.key for taint in self.spec.taints}, is_cordoned=is_cordoned)
-
-
-def node_drain_state(node: Mapping[str, Any]) -> NodeDrainState:
-    """Return the drain state of a Node that has not been decoded."""
-    spec = node.get("spec", {})
-    is_cordoned = spec.get("unschedulable") or "deletionTimestamp" in node.get("metadata", {})
-    return _drain_state({taint["key"] for taint in spec.get("taints", ())}, is_cordoned=is_cordoned)
-
-
-def _drain_state(taint_keys: set[str], *, is_cordoned: bool) -> NodeDrainState:
-    if _AUTOSCALER_TAINT in taint_keys:
-        return NodeDrainState.AUTOSCALER
-    if is_cordoned or taint_keys & _KARPENTER_TAINTS:
-        return NodeDrainState.CORDONED
-    return NodeDrainState.NONE
+        keys = {taint.key for taint in self.spec.taints}
+        if _AUTOSCALER_TAINT in keys:
+            return NodeDrainState.AUTOSCALER
+        is_deleting = self.metadata.deletion_timestamp is not None
+        if self.spec.unschedulable or is_deleting or keys & _KARPENTER_TAINTS:
+            return NodeDrainState.CORDONED
+        return NodeDrainState.NONE
