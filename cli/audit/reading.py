@@ -21,10 +21,11 @@ from cluster.files.positions import NOWHERE
 from cluster.key import Key, PodId
 from cluster.resources import CLUSTER_POLICIES, PODS, Resource
 from cluster.responses.listing import as_json
-from rules.model.api import GROUP, TERMINAL_PHASES, ApiType, Pod
-from rules.model.decode import KIND_SCHEMAS, KindSchema, load, read
+from drain.objects.pod import Pod, decode_leniently
+from rules.model import api
+from rules.model.api import GROUP
+from rules.model.decode import KIND_SCHEMAS, KindSchema, load
 from rules.model.facts import LivePod, NamedPod
-from rules.model.pod_parts import StatusWithPhase
 from rules.model.policies import ClusterResponderPolicy
 from rules.policy.coverage import is_coverage_policy
 from rules.policy.stored import decode_policy
@@ -44,17 +45,6 @@ class _AuditedKind(NamedTuple):
     @property
     def resource(self) -> Resource:
         return Resource(self.group, self.version, resource_plural(self.name))
-
-
-class _PodMetadata(ApiType):
-    name: str = ""
-    namespace: str = ""
-    uid: str = ""
-
-
-class _Pod(ApiType):
-    metadata: _PodMetadata = _PodMetadata()
-    status: StatusWithPhase = StatusWithPhase()
 
 
 class _TargetEvictedObject(NamedTuple):
@@ -101,8 +91,8 @@ class ClusterAudit:
 
     async def _audit_item(self, kind: _AuditedKind, schema: KindSchema, item: Raw) -> None:
         if kind.resource == PODS:
-            await self._report_pod_still_running(read(_Pod, item))
-        if schema.model is Pod and not _may_declare(bytes(item)):
+            await self._report_pod_still_running(decode_leniently(item))
+        if schema.model is api.Pod and not _may_declare(bytes(item)):
             return
         if schema.model is ClusterResponderPolicy and is_coverage_policy(
             decode_policy(ClusterResponderPolicy, item)
@@ -121,9 +111,9 @@ class ClusterAudit:
             )
         self._reports[kind].append(report)
 
-    async def _report_pod_still_running(self, pod: _Pod) -> None:
+    async def _report_pod_still_running(self, pod: Pod) -> None:
         """Add a finding to each object that reports the running ``pod`` as evicted."""
-        if pod.status.phase in TERMINAL_PHASES:
+        if pod.has_ended:
             return
         named = NamedPod(pod.metadata.name, LivePod(pod.metadata.uid))
         for claim in self._reported_evicted.pop(

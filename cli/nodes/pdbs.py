@@ -5,29 +5,11 @@ from typing import NamedTuple
 
 from cli.forecast.objects.pdb_index import pdb_index
 from cluster.key import Key
-from controller.add_ons.node_health.planning.pods import GRACE, NodePod, NodePodMeta, PodObject
+from controller.add_ons.node_health.planning.pods import GRACE, NodePod
 from controller.add_ons.node_health.planning.zones import Node
 from drain.disruption.pdbs import find_pdb_denial, pdbs_for_pod
 from drain.objects.pdb import Pdb
 from drain.objects.pod import PodForPdbCheck
-from drain.objects.pod_status import READY
-from rules.model.lifecycle.states import is_condition_true
-
-
-class PodMetaWithLabels(NodePodMeta):
-    labels: dict[str, str] = {}
-
-
-class PodWithReadiness(PodObject):
-    metadata: PodMetaWithLabels = PodMetaWithLabels()
-
-    @property
-    def pdb_check_input(self) -> PodForPdbCheck:
-        """The pod's namespace, labels, phase and readiness, which a PDB check needs."""
-        is_ready = is_condition_true(self.status.conditions, READY)
-        metadata = self.metadata
-        # Terminating pods need no eviction and are not checked.
-        return PodForPdbCheck(metadata.namespace, metadata.labels, self.status.phase, is_ready)
 
 
 class PdbBlockedPod(NamedTuple):

@@ -8,7 +8,7 @@ from typing import Any, Final
 from cli.manifests.dumps import valid_manifests
 from cli.manifests.objects import nested_value
 from cli.manifests.sources import Source, find_sources
-from cli.nodes.pdbs import PdbBlockedPod, PodWithReadiness, find_blocked_pods
+from cli.nodes.pdbs import PdbBlockedPod, find_blocked_pods
 from cli.terminal.exits import InputError
 from cli.terminal.progress import with_progress_bar
 from cluster.files.content import MAX_DUMP_BYTES
@@ -19,7 +19,7 @@ from controller.add_ons.node_health.planning.token_bucket import StoredBuckets, 
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, Node
 from drain.objects.node import Node as NodeObject
 from drain.objects.pdb import Pdb
-from drain.objects.pod import PodForPdbCheck
+from drain.objects.pod import Pod, PodForPdbCheck
 from rules.model.api import GROUP, EvictionRequest
 from rules.model.decode import DecodeError, decode_model
 from rules.text.texts import printable
@@ -61,7 +61,7 @@ class ClusterStateBuilder:
             self._without_taints.add(node.name)
 
     def add_pod(self, value: Any) -> None:
-        pod = decode_model(PodWithReadiness, value)
+        pod = decode_model(Pod, value)
         self._pods.append((NodePod.from_pod(pod), pod.pdb_check_input))
 
     def add_pdb(self, value: Any) -> None:

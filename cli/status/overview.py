@@ -52,6 +52,8 @@ class PodSummary(NamedTuple):
 
 
 class PartialPod(ApiType):
+    """A narrow model, because ``usher status`` caches all pods."""
+
     metadata: _PodMeta = _PodMeta()
     spec: SpecWithNodeName = SpecWithNodeName()
 

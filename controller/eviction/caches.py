@@ -29,10 +29,11 @@ from controller.eviction.planning.snapshot import (
     TargetPodStatus,
 )
 from controller.eviction.pod_labels import MAX_LABELS, reduce_labels
-from drain.disruption.workload_protection import PodCondition, is_ready, is_service
+from drain.disruption.workload_protection import is_service
 from drain.hold.requests import has_old_hold, is_open
-from drain.objects.owners import workload_of
+from drain.objects.owners import controller_of, workload_of
 from drain.objects.pdb import Pdb
+from drain.objects.pod_status import UntimedCondition, is_ready
 from rules.admission.responders import responders_of
 from rules.model.api import (
     MAX_REQUESTERS,
@@ -315,7 +316,8 @@ def _slim_metadata(metadata: ObjectMeta, **changes: Any) -> ObjectMeta:
 def decode_pdb(document: Encoded) -> Pdb:
     """Decode a PodDisruptionBudget for the cache. Raises DecodeError."""
     pdb = decode(Pdb, document)
-    controllers = short_owners(each for each in pdb.metadata.owner_references if each.controller)
+    controller = controller_of(pdb.metadata.owner_references)
+    controllers = short_owners([controller] if controller else [])
     return replace(pdb, metadata=replace(pdb.metadata, owner_references=controllers))
 
 
@@ -330,10 +332,12 @@ class _WatchedPodSpec(TargetPodSpec):
 
 
 class _WatchedPodStatus(TargetPodStatus):
-    conditions: tuple[PodCondition, ...] = ()
+    conditions: tuple[UntimedCondition, ...] = ()
 
 
 class _WatchedPod(TargetPod):
+    """A narrow model, because the controller decodes every change of every pod."""
+
     metadata: _WatchedPodMeta = _WatchedPodMeta()
     spec: _WatchedPodSpec = _WatchedPodSpec()
     status: _WatchedPodStatus = _WatchedPodStatus()

@@ -10,6 +10,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from drain.disruption.workload_protection import opts_out_of_surge
+from drain.objects.owners import controller_of
 from rules.model.api import ObjectMeta, OwnerReference
 from rules.model.policies import SURGE_LABEL
 
@@ -101,13 +102,13 @@ def is_scaled_object(owner: OwnerReference) -> bool:
 
 def _obstacles(facts: SurgeFacts) -> Iterator[SurgeObstacle]:
     yield from _obstacles_in_deployment(facts)
-    for owner in facts.autoscaler.owner_references:
-        if owner.controller and not is_scaled_object(owner):
-            yield SurgeObstacle(
-                ObstacleReason.AUTOSCALER_OWNER,
-                f"its HorizontalPodAutoscaler {facts.autoscaler.name} is controlled by "
-                f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
-            )
+    owner = controller_of(facts.autoscaler.owner_references)
+    if owner and not is_scaled_object(owner):
+        yield SurgeObstacle(
+            ObstacleReason.AUTOSCALER_OWNER,
+            f"its HorizontalPodAutoscaler {facts.autoscaler.name} is controlled by "
+            f"{owner.kind} {owner.name}, which would revert a higher minReplicas",
+        )
     yield from _obstacles_in_volumes(facts)
     if facts.quota:
         yield SurgeObstacle(ObstacleReason.QUOTA, *facts.quota)

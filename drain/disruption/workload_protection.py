@@ -7,9 +7,8 @@ from typing import Final
 
 from drain.objects.owners import WORKERS_KIND
 from drain.objects.pdb import Pdb
-from drain.objects.pod_status import READY
 from drain.objects.virtual_clusters import parse_virtual_workload
-from rules.model.api import ApiType, EvictionResponder
+from rules.model.api import EvictionResponder
 from rules.model.hold_record import Protection
 from rules.model.policies import SURGE_LABEL, SURGE_RESPONDER
 
@@ -109,14 +108,3 @@ def free_places(size: int, ready: int) -> int:
 def _kind(workload: str) -> str:
     virtual = parse_virtual_workload(workload)
     return virtual.kind if virtual else workload.partition("/")[0]
-
-
-class PodCondition(ApiType):
-    """Without its timestamps, which are slow to decode."""
-
-    type: str = ""
-    status: str = ""
-
-
-def is_ready(conditions: Collection[PodCondition]) -> bool:
-    return PodCondition(READY, "True") in conditions

@@ -1,6 +1,6 @@
 """Who controls an object, and which workload a pod belongs to."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from drain.objects.virtual_clusters import (
@@ -22,6 +22,11 @@ _HASH_LABELS: Final = {"pod-template-hash": "Deployment", "rollouts-pod-template
 def controller_of(owners: Iterable[OwnerReference]) -> OwnerReference | None:
     """Return the controlling owner. The API server allows at most one."""
     return next((owner for owner in owners if owner.controller), None)
+
+
+def main_owner(owners: Sequence[OwnerReference]) -> OwnerReference | None:
+    """Return the controller, or else the first owner."""
+    return controller_of(owners) or next(iter(owners), None)
 
 
 def workload_of(

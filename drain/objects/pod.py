@@ -11,11 +11,13 @@ from drain.objects.gap import Gap
 from drain.objects.key import Key
 from drain.objects.owners import controller_of, workload_of
 from drain.objects.pod_spec import PodSpec
-from drain.objects.pod_status import PodStatus
+from drain.objects.pod_status import PodStatus, is_ready
 from rules.admission.responders import effective_responders_pod, responders_of
 from rules.model import api
 from rules.model.api import MIRROR_ANNOTATION, TERMINAL_PHASES, OwnerReference
+from rules.model.decode import Encoded
 from rules.model.lifecycle.states import condition_of
+from rules.model.partial_decoding import decode_partially
 
 
 class PodForPdbCheck(NamedTuple):
@@ -54,7 +56,7 @@ class Pod(api.Pod):
 
     @property
     def is_ready(self) -> bool:
-        return self.status.is_ready
+        return is_ready(self.status.conditions)
 
     @property
     def controller(self) -> OwnerReference | None:
@@ -123,3 +125,8 @@ class Pod(api.Pod):
             self.is_ready,
             self.is_terminating,
         )
+
+
+def decode_leniently(document: Encoded) -> Pod:
+    """Decode a pod without the fields that are unreadable, for a caller that needs none of them."""
+    return decode_partially(Pod, document)[0]

@@ -4,11 +4,25 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from drain.objects.pod_spec import Container, Resources
-from rules.model.api import ApiType, Condition, ServedTime
-from rules.model.lifecycle.states import is_condition_true
+from rules.model.api import ApiType, Condition, ConditionStatus, ServedTime
 
 READY: Final = "Ready"
 """The pod condition that PDBs count as healthy (``PodReady``)."""
+
+
+class UntimedCondition(ApiType):
+    """A condition for the cache of all pods, without its timestamps, which are slow to decode."""
+
+    type: str = ""
+    status: str = ""
+
+
+def is_ready(conditions: Iterable[Condition | UntimedCondition]) -> bool:
+    """Whether the pod is ready. As in Kubernetes, only its first Ready condition counts."""
+    for condition in conditions:
+        if condition.type == READY:
+            return condition.status == ConditionStatus.TRUE
+    return False
 
 
 class Explanation(ApiType):
@@ -46,10 +60,6 @@ class PodStatus(ApiType):
     resources: Resources = Resources()
     init_container_statuses: tuple[ContainerStatus, ...] = ()
     container_statuses: tuple[ContainerStatus, ...] = ()
-
-    @property
-    def is_ready(self) -> bool:
-        return is_condition_true(self.conditions, READY)
 
     def is_initializing(self, init_containers: Iterable[Container]) -> bool:
         """Whether the pod is Pending, but has started a container that is not a native sidecar."""

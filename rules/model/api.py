@@ -292,7 +292,7 @@ class PodSpec(ApiType):
 
 
 class Pod(ApiType):
-    """The fields of a pod or pod template that admission reads."""
+    """A pod or pod template for admission. Narrow, because the webhook decodes every write."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: PodSpec = PodSpec()

@@ -1,6 +1,6 @@
-"""Parts shared by the Pod decoders. For speed, each decoder declares only the fields it reads."""
+"""Parts of the narrow models with which caches decode all pods. See ``drain/objects/pod.py``."""
 
-from rules.model.api import ApiType, Condition, PodSpec, Time
+from rules.model.api import ApiType, Time
 
 
 class BasePodMeta(ApiType):
@@ -15,13 +15,5 @@ class SpecWithNodeName(ApiType):
     node_name: str = ""
 
 
-class ScheduledPodSpec(PodSpec):
-    node_name: str = ""
-
-
 class StatusWithPhase(ApiType):
     phase: str = ""
-
-
-class StatusWithConditions(StatusWithPhase):
-    conditions: tuple[Condition, ...] = ()

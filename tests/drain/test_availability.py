@@ -3,13 +3,11 @@
 import pytest
 
 from drain.disruption.workload_protection import (
-    PodCondition,
     can_surge,
     choose_protection,
     counts_as_replica,
     free_places,
     has_one_pod_per_template,
-    is_ready,
     is_service,
     max_unavailable,
     may_leave_to_pdb,
@@ -30,6 +28,7 @@ from drain.hold.workload_answer import (
 )
 from drain.objects.owners import workload_of
 from drain.objects.pdb import Pdb, PdbSpec, PdbStatus
+from drain.objects.pod_status import UntimedCondition, is_ready
 from rules.model.api import OwnerReference, Pod
 from rules.model.facts import LivePod, PodToEvict
 from rules.model.hold_record import LastPlace, Phase, Protection, WorkloadStatus
@@ -105,8 +104,10 @@ def test_max_unavailable_is_a_quarter_rounded_up():
 
 
 def test_pod_is_ready_only_by_its_ready_condition():
-    assert is_ready([PodCondition("PodScheduled", "True"), PodCondition("Ready", "True")])
-    assert not is_ready([PodCondition("PodScheduled", "True"), PodCondition("Ready", "False")])
+    assert is_ready([UntimedCondition("PodScheduled", "True"), UntimedCondition("Ready", "True")])
+    assert not is_ready(
+        [UntimedCondition("PodScheduled", "True"), UntimedCondition("Ready", "False")]
+    )
 
 
 def test_jobs_daemon_sets_and_bare_pods_are_not_services():

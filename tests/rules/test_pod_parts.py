@@ -6,8 +6,6 @@ import pytest
 from rules.model import pod_parts
 from rules.model.decode import read
 
-READY = {"type": "Ready", "status": "True"}
-
 
 @pytest.mark.parametrize(
     ("part", "kept", "skipped"),
@@ -18,9 +16,7 @@ READY = {"type": "Ready", "status": "True"}
             "labels",
         ),
         (pod_parts.SpecWithNodeName, {"nodeName": "n"}, "evictionResponders"),
-        (pod_parts.ScheduledPodSpec, {"nodeName": "n", "schedulingGroup": {}}, "containers"),
         (pod_parts.StatusWithPhase, {"phase": "Running"}, "conditions"),
-        (pod_parts.StatusWithConditions, {"phase": "Running", "conditions": [READY]}, "podIP"),
     ],
 )
 def test_partial_pod_decoder_skips_fields_that_it_does_not_declare(part, kept, skipped):

@@ -28,12 +28,7 @@ from controller.add_ons.node_health.planning.plan import (
     plan_node_health,
     request_key,
 )
-from controller.add_ons.node_health.planning.pods import (
-    NodeHealthRequest,
-    NodePod,
-    PodIndex,
-    PodObject,
-)
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodIndex
 from controller.add_ons.node_health.planning.simulation import with_full_token_buckets
 from controller.add_ons.node_health.planning.zones import (
     DEFAULTS,
@@ -45,6 +40,7 @@ from controller.add_ons.node_health.planning.zones import (
     Node,
 )
 from drain.objects.node import Node as NodeObject
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from rules.text.times import format_time
 
@@ -181,7 +177,7 @@ def _pods(count: int, nodes: list[str]) -> Iterator[NodePod]:
             "spec": {"nodeName": nodes[number % len(nodes)], "tolerations": tolerations},
             "status": {"phase": "Running"},
         }
-        yield NodePod.from_pod(decode_model(PodObject, served))
+        yield NodePod.from_pod(decode_model(Pod, served))
 
 
 def _megabytes() -> float:

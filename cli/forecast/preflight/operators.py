@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from cli.forecast.preflight.check import PreflightContext
+from drain.objects.owners import main_owner
 from drain.objects.pdb import Pdb
 from drain.objects.pod import Pod
 from rules.model.api import OwnerReference
@@ -113,7 +114,7 @@ def is_node_agent(pod: Pod) -> bool:
 def pdb_owner(budget: Pdb) -> OwnerReference | None:
     """Return the PDB's controller, or else any owner. Either may revert changes to the PDB."""
     owners = budget.metadata.owner_references
-    return max(owners, key=lambda each: bool(each.controller), default=None)
+    return main_owner(owners)
 
 
 def is_custom_resource(owner: OwnerReference | None) -> bool:

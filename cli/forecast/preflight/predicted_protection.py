@@ -76,7 +76,7 @@ def keeps_available(policy: AnyPolicy) -> bool:
 
 def is_serving(pod: Pod, context: PreflightContext) -> bool:
     """Whether the pod is a replica that is ready, or that a running drain may have made unready."""
-    if pod.status.is_ready:
+    if pod.is_ready:
         return is_service(pod.workload, pod.spec.restart_policy)
     if (unready := observe_pod(pod).unready) is None:
         return False

@@ -16,7 +16,6 @@ from controller.add_ons.node_health.planning.pods import (
     NodeHealthRequest,
     NodePod,
     PodIndex,
-    PodObject,
     needs_eviction,
 )
 from controller.add_ons.node_health.planning.timers import PodOnNode, updated_timer
@@ -25,6 +24,7 @@ from controller.add_ons.node_health.planning.zones import Node, Zone
 from controller.eviction.caches import PodCacheEntry
 from controller.eviction.planning.events import object_reference
 from drain.objects.node import Node as NodeObject
+from drain.objects.pod import Pod
 from rules.model.api import EvictionRequest
 from rules.model.decode import Encoded, decode
 from rules.rule_parts.mutation import ApiMode
@@ -158,7 +158,7 @@ def with_node_and_tolerations(
     pod: PodCacheEntry, document: Encoded, mode: ApiMode
 ) -> PodCacheEntry:
     """Add the pod's node and tolerations to its cache entry. Raises DecodeError."""
-    return pod._replace(place=NodePod.from_pod(decode(PodObject, document), mode))
+    return pod._replace(place=NodePod.from_pod(decode(Pod, document), mode))
 
 
 def read_node(document: Encoded) -> Node:

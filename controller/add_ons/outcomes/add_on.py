@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Final, NamedTuple
 
-from cluster.admission.lookups import LookupClient
 from cluster.caches.store import Change, decode_metadata
 from cluster.failures import ClusterFailure
 from cluster.key import Key, PodId
@@ -19,12 +18,13 @@ from controller.eviction.loop import has_eviction_just_ended
 from controller.eviction.routing import WorkItem, target_uid
 from controller.workloads.pdb_inputs import to_eviction_candidate
 from drain.hold.node import NodeState
+from drain.hold.pod_view import observe_pod
+from drain.objects.pod import Pod
 from drain.outcome.decision import awaits_reports
 from drain.outcome.departure import Cause, Departure, departure_cause, with_current_conditions
 from drain.outcome.evictions import FollowedEviction, follow_eviction
 from rules.model.api import (
     TERMINAL_PHASES,
-    ApiType,
     Condition,
     Eviction,
     EvictionRequest,
@@ -42,14 +42,6 @@ from rules.model.lifecycle.request_metadata import (
 _WORK_ITEM_KIND: Final = "outcome"
 _MAX_REQUESTS: Final = 10
 """How many of a pod's requests name who asked. There can be thousands."""
-
-
-class _Conditions(ApiType):
-    conditions: tuple[Condition, ...] = ()
-
-
-class _PodWithConditions(ApiType):
-    status: _Conditions = _Conditions()
 
 
 class _LastSeen(NamedTuple):
@@ -99,10 +91,9 @@ class OutcomeAddOn(AddOn):
         if not ((holds.get(*pod) or pod in self._failed) and self._is_still_running(pod)):
             return
         with suppress(DecodeError):  # the informer logs it
-            seen = LookupClient.decode_pod_to_evict(document)
-            if seen.is_terminating or seen.pod.is_terminal:
-                conditions = decode(_PodWithConditions, document).status.conditions
-                self._last_seen[pod] = _LastSeen(seen, conditions)
+            seen = decode(Pod, document)
+            if not seen.is_active:
+                self._last_seen[pod] = _LastSeen(observe_pod(seen), seen.status.conditions)
 
     def _is_still_running(self, pod: PodId) -> bool:
         entries = self._core.view.pods.find("uid", pod)

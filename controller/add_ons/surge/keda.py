@@ -13,6 +13,7 @@ from cluster.event import Event
 from cluster.resources import Resource
 from controller.add_ons.surge.field_owners import FieldOwner
 from drain.disruption.surge import is_scaled_object
+from drain.objects.owners import controller_of
 from rules.model.api import ApiType, ObjectMeta
 
 SCALED_OBJECTS: Final = Resource("keda.sh", "v1alpha1", "scaledobjects")
@@ -67,5 +68,5 @@ def minimum_not_restored_event(name: str, error: str) -> Event:
 
 def owning_scaled_object(autoscaler: ObjectMeta) -> str:
     """Return the name of the ScaledObject that controls an HPA, or ""."""
-    owners = (each for each in autoscaler.owner_references if each.controller)
-    return next((each.name for each in owners if is_scaled_object(each)), "")
+    owner = controller_of(autoscaler.owner_references)
+    return owner.name if owner and is_scaled_object(owner) else ""

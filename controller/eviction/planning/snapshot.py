@@ -55,7 +55,7 @@ class TargetPodStatus(StatusWithPhase):
 
 
 class TargetPod(ApiType):
-    """The fields of a pod that the eviction planners read."""
+    """The fields that the eviction planners read. Narrow, because the cache holds all pods."""
 
     metadata: BasePodMeta = BasePodMeta()
     spec: TargetPodSpec = TargetPodSpec()

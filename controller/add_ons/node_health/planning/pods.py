@@ -10,28 +10,22 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import lru_cache
 from operator import attrgetter
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from cluster.key import Key
 from controller.add_ons.node_health.planning.zones import HEALTH_TAINTS, NO_EXECUTE, Health, Node
-from drain.objects.tolerations import tolerates
+from drain.objects.pod import Pod
+from drain.objects.tolerations import Toleration, tolerates
 from rules.model.api import (
-    MIRROR_ANNOTATION,
     RESPONDERS_ANNOTATION,
-    TERMINAL_PHASES,
-    ApiType,
     ConditionType,
     EvictionRequest,
     EvictionResponder,
-    Int64,
     Intent,
-    OwnerReference,
-    Time,
 )
-from rules.model.decode import DecodeError, decode_model, decode_responders
+from rules.model.decode import DecodeError, decode_responders
 from rules.model.lifecycle.request_metadata import is_done
 from rules.model.lifecycle.states import condition_of, is_condition_true
-from rules.model.pod_parts import BasePodMeta, SpecWithNodeName, StatusWithConditions
 from rules.model.policies import WAIT_RESPONDER
 from rules.rule_parts.mutation import ApiMode
 from rules.text.times import add_duration
@@ -39,16 +33,6 @@ from rules.text.times import add_duration
 _NO_DELAY: Final = timedelta()
 _MAX_TOLERATION_SECONDS: Final = 100 * 365 * 24 * 3600
 """Longer tolerations count as unlimited, because they could overflow a timedelta."""
-
-
-class Toleration(ApiType):
-    """``core/v1 Toleration``."""
-
-    key: str = ""
-    operator: str = ""
-    value: str = ""
-    effect: str = ""
-    toleration_seconds: Int64 | None = None
 
 
 class CompactToleration(NamedTuple):
@@ -63,30 +47,6 @@ class CompactToleration(NamedTuple):
     def matches(self, key: str, value: str = "") -> bool:
         """Whether this toleration matches a taint's key and value (``ToleratesTaint``)."""
         return tolerates(self, key, value)
-
-
-class _MetaWithCreationTime(BasePodMeta, kw_only=True):
-    """The field is keyword-only, so that those of subclasses keep their positions."""
-
-    creation_timestamp: Time | None = None
-
-
-class NodePodMeta(_MetaWithCreationTime):
-    owner_references: tuple[OwnerReference, ...] = ()
-
-
-class NodePodSpec(SpecWithNodeName):
-    tolerations: tuple[Toleration, ...] = ()
-    scheduling_group: Any = None
-    eviction_responders: Any = None
-
-
-class PodObject(ApiType):
-    """The fields of a pod that node health reads."""
-
-    metadata: NodePodMeta = NodePodMeta()
-    spec: NodePodSpec = NodePodSpec()
-    status: StatusWithConditions = StatusWithConditions()
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +70,7 @@ class NodePod:
     """When the pod got its node."""
 
     @classmethod
-    def from_pod(cls, pod: PodObject, mode: ApiMode = ApiMode.AUTO) -> NodePod:
+    def from_pod(cls, pod: Pod, mode: ApiMode = ApiMode.AUTO) -> NodePod:
         """Extract a pod's node and tolerations. ``mode`` says where its responders are listed."""
         is_exempt = _is_exempt_from_eviction(pod)
         tolerations = _compact_tolerations(pod.spec.tolerations)
@@ -118,7 +78,7 @@ class NodePod:
             each for each in tolerations if each.key not in HEALTH_TAINTS or each.grace == _NO_DELAY
         )
         return cls(
-            Key(pod.metadata.namespace, pod.metadata.name),
+            pod.key,
             pod.metadata.uid,
             pod.spec.node_name,
             None if is_exempt else tolerated_duration(tolerations, Health.NOT_READY.taint),
@@ -250,7 +210,7 @@ def needs_eviction(pod: NodePod, node: Node) -> bool:
     )
 
 
-def _arrival(pod: PodObject) -> datetime | None:
+def _arrival(pod: Pod) -> datetime | None:
     """A pod that was created with its node has no condition until its kubelet reports one."""
     scheduled = condition_of(pod.status.conditions, "PodScheduled")
     if scheduled is not None and scheduled.last_transition_time is not None:
@@ -258,13 +218,13 @@ def _arrival(pod: PodObject) -> datetime | None:
     return pod.metadata.creation_timestamp
 
 
-def _has_responders(pod: PodObject, mode: ApiMode) -> bool:
+def _has_responders(pod: Pod, mode: ApiMode) -> bool:
     """A policy's wait does not count: it has no work that is worth an earlier eviction."""
     responders: list[EvictionResponder] = []
     annotation = pod.metadata.annotations.get(RESPONDERS_ANNOTATION)
     with suppress(DecodeError):  # no responder of a malformed list gets a turn
-        if pod.spec.eviction_responders and mode is not ApiMode.CRD:
-            responders += decode_model(tuple[EvictionResponder, ...], pod.spec.eviction_responders)
+        if mode is not ApiMode.CRD:
+            responders += pod.spec.eviction_responders
         if annotation and mode is not ApiMode.NATIVE:
             responders += decode_responders(annotation)
     return any(each.name != WAIT_RESPONDER for each in responders)
@@ -293,19 +253,10 @@ def _intern_tolerations(
     return tolerations
 
 
-def _is_exempt_from_eviction(pod: PodObject) -> bool:
+def _is_exempt_from_eviction(pod: Pod) -> bool:
     """Whether the pod is exempt from node health evictions.
 
     Mirror and DaemonSet pods belong to their node, EvictionRequests do not support PodGroups yet,
     and terminating or finished pods need no eviction.
     """
-    metadata = pod.metadata
-    return (
-        metadata.deletion_timestamp is not None
-        or pod.status.phase in TERMINAL_PHASES
-        or MIRROR_ANNOTATION in metadata.annotations
-        or pod.spec.scheduling_group is not None
-        or any(
-            owner.controller and owner.kind == "DaemonSet" for owner in metadata.owner_references
-        )
-    )
+    return not pod.is_active or pod.stays_on_node or pod.spec.scheduling_group is not None

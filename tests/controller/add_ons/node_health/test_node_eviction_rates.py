@@ -7,7 +7,7 @@ from typing import Final
 import pytest
 
 from controller.add_ons.node_health.planning.plan import TIMING, plan_node_health
-from controller.add_ons.node_health.planning.pods import NodePod, PodObject
+from controller.add_ons.node_health.planning.pods import NodePod
 from controller.add_ons.node_health.planning.simulation import (
     NodeChange,
     SimulationResult,
@@ -24,6 +24,7 @@ from controller.add_ons.node_health.planning.zones import (
 )
 from controller.eviction.planning.writes import EVICTION_REQUESTS
 from drain.objects.node import Node as NodeObject
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from rules.text.times import format_time
 from tests.builders.node_health import SECOND, START, A, B, C, nodes, pod, snapshot, writes
@@ -335,7 +336,7 @@ def test_pods_leave_an_unreachable_node_unless_they_tolerate_that(
         "metadata": {"name": "p", "namespace": "d", "uid": "u"},
         "spec": {"nodeName": "a-000", "tolerations": tolerations},
     }
-    only = NodePod.from_pod(decode_model(PodObject, document))
+    only = NodePod.from_pod(decode_model(Pod, document))
     found = simulate(
         snapshot(nodes(A, 9, 1), [only]), [], START, HOUR, DEFAULTS, TIMING, watch=lambda _: None
     )

@@ -13,11 +13,12 @@ from controller.add_ons.node_health.planning.plan import (
     NodeHealthPlan,
     plan_node_health,
 )
-from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod
 from controller.add_ons.node_health.planning.token_bucket import WaitingNode, ZoneBucket
 from controller.add_ons.node_health.planning.zones import DEFAULTS, Health, Node
 from controller.eviction.planning.admission import to_admission_request
 from controller.eviction.planning.snapshot import Snapshot
+from drain.objects.pod import Pod
 from rules.evaluate import evaluate
 from rules.model.api import EvictionRequest
 from rules.model.decode import decode_model
@@ -147,7 +148,7 @@ def read(spec: Any = (), metadata: Any = (), phase: str = "Running") -> NodePod:
         "spec": {"nodeName": "n", **dict(spec)},
         "status": {"phase": phase},
     }
-    return NodePod.from_pod(decode_model(PodObject, document))
+    return NodePod.from_pod(decode_model(Pod, document))
 
 
 def tolerating(*tolerations: dict[str, Any]) -> tuple[float | None, ...]:

@@ -10,10 +10,11 @@ import pytest
 from cluster.failures import TooManyRequests
 from cluster.key import Key
 from controller.add_ons.node_health.planning.plan import TIMING, NodeHealthPlan, plan_node_health
-from controller.add_ons.node_health.planning.pods import CompactToleration, NodePod, PodObject
+from controller.add_ons.node_health.planning.pods import CompactToleration, NodePod
 from controller.add_ons.node_health.planning.simulation import NodeChange, simulate
 from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from drain.objects.pod import Pod
 from rules.model.decode import decode_model
 from tests.builders.node_health import AT_ONCE, SECOND, START, A, nodes, pod, request, snapshot
 from tests.fakes.node_health_cluster import NODES, PODS_OF_A_NODE, Leader, World, virtual_clocks
@@ -32,7 +33,7 @@ def served(*tolerations: dict[str, Any], **more: Any) -> NodePod:
         "metadata": {"name": "p", "namespace": "default", "uid": "u", **more},
         "spec": {"nodeName": "n", "tolerations": list(tolerations)},
     }
-    return NodePod.from_pod(decode_model(PodObject, document))
+    return NodePod.from_pod(decode_model(Pod, document))
 
 
 def plan(node: Node, only: NodePod, now: datetime = START, **more: Any) -> NodeHealthPlan:

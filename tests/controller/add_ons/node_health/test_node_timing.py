@@ -13,9 +13,10 @@ from controller.add_ons.node_health.planning.plan import (
     NodeHealthPlan,
     plan_node_health,
 )
-from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod, PodObject
+from controller.add_ons.node_health.planning.pods import NodeHealthRequest, NodePod
 from controller.add_ons.node_health.planning.zones import DEFAULTS, CustomTaint, Health, Node
 from controller.add_ons.node_health.reconciler import NodeHealthSettings
+from drain.objects.pod import Pod
 from rules.model.api import RESPONDERS_ANNOTATION
 from rules.model.decode import decode_model
 from rules.rule_parts.mutation import ApiMode
@@ -77,7 +78,7 @@ def test_lead_time_applies_to_custom_taints() -> None:
             "evictionResponders": [{"name": "a.io/b", "priority": 1}],
         },
     }
-    only = NodePod.from_pod(decode_model(PodObject, document))
+    only = NodePod.from_pod(decode_model(Pod, document))
     first, *others = nodes(A, 9)
     listed = [replace(first, taints=(CustomTaint("a.io/b", "", START),)), *others]
     assert plan([only], 59 * SECOND, LEAD, listed=listed).tainted == ()
@@ -98,7 +99,7 @@ def test_api_mode_decides_whether_field_or_annotation_declares_responders(
         ({"evictionResponders": []}, {RESPONDERS_ANNOTATION: "[]"}, False),
     ):
         document = {"metadata": {"annotations": annotations}, "spec": spec}
-        found = NodePod.from_pod(decode_model(PodObject, document), mode)
+        found = NodePod.from_pod(decode_model(Pod, document), mode)
         assert found.has_responders == wanted
 
 
