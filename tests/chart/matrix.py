@@ -4,6 +4,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from certs.issue import issue_authority
+from rules.catalog import GUARDS
 from tools.generate.chart_values import Values
 
 _SELECTOR: Final = {"matchLabels": {"acme.io/tier": "one"}}
@@ -76,25 +77,7 @@ MATRIX: Final[dict[str, Values]] = {
         "registration": {"mutating": {"enabled": False}},
         "webhook": {"mutations": ["trim-requesters"]},
     },
-    "no-guards": {
-        "enforce": {
-            "controller-fields": "off",
-            "controller-objects": "off",
-            "requester-identity": "off",
-            "eviction-right": "off",
-            "target-truth": "off",
-            "target-pair": "off",
-            "target-exists": "off",
-            "first-sync": "off",
-            "condition-finality": "off",
-            "heartbeat-spacing": "off",
-            "requesters-preserved": "off",
-            "responder-identity": "off",
-            "managing-priority": "off",
-            "response-budget": "off",
-            "allowed-responders": "off",
-        }
-    },
+    "no-guards": {"enforce": dict.fromkeys(GUARDS, "off")},
     "tenants": {
         "enforceIn": {"team-a": {"target-exists": "deny"}, "team-b": {"first-sync": "off"}}
     },

@@ -78,8 +78,17 @@ def _default(node: yaml.Node) -> str:
     return text.removesuffix("\n").removesuffix("\n...")
 
 
-VALUES: Final = [each for each in values() if isinstance(each, Value)]
-DEFAULTS: Final[Values] = yaml.safe_load((CHART / "values.yaml").read_text(encoding="utf-8"))
+def read_values() -> list[Value]:
+    """The values and groups of values.yaml, without its headings."""
+    return [each for each in values() if isinstance(each, Value)]
+
+
+def read_defaults() -> Values:
+    return dict(yaml.safe_load((CHART / "values.yaml").read_text(encoding="utf-8")))
+
+
+VALUES: Final = read_values()
+DEFAULTS: Final = read_defaults()
 
 
 def leaves(found: Values, above: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
