@@ -1,7 +1,6 @@
 """Load a context with the SDK's loader, and refresh its OIDC token, which the SDK does not."""
 
 from collections.abc import Iterable
-from functools import partial
 from pathlib import Path
 
 from usher_responder._kubeconfig.contexts import Context
@@ -18,5 +17,5 @@ async def load_credentials(context: Context, files: Iterable[Path]) -> Configura
         return await load_context(
             context,
             read=lambda file: read_files([file])[file],
-            id_token=partial(id_token, files=files),
+            id_token=lambda config: id_token(config, files),
         )

@@ -81,15 +81,15 @@ async def _effective_user(context: Context, read: _Read, id_token: _IdToken | No
     plugin, provider = user.pop("exec", None), user.pop("auth-provider", {})
     if provider.get("name") not in (None, "oidc", "gcp"):
         raise KubeconfigError(f"unsupported auth-provider {provider['name']!r}; use exec")
+    if "name" in provider and not context.is_strict:  # The library ranks it above a token.
+        return user | {"auth-provider": provider}
     if "tokenFile" in user:
         file = Path(user.pop("tokenFile"))
         content = read(file)
         user["token"] = decode_text(file, content or b"").strip() or user.get("token", "")
         if not user["token"] and (content is None or context.is_strict):
             raise KubeconfigError(f"tokenFile {file} is missing or empty")
-    if "token" in user:
-        return user
-    if "username" in user:
+    if "token" in user or "username" in user:
         return {"password": ""} | user
     if id_token and provider.get("name") == "oidc":
         return user | {"token": await id_token(provider.get("config", {}))}

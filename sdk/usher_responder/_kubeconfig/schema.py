@@ -59,6 +59,8 @@ FILE: Final = {
     "contexts": [{"name": _NAME, "context": Any}],
 }
 """An entry is read separately, so that an error in an unused one need not stop the reader."""
+_OPTIONAL: Final = frozenset({"config", "extensions", "installHint", "namespace"})
+"""A reader that is not strict skips an invalid value in or below these fields."""
 
 
 class File(NamedTuple):
@@ -99,13 +101,18 @@ class Reader(NamedTuple):
         fields = {}
         for key, item in value.items():
             field = schema.get(key, schema.get(str))
-            if field and item is not None and not (key in schema and self._is_unset(item, field)):
+            if not field or item is None or (key in schema and self._is_unset(item, field)):
+                continue
+            try:
                 fields[str(key)] = self.read(item, field, (*steps, key))
+            except KubeconfigError:
+                if self.is_strict or _OPTIONAL.isdisjoint((*steps, key)):
+                    raise
         return fields
 
     def _is_unset(self, value: Any, schema: Any) -> bool:
         if not self.is_strict:
-            return value in ("", [], {})
+            return value in ("", [], {}) or (value is False and schema is not _NAME)
         return value == "" and schema is not bool and not isinstance(schema, dict | list)
 
     def _read_string(self, value: Any, schema: Any, steps: Steps) -> str:
