@@ -186,7 +186,7 @@ def test_tolerations_set_the_delay_for_not_ready_and_unreachable(
     assert tolerating(*tolerations) == wanted
 
 
-DAEMON: Final = {"kind": "DaemonSet", "name": "d", "controller": True}
+DAEMON: Final = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "d", "controller": True}
 
 
 @pytest.mark.parametrize(
@@ -204,6 +204,11 @@ DAEMON: Final = {"kind": "DaemonSet", "name": "d", "controller": True}
 def test_exempt_pods_such_as_mirror_and_daemon_pods_are_never_due(stays: dict[str, Any]) -> None:
     found = read(**stays)
     assert (found.not_ready, found.unreachable) == (None, None)
+
+
+def test_daemon_set_of_another_api_group_does_not_exempt_a_pod() -> None:
+    owner = DAEMON | {"apiVersion": "apps.kruise.io/v1alpha1"}
+    assert read(metadata={"ownerReferences": [owner]}).not_ready == AT_ONCE
 
 
 def test_daemon_set_owner_that_is_not_the_controller_does_not_exempt_a_pod() -> None:
